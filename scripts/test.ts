@@ -126,7 +126,7 @@ const steps: Readonly<Record<string, Step>> = {
     [await runTool("@biomejs/biome/bin/biome", ["check", "."]), ...lintScripts()]
       .map(wholeStep)
       .reduce(addCounts),
-  types: async () => wholeStep(await runTool("typescript/bin/tsc", ["--build", ".", "src/features/ui/page"])),
+  types: async () => wholeStep(await runTool("typescript/bin/tsc", ["--build", ".", "src/web"])),
   unit: async (args, folder) => (await vitest("unit", args, folder)).counts,
   sim: async (args, folder) => (await vitest("sim", args, folder)).counts,
   lab: (args, folder) => onRealParts("lab", args, folder),

@@ -61,7 +61,7 @@ export async function bundleStart(outfile: string): Promise<void> {
 export async function bundlePage(outdir: string): Promise<void> {
   await build({
     absWorkingDir: root,
-    entryPoints: ["html", "tsx", "css"].map((kind) => `src/features/ui/page/page.${kind}`),
+    entryPoints: ["html", "tsx", "css"].map((kind) => `src/web/page.${kind}`),
     loader: { ".html": "copy" },
     plugins: [listedAtOnce],
     outdir,

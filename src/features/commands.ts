@@ -6,7 +6,9 @@ export async function loadCommands(word?: string): Promise<CliCommand[]> {
   const all = Object.entries<{ readonly words: string[] }>(list).filter(([, { words }]) => words.length > 0);
   const named = all.filter(([, { words }]) => words.some((one) => one === word));
   const commands: CliCommand[] = [];
-  for (const [folder] of named.length > 0 ? named : all)
-    commands.push(...(await import(`./${folder}/commands.ts`)).commands);
+  for (const [directory] of named.length > 0 ? named : all) {
+    const [group, name] = directory.split("/");
+    commands.push(...(await import(`./${group}/${name}/commands.ts`)).commands);
+  }
   return commands;
 }

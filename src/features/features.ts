@@ -3,6 +3,8 @@ import { list } from "./list.ts";
 
 /** What `microcephd` can do. */
 export const features: AnyFeature[] = [];
-for (const [folder, { api }] of Object.entries(list)) {
-  if (api !== null) features.push((await import(`./${folder}/feature.ts`)).feature);
+for (const [directory, { api }] of Object.entries(list)) {
+  // A bundler matches each variable of an import against one directory level.
+  const [group, name] = directory.split("/");
+  if (api !== null) features.push((await import(`./${group}/${name}/feature.ts`)).feature);
 }

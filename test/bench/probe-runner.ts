@@ -8,8 +8,8 @@ import { ProcessRunner } from "../../src/ceph/runner/process-runner.ts";
 import { startDetached } from "../../src/ceph/runner/start-supervisor.ts";
 import { kinds as decisions } from "../../src/control/decisions.ts";
 import { LocalDaemons } from "../../src/control/services/local-daemons.ts";
+import { probeServices } from "../../src/features/cluster/services/probes.ts";
 import { features } from "../../src/features/features.ts";
-import { probeServices } from "../../src/features/services/probes.ts";
 import { kindsOf } from "../../src/node/feature.ts";
 import { partialMember } from "../support/partial-member.ts";
 

@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { run } from "../../scripts/lab/run.ts";
-import type { Delivery } from "../../src/features/alerts/delivery.ts";
-import { type Message, testMessage } from "../../src/features/alerts/message.ts";
-import { send } from "../../src/features/alerts/send.ts";
+import type { Delivery } from "../../src/features/monitoring/alerts/delivery.ts";
+import { type Message, testMessage } from "../../src/features/monitoring/alerts/message.ts";
+import { send } from "../../src/features/monitoring/alerts/send.ts";
 import { type Mail, smtpServer, unpackAlertServers } from "./support/alert-receivers.ts";
 import { labSuite } from "./support/lab-suite.ts";
 

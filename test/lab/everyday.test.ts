@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
-import type { S3User } from "../../src/features/s3/contract.ts";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { configureClient, connect } from "./support/connected-client.ts";
 import { Lab } from "./support/lab.ts";

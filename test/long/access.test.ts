@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
-import type { ClientRow, Connection } from "../../src/features/connect/contract.ts";
-import type { S3User } from "../../src/features/s3/contract.ts";
-import type { ShareRow } from "../../src/features/shares/contract.ts";
+import type { ClientRow, Connection } from "../../src/features/access/connect/contract.ts";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
+import type { ShareRow } from "../../src/features/access/shares/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { configureClient, connect } from "../lab/support/connected-client.ts";
 import { conditionTexts } from "../lab/support/extra-networks.ts";

@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, type TestContext } from "vitest";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import { openAfterMs } from "../../src/features/alerts/incident-tracker.ts";
+import { openAfterMs } from "../../src/features/monitoring/alerts/incident-tracker.ts";
 import { inNetworkOf, type WebhookRequest, webhookServer } from "../lab/support/alert-receivers.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { configWithDefaultTimers } from "../lab/support/default-timers.ts";

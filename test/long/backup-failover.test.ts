@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupRow } from "../../src/features/data-backup/contract.ts";
+import type { BackupRow } from "../../src/features/protection/backup/contract.ts";
 import { BackupHost } from "../lab/support/backup-data.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupRow } from "../../src/features/data-backup/contract.ts";
-import type { S3User } from "../../src/features/s3/contract.ts";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
+import type { BackupRow } from "../../src/features/protection/backup/contract.ts";
 import { BackupHost, passphrase, signedCurl } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

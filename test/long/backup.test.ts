@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupResult, RestoreResult } from "../../src/features/data-backup/contract.ts";
-import type { S3User } from "../../src/features/s3/contract.ts";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
+import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

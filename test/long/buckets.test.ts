@@ -1,6 +1,6 @@
 // Versioning, quotas and removal of buckets, as an S3 client sees them. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/s3/contract.ts";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

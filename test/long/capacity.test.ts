@@ -1,7 +1,7 @@
 // The capacity report and the autoscaler finding, compared with what real Ceph does on a cluster that is in use.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Capacity, CapacityPlan } from "../../src/features/capacity/contract.ts";
-import type { Examination, Finding } from "../../src/features/doctor/contract.ts";
+import type { Examination, Finding } from "../../src/features/monitoring/doctor/contract.ts";
+import type { Capacity, CapacityPlan } from "../../src/features/storage/capacity/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { fillUp } from "../lab/support/filling.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

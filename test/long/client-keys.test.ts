@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import { kernelClients } from "../../src/features/config/kernel-clients.ts";
+import { kernelClients } from "../../src/features/cluster/config/kernel-clients.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

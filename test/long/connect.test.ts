@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { run } from "../../scripts/lab/run.ts";
-import type { ClientRow } from "../../src/features/connect/contract.ts";
+import type { ClientRow } from "../../src/features/access/connect/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { configureClient, connect } from "../lab/support/connected-client.ts";
 import { Lab } from "../lab/support/lab.ts";

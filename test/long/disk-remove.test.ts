@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import type { DiskList } from "../../src/features/disks/disk-lists.ts";
+import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

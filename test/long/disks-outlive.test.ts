@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { RunResult } from "../../scripts/lab/run.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { DiskList } from "../../src/features/disks/disk-lists.ts";
+import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -2,7 +2,7 @@
 // in order.
 import * as Automerge from "@automerge/automerge";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ShareRow } from "../../src/features/shares/contract.ts";
+import type { ShareRow } from "../../src/features/access/shares/contract.ts";
 import { keyOf } from "../../src/state/document/entries.ts";
 import { putDocument } from "../../src/state/document/saved-document.ts";
 import { LabCluster } from "../lab/support/cluster.ts";

@@ -1,7 +1,7 @@
 // Nodes stop, lose power, are cut off and come back; what is decided is decided once. Real Ceph.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { JournalEntry } from "../../src/features/status/contract.ts";
+import type { JournalEntry } from "../../src/features/monitoring/status/contract.ts";
 import type { CephQuery } from "../lab/support/ceph-connection.ts";
 import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

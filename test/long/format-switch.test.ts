@@ -3,7 +3,7 @@
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { FormatStatus } from "../../src/api/contract/mesh-status.ts";
-import type { Incident } from "../../src/features/incidents/contract.ts";
+import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
 import { newestFormat } from "../../src/version/formats.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

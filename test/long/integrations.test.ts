@@ -4,8 +4,8 @@
 // n1 to n3 are one cluster; n4 is the single host of a pipeline, and the second site.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DiskList } from "../../src/features/disks/disk-lists.ts";
-import type { Service } from "../../src/features/status/contract.ts";
+import type { Service } from "../../src/features/monitoring/status/contract.ts";
+import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

@@ -1,6 +1,6 @@
 // A stock kernel writes to an SSD pool and to erasure-coded storage while one of four hosts is off.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Connection } from "../../src/features/connect/contract.ts";
+import type { Connection } from "../../src/features/access/connect/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { KernelLab, kernelSuite, mountPoints } from "../lab/support/kernel-lab.ts";
 import { KernelWorkload } from "../lab/support/kernel-workload.ts";

@@ -1,7 +1,7 @@
 // A stock kernel writes to RBD, CephFS and NFS while the cluster goes from Ceph 18 to 20 and renews its keys.
 // The cluster has Ceph's default settings.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { UpgradeReply } from "../../src/features/upgrade/contract.ts";
+import type { UpgradeReply } from "../../src/features/lifecycle/upgrade/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import { mountUsers } from "../../src/ceph/command/cephfs-mount.ts";
-import type { PageLinks } from "../../src/features/ui/contract.ts";
+import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
 import { browserOn, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -1,7 +1,7 @@
 // The cluster's name and services, as a client with Avahi sees them. The tests run in order.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NameReport } from "../../src/features/lan-name/contract.ts";
+import type { NameReport } from "../../src/features/access/lan-name/contract.ts";
 import { startAvahi } from "../lab/support/avahi.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";

@@ -1,6 +1,6 @@
 // Two members of the released version, of which n1 is upgraded on a host with 4 GiB of memory.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NodeMemory } from "../../src/features/memory/contract.ts";
+import type { NodeMemory } from "../../src/features/cluster/memory/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";

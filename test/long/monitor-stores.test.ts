@@ -1,6 +1,6 @@
 // Every monitor has lost its store: one is made anew of what the OSDs know.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { RebuildPlan } from "../../src/features/recovery/contract.ts";
+import type { RebuildPlan } from "../../src/features/lifecycle/recovery/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";

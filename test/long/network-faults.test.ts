@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Health, JournalEntry } from "../../src/features/status/contract.ts";
+import type { Health, JournalEntry } from "../../src/features/monitoring/status/contract.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";

@@ -1,7 +1,7 @@
 // Two NFS gateways and a CephFS mount share one file system. Then a gateway's host loses its cable for a short time.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { FileSystemRow } from "../../src/features/file-systems/contract.ts";
+import type { FileSystemRow } from "../../src/features/storage/file-systems/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { NfsPair } from "../lab/support/nfs-pair.ts";

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DiskList } from "../../src/features/disks/disk-lists.ts";
+import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
 import { startAvahi } from "../lab/support/avahi.ts";
 import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

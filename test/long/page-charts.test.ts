@@ -2,8 +2,8 @@
 // outlives it.
 import type { Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { BackupTarget } from "../../src/features/data-backup/contract.ts";
-import type { ActivityRow } from "../../src/features/ui/contract.ts";
+import type { ActivityRow } from "../../src/features/admin/page-server/contract.ts";
+import type { BackupTarget } from "../../src/features/protection/backup/contract.ts";
 import { webhookServer } from "../lab/support/alert-receivers.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -1,6 +1,6 @@
 // The routine tasks of the web page on one host with several disks. Stock clients check what each task has done.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { S3BucketDetails } from "../../src/features/s3/contract.ts";
+import type { S3BucketDetails } from "../../src/features/access/s3/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";

@@ -1,6 +1,6 @@
 // A cluster grows from one host to six in three racks with the manual's commands, and then loses each rack in turn.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Capacity } from "../../src/features/capacity/contract.ts";
+import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
 import { CheckedData } from "../lab/support/checked-data.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -1,10 +1,10 @@
 // Restores from snapshots and backups on one host, judged by what rbd and Samba's client read afterwards.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import type { Capacity } from "../../src/features/capacity/contract.ts";
-import type { RestoreResult } from "../../src/features/data-backup/contract.ts";
-import type { Incident } from "../../src/features/incidents/contract.ts";
-import type { Restored } from "../../src/features/snapshots/contract.ts";
+import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
+import type { RestoreResult } from "../../src/features/protection/backup/contract.ts";
+import type { Restored } from "../../src/features/protection/snapshots/contract.ts";
+import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
 import { BackupHost } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

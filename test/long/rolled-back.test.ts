@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Examination } from "../../src/features/doctor/contract.ts";
+import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
 import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -7,7 +7,7 @@ import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import { run } from "../../scripts/lab/run.ts";
-import type { UpgradePlan } from "../../src/features/upgrade/contract.ts";
+import type { UpgradePlan } from "../../src/features/lifecycle/upgrade/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite, rootTest } from "../lab/support/lab-suite.ts";

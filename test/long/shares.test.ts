@@ -1,8 +1,8 @@
 // Shares and users on one host, through Samba's and libnfs's own clients on another.
 
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { ShareRow } from "../../src/features/shares/contract.ts";
-import { ntHash } from "../../src/features/users/nt-hash.ts";
+import type { ShareRow } from "../../src/features/access/shares/contract.ts";
+import { ntHash } from "../../src/features/access/users/nt-hash.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

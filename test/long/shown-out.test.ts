@@ -1,8 +1,8 @@
 // A member that is removed for cause: it cannot stay by its own word, and the keys that it knew decide nothing later.
 // Real etcd and Ceph, with data on it.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { unpack } from "../../src/features/backup/contents.ts";
-import { unseal } from "../../src/features/backup/sealed-file.ts";
+import { unpack } from "../../src/features/protection/state-backup/contents.ts";
+import { unseal } from "../../src/features/protection/state-backup/sealed-file.ts";
 import { type KeyPair, signWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
 import { expelKind } from "../../src/node/member/expulsions.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";

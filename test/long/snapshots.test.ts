@@ -1,9 +1,9 @@
 // Snapshots of shares, file systems and images on one host, seen through Samba's client, ceph-fuse and rbd.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import type { Capacity } from "../../src/features/capacity/contract.ts";
-import type { Incident } from "../../src/features/incidents/contract.ts";
-import type { Restored } from "../../src/features/snapshots/contract.ts";
+import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
+import type { Restored } from "../../src/features/protection/snapshots/contract.ts";
+import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
-import type { ConversionPlan, PoolRow } from "../../src/features/pools/contract.ts";
+import type { ConversionPlan, PoolRow } from "../../src/features/storage/pools/contract.ts";
 import { CheckedData, completedWrites } from "../lab/support/checked-data.ts";
 import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";

@@ -2,7 +2,7 @@
 // daemons move to their unprivileged users. The tests run in order.
 import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { Examination } from "../../src/features/doctor/contract.ts";
+import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

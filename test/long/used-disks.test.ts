@@ -1,8 +1,8 @@
 // Disks are removed and replaced on a cluster that is in use, while clients write. Ceph keeps its default ratios.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import type { DiskPlan } from "../../src/features/disks/contract.ts";
-import type { StatusReport } from "../../src/features/status/contract.ts";
+import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
+import type { DiskPlan } from "../../src/features/storage/disks/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { UsedCluster, usageOf } from "../lab/support/used-cluster.ts";

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
-import type { StatusReport } from "../../src/features/status/contract.ts";
+import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
 import { inTree, machineFolder, machineTree } from "../vm/support/machine-tree.ts";
 import { VirtualMachine } from "../vm/support/virtual-machine.ts";
 import { vmSuite } from "../vm/support/vm-suite.ts";

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import type { StatusReport } from "../../src/features/status/contract.ts";
+import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
 import { snapWork } from "./support/built-snap.ts";
 import { address, delivery, denials, startSnapdMachine } from "./support/snapd-machine.ts";
 

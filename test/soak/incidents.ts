@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Incident } from "../../src/features/incidents/contract.ts";
+import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { type LabIncidents, textOf } from "../lab/support/incidents.ts";
 import type { Fault, FaultName } from "./faults.ts";

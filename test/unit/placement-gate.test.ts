@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 
 const source = resolve(import.meta.dirname, "../../src");
 const textOf = (file: string): string => readFileSync(resolve(source, file), "utf8");
-const files = globSync("**/*.ts", { cwd: source }).filter((file) => !file.startsWith("features/ui/page/"));
+const files = globSync("**/*.ts", { cwd: source }).filter((file) => !file.startsWith("web/"));
 
 /** Ceph's commands that change placement, the helpers that send them, and the requests that make the leader send them. */
 const changesPlacement = [
@@ -23,48 +23,48 @@ const changesPlacement = [
 const gateCallers = {
   judgeChange: "ceph/placement/gate.ts",
   estimateCrushChange: "control/crush/crush-estimate.ts",
-  forecastChanges: "features/pools/pool-forecast.ts",
-  estimateClassChange: "features/pools/class-estimate.ts",
-  judgeRemoval: "features/disks/removal-verdict.ts",
-  planSpare: "features/disks/removal-check.ts",
-  checkSpare: "features/disks/removal-check.ts",
-  judgeReplacement: "features/disks/replacement-verdict.ts",
-  predictReplacement: "features/disks/replacement-check.ts",
-  prepareForDisks: "features/disks/joining-disks.ts",
+  forecastChanges: "features/storage/pools/pool-forecast.ts",
+  estimateClassChange: "features/storage/pools/class-estimate.ts",
+  judgeRemoval: "features/storage/disks/removal-verdict.ts",
+  planSpare: "features/storage/disks/removal-check.ts",
+  checkSpare: "features/storage/disks/removal-check.ts",
+  judgeReplacement: "features/storage/disks/replacement-verdict.ts",
+  predictReplacement: "features/storage/disks/replacement-check.ts",
+  prepareForDisks: "features/storage/disks/joining-disks.ts",
   canHealWithout: "ceph/placement/healing.ts",
 };
 
 /** The files that change placement on behalf of another file, which must call the gate first. */
 const judgedBy: Readonly<Record<string, string>> = {
-  "features/disks/add-disks.ts": "features/disks/disk-jobs.ts",
-  "features/disks/new-disk-class.ts": "features/disks/joining-disks.ts",
-  "features/disks/osd-removal.ts": "features/disks/disk-removal.ts",
-  "features/members/departures.ts": "features/members/member-removal.ts",
-  "features/failure-domain/executors.ts": "node/member/holder-context.ts",
+  "features/storage/disks/add-disks.ts": "features/storage/disks/disk-jobs.ts",
+  "features/storage/disks/new-disk-class.ts": "features/storage/disks/joining-disks.ts",
+  "features/storage/disks/osd-removal.ts": "features/storage/disks/disk-removal.ts",
+  "features/lifecycle/members/departures.ts": "features/lifecycle/members/member-removal.ts",
+  "features/storage/failure-domain/executors.ts": "node/member/holder-context.ts",
 };
 
 const exempt: Readonly<Record<string, string>> = {
   "ceph/command/ceph-client.ts": "sends the commands for its callers",
   "ceph/placement/crush-source-edit.ts": "sends the commands for its callers",
   "control/crush/pool-layout.ts": "sends the commands for its callers",
-  "features/pools/pool-target.ts": "sends the commands for its callers",
+  "features/storage/pools/pool-target.ts": "sends the commands for its callers",
   "control/monitors/first-settings.ts": "runs on new monitors, and changes no pool",
-  "features/pools/new-storage.ts":
+  "features/storage/pools/new-storage.ts":
     "adds pools, which have no protection to lose; `checkStorage` predicts them",
-  "features/adopt/take-over.ts": "records the racks that the CRUSH map has already",
+  "features/lifecycle/adopt/take-over.ts": "records the racks that the CRUSH map has already",
   ...Object.fromEntries(
     [
       "members/bootstrap",
       "members/bootstrap-formed",
       "members/token-join",
-      "placement/bootstrap-ceph",
+      "roles/bootstrap-ceph",
       "adopt/adoption",
     ].map((file) => [
-      `features/${file}.ts`,
+      `features/lifecycle/${file}.ts`,
       "gives a node its zone at its admission, which never waits for a prediction",
     ]),
   ),
-  "features/disks/former-host.ts": "is a recovery, which never waits for a prediction",
+  "features/storage/disks/former-host.ts": "is a recovery, which never waits for a prediction",
 };
 
 function callsGate(file: string): boolean {

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, it } from "vitest";
 import { features } from "../../src/features/features.ts";
+import { restartParams } from "../../src/features/lifecycle/upgrade/contract.ts";
 import { list } from "../../src/features/list.ts";
-import { restartParams } from "../../src/features/upgrade/contract.ts";
 import { registeredKinds } from "./control/registered.ts";
 
 const source = resolve(import.meta.dirname, "../../src");
@@ -19,14 +19,15 @@ const exceptions: Readonly<Record<string, string>> = {
   "control/services/virtual-addresses.ts": "a key of the local store keeps its released name",
   "errors/codes.ts": "it lists the error codes of all features",
   "features/list.ts": "it lists all features",
-  "features/panels/panels.ts": "nfs is the name of one of Ceph's manager modules",
-  "features/placement/": "MicroCeph's placement API has a field for each of its services",
-  "features/shares/": "a share is offered by SMB and NFS",
-  "features/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
-  "features/snapshots/restore-plan.ts": "it asks the SMB gateway which files are open",
-  "features/users/feature.ts": "it waits until the SMB gateway has applied a change",
-  "features/ui/": "the web page is a client of every feature",
-  "features/upgrade/contract.ts": "the released routes list the services that can be restarted",
+  "features/cluster/mgr-modules/panels.ts": "nfs is the name of one of Ceph's manager modules",
+  "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
+  "features/access/shares/": "a share is offered by SMB and NFS",
+  "features/protection/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
+  "features/protection/snapshots/restore-plan.ts": "it asks the SMB gateway which files are open",
+  "features/access/users/feature.ts": "it waits until the SMB gateway has applied a change",
+  "features/admin/page-server/": "it lists the routes that the web page may call",
+  "web/": "the web page is a client of every feature",
+  "features/lifecycle/upgrade/contract.ts": "the released routes list the services that can be restarted",
   "process/programs.ts": "the AppArmor profile is generated from this list of binaries",
 };
 

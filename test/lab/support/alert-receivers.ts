@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { run } from "../../../scripts/lab/run.ts";
-import type { Message } from "../../../src/features/alerts/message.ts";
+import type { Message } from "../../../src/features/monitoring/alerts/message.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

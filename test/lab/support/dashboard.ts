@@ -2,7 +2,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Browser, Page, Request, Response } from "playwright-core";
 import { checkout } from "../../../scripts/lab/layout.ts";
-import type { PanelReport } from "../../../src/features/panels/contract.ts";
+import type { PanelReport } from "../../../src/features/cluster/mgr-modules/contract.ts";
 import { picture, visit } from "./browser.ts";
 import type { LabCluster } from "./cluster.ts";
 

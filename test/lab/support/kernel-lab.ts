@@ -8,7 +8,7 @@ import { run } from "../../../scripts/lab/run.ts";
 import type { CephRelease } from "../../../scripts/lab/trees.ts";
 import type { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
 import type { ImageRecipe } from "../../../scripts/vm/image.ts";
-import type { Connection } from "../../../src/features/connect/contract.ts";
+import type { Connection } from "../../../src/features/access/connect/contract.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { trio } from "./healthy-trio.ts";
 import { KernelWorkload } from "./kernel-workload.ts";

@@ -15,7 +15,7 @@ import type { CephRelease } from "../../../scripts/lab/trees.ts";
 import type { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
 import type { ImageRecipe } from "../../../scripts/vm/image.ts";
 import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
-import type { StatusReport } from "../../../src/features/status/contract.ts";
+import type { StatusReport } from "../../../src/features/monitoring/status/contract.ts";
 
 export interface WaitOptions {
   readonly deadlineMs: number;

@@ -1,4 +1,4 @@
-import type { ReplicatedPool } from "../../../src/features/replication/contract.ts";
+import type { ReplicatedPool } from "../../../src/features/protection/replication/contract.ts";
 import { type LabCluster, minutes } from "./cluster.ts";
 
 /** Each site is a cluster of one host. */

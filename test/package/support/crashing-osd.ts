@@ -10,7 +10,7 @@ import type { DaemonDeps } from "../../../src/ceph/daemons/deps.ts";
 import { reportOsds } from "../../../src/ceph/daemons/osd-control.ts";
 import { ProcessRunner } from "../../../src/ceph/runner/process-runner.ts";
 import { startInSystemd } from "../../../src/ceph/runner/start-supervisor.ts";
-import { OsdWatch } from "../../../src/features/recovery/osd-watch.ts";
+import { OsdWatch } from "../../../src/features/lifecycle/recovery/osd-watch.ts";
 
 async function main(script: string): Promise<void> {
   const paths = cephPaths("/var/lib/microceph");

@@ -11,8 +11,8 @@ import { contributeMaps, type GatherMaps } from "../../../src/control/monitors/r
 import { purgedOsds } from "../../../src/control/purged-osds.ts";
 import { cephSteps, cephUndo } from "../../../src/control/steps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { addDisks } from "../../../src/features/disks/add-disks.ts";
-import { replaceInTurn } from "../../../src/features/disks/disk-replacement.ts";
+import { addDisks } from "../../../src/features/storage/disks/add-disks.ts";
+import { replaceInTurn } from "../../../src/features/storage/disks/disk-replacement.ts";
 import { type Handle, handle, type PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { addressIn } from "../../../src/node/interface-facts.ts";

@@ -1,8 +1,8 @@
 // Histories that once cost a cluster its protection. The generator reaches each of them only now and then.
 import { expect, it } from "vitest";
-import type { Capacity } from "../../../src/features/capacity/contract.ts";
-import { diskList, diskListText } from "../../../src/features/disks/disk-lists.ts";
-import type { ZoneReply } from "../../../src/features/failure-domain/contract.ts";
+import type { Capacity } from "../../../src/features/storage/capacity/contract.ts";
+import { diskList, diskListText } from "../../../src/features/storage/disks/disk-lists.ts";
+import type { ZoneReply } from "../../../src/features/storage/failure-domain/contract.ts";
 import { checkShortfallIsReported, shortfalls } from "../../life/checks.ts";
 import { live, type Step } from "../../life/life.ts";
 import { type DiskTraits, Owner } from "../../life/owner.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { KindRegistry } from "../../../src/control/services/registry.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { recoverJob } from "../../../src/features/recovery/recovery.ts";
+import { recoverJob } from "../../../src/features/lifecycle/recovery/recovery.ts";
 import { handle } from "../../../src/ids/ids.ts";
 import { verifyWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
 import type { Daemon } from "../../../src/node/daemon.ts";

@@ -3,7 +3,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { managerRoutes } from "../../../src/ceph/orchestrator/manager-routes.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { pageCalls } from "../../../src/features/ui/page-calls.ts";
+import { pageCalls } from "../../../src/features/admin/page-server/page-calls.ts";
 import { microcephRows } from "../../support/microceph-page.ts";
 import { microceph, TestIo } from "../cli/run-in-process.ts";
 import { type RawReply, type RunningServer, raw, runServer } from "./running-server.ts";

@@ -303,7 +303,7 @@ describe("what other nodes say cannot draw on the terminal", async () => {
       (name) => `cli/${name}`,
     );
     const source = resolve(import.meta.dirname, "../../../src");
-    const others = globSync(["cli/**", "features/*/*command*"], { cwd: source }).filter(
+    const others = globSync(["cli/**", "features/*/*/*command*"], { cwd: source }).filter(
       (name) =>
         name.endsWith(".ts") &&
         !may.includes(name) &&

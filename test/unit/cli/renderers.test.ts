@@ -4,20 +4,23 @@ import { coloured, paintFor, plain } from "../../../src/cli/render/paint.ts";
 import { printable, printableData, printableJson } from "../../../src/cli/render/sanitize.ts";
 import { borderedTable, compactTable, csvTable, fitted } from "../../../src/cli/render/table.ts";
 import { ago, bytes, duration, left, naturally, serviceOrder } from "../../../src/cli/render/words.ts";
+import { eventLine } from "../../../src/features/cluster/events/event-line.ts";
+import { admissionText } from "../../../src/features/cluster/mesh/admission-text.ts";
+import { meshStatusText, referenceOf } from "../../../src/features/cluster/mesh/status-text.ts";
+import { clusterTable } from "../../../src/features/lifecycle/members/member-table.ts";
+import type { StatusReport } from "../../../src/features/monitoring/status/contract.ts";
+import {
+  deploymentSummary,
+  healthSummary,
+} from "../../../src/features/monitoring/status/deployment-summary.ts";
+import { statusOverview } from "../../../src/features/monitoring/status/overview.ts";
 import {
   diskList,
   diskListText,
   diskReportTable,
   dryRunData,
   dryRunText,
-} from "../../../src/features/disks/disk-lists.ts";
-import { eventLine } from "../../../src/features/events/event-line.ts";
-import { clusterTable } from "../../../src/features/members/member-table.ts";
-import { admissionText } from "../../../src/features/mesh/admission-text.ts";
-import { meshStatusText, referenceOf } from "../../../src/features/mesh/status-text.ts";
-import type { StatusReport } from "../../../src/features/status/contract.ts";
-import { deploymentSummary, healthSummary } from "../../../src/features/status/deployment-summary.ts";
-import { statusOverview } from "../../../src/features/status/overview.ts";
+} from "../../../src/features/storage/disks/disk-lists.ts";
 import { at, freshStatus, healthyStatus, ids, inventoryDisk } from "../api/stub-operations.ts";
 
 const healthy = healthyStatus();

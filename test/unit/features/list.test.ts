@@ -7,7 +7,7 @@ import { features } from "../../../src/features/features.ts";
 import { list } from "../../../src/features/list.ts";
 
 const cwd = resolve(import.meta.dirname, "../../../src/features");
-const foldersWith = (file: string): string[] => globSync(`*/${file}`, { cwd }).map(dirname).sort();
+const foldersWith = (file: string): string[] => globSync(`*/*/${file}`, { cwd }).map(dirname).sort();
 const served = Object.entries(list).flatMap(([folder, { api }]) =>
   api === null ? [] : { folder, names: Object.keys(api.routes).sort() },
 );

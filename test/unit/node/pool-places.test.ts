@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { checkGatewayCapacity } from "../../../src/features/s3/gateway-pools.ts";
+import { checkGatewayCapacity } from "../../../src/features/access/s3/gateway-pools.ts";
 import { fittingGroups, type WantedPools } from "../../../src/node/pool-places.ts";
 
 interface Facts {

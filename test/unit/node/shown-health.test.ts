@@ -1,9 +1,16 @@
 import { expect, it } from "vitest";
 import type { CephHealth } from "../../../src/api/contract/health.ts";
-import { deriveIncidents } from "../../../src/features/incidents/derive.ts";
-import { warning } from "../../../src/features/status/condition.ts";
+import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
+import { warning } from "../../../src/features/monitoring/status/condition.ts";
 import { shownHealth } from "../../../src/node/shown-health.ts";
-import { type Change, condition, disk, factsAfter, quorumLost, set } from "../features/incidents/scenario.ts";
+import {
+  type Change,
+  condition,
+  disk,
+  factsAfter,
+  quorumLost,
+  set,
+} from "../features/monitoring/incidents/scenario.ts";
 
 it.each([
   ["HEALTH_OK", "LINK_BROKEN", "HEALTH_WARN", ["LINK_BROKEN"]],

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { deriveIncidents } from "../../../src/features/incidents/derive.ts";
+import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
 import { stayCalm } from "../../soak/calm.ts";
 import { drawFaults, faultNames } from "../../soak/faults.ts";
 import { contentOf, Ledger, longestGap } from "../../soak/ledger.ts";
 import { Random } from "../../support/virtual-time.ts";
-import { factsAfter, hostDead } from "../features/incidents/scenario.ts";
+import { factsAfter, hostDead } from "../features/monitoring/incidents/scenario.ts";
 
 describe("the soak's ledger", () => {
   /** Versions 1 and 2 of block 0 were acknowledged; 3 got no answer. */

@@ -4,8 +4,8 @@ import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
 import { configText } from "../../../../src/ceph/config/config-text.ts";
 import { addressVector, monitorAddressVector } from "../../../../src/ceph/config/monitor-address.ts";
 import { rebuildBody, renumberBody } from "../../../../src/control/decisions.ts";
-import { haproxyConfig, keepalivedConfig } from "../../../../src/features/ingress/daemon-config.ts";
-import { ganeshaConfig, type NfsExport } from "../../../../src/features/nfs/ganesha-config.ts";
+import { haproxyConfig, keepalivedConfig } from "../../../../src/features/access/ingress/daemon-config.ts";
+import { ganeshaConfig, type NfsExport } from "../../../../src/features/access/nfs/ganesha-config.ts";
 import { isEndpoint } from "../../../../src/ids/address.ts";
 import { fsid, handle } from "../../../../src/ids/ids.ts";
 

@@ -12,7 +12,7 @@ import type { PlannerDeps } from "../../../../src/control/engine/planner-deps.ts
 import { cephPlanners } from "../../../../src/control/monitors/ceph-planner.ts";
 import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { crushOptions } from "../../../../src/features/failure-domain/planner.ts";
+import { crushOptions } from "../../../../src/features/storage/failure-domain/planner.ts";
 import { entryId, handle, osdId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../../src/state/document/cluster-document.ts";

@@ -5,7 +5,7 @@ import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { metadataServerKind } from "../../../../src/control/services/core-kinds.ts";
 import type { LocalDaemon } from "../../../../src/control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { imageMirrorKind } from "../../../../src/features/replication/kinds.ts";
+import { imageMirrorKind } from "../../../../src/features/protection/replication/kinds.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 import { type FakeNode, fakeNode } from "../../ceph/daemons/fake-node.ts";
 import { registeredKinds } from "../registered.ts";

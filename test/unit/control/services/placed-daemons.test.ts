@@ -5,8 +5,8 @@ import {
   deployedDaemons,
   placedDaemons,
 } from "../../../../src/control/services/placed-daemons.ts";
-import { nfsKind } from "../../../../src/features/nfs/kind.ts";
-import { identitiesInUse } from "../../../../src/features/nfs/placement.ts";
+import { nfsKind } from "../../../../src/features/access/nfs/kind.ts";
+import { identitiesInUse } from "../../../../src/features/access/nfs/placement.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Entry, EntryState } from "../../../../src/state/journal/types.ts";

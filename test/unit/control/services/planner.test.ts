@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import type { PlannerDeps } from "../../../../src/control/engine/planner-deps.ts";
 import { servicePlanner } from "../../../../src/control/services/planner.ts";
-import { ingressKind } from "../../../../src/features/ingress/kind.ts";
+import { ingressKind } from "../../../../src/features/access/ingress/kind.ts";
 import { addressIn } from "../../../../src/node/interface-facts.ts";
 import { registeredKinds } from "../registered.ts";
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { configureIngress } from "../../../../src/features/ingress/configure-ingress.ts";
-import { nfsKind } from "../../../../src/features/nfs/kind.ts";
+import { configureIngress } from "../../../../src/features/access/ingress/configure-ingress.ts";
+import { nfsKind } from "../../../../src/features/access/nfs/kind.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";

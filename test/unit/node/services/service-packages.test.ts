@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { ingressKind } from "../../../../src/features/ingress/kind.ts";
-import { s3Kind } from "../../../../src/features/s3/kind.ts";
+import { ingressKind } from "../../../../src/features/access/ingress/kind.ts";
+import { s3Kind } from "../../../../src/features/access/s3/kind.ts";
 import { assertInstalled, missingPackages } from "../../../../src/node/services/service-packages.ts";
 import { registeredKinds } from "../../control/registered.ts";
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { documentConditions } from "../../../../src/features/status/document-conditions.ts";
+import { documentConditions } from "../../../../src/features/monitoring/status/document-conditions.ts";
 import { clusterId, type PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { DocumentSync } from "../../../../src/state/document/document-sync.ts";

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { feature as sharesFeature } from "../../../../src/features/access/shares/feature.ts";
+import { alignExports } from "../../../../src/features/access/shares/share-exports.ts";
 import { features } from "../../../../src/features/features.ts";
-import { feature as sharesFeature } from "../../../../src/features/shares/feature.ts";
-import { alignExports } from "../../../../src/features/shares/share-exports.ts";
 import { declarationsOf } from "../../../../src/node/feature.ts";
 import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
-import { sampleShare } from "../../features/shares/samples.ts";
+import { sampleShare } from "../../features/access/shares/samples.ts";
 import { convert, peer, synchronise, type TestNode, TestNodes } from "./fixture.ts";
 import { type Sample, sampleExport, samples } from "./merge-samples.ts";
 

@@ -1,10 +1,11 @@
 // One value of each kind of entry, and the edits that an owner can make to it.
-import { defaultPlan } from "../../../../src/features/data-backup/stored-targets.ts";
-import { clientListsOf, withClientLists } from "../../../../src/features/shares/client-lists.ts";
-import type { Share } from "../../../../src/features/shares/share-schema.ts";
-import { servedShares } from "../../../../src/features/smb/served.ts";
+
+import { clientListsOf, withClientLists } from "../../../../src/features/access/shares/client-lists.ts";
+import type { Share } from "../../../../src/features/access/shares/share-schema.ts";
+import { servedShares } from "../../../../src/features/access/smb/served.ts";
+import { defaultPlan } from "../../../../src/features/protection/backup/stored-targets.ts";
 import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
-import { alice, sampleShare } from "../../features/shares/samples.ts";
+import { alice, sampleShare } from "../../features/access/shares/samples.ts";
 import { peer } from "./fixture.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: one table holds the JSON values of all kinds, and the document checks each against its schema

@@ -1,0 +1,146 @@
+import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
+import { ciphersOf } from "../../../ceph/command/ciphers.ts";
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import { readEncryption } from "../../../ceph/command/network-encryption.ts";
+import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { tolerate } from "../../../ceph/command/words.ts";
+import { cephKeyKind } from "../../../ceph/config/keyring.ts";
+import { olderKind } from "../../../ceph/plan/key-renewal.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Handler } from "../../../node/feature.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { accessOf } from "../../../node/runtime-of.ts";
+import { connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
+import { createClientKey, removeClientKey } from "../../cluster/config/older-keys.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
+import { capabilitiesFor } from "./capabilities.ts";
+import { clientRow, monitorFacts } from "./client-monitors.ts";
+import { hostsOf, monitorList } from "./monitor-list.ts";
+import { provideStorage } from "./provide-storage.ts";
+import { type ClientRecord, clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts";
+import { setupScript, undoScript } from "./setup/scripts.ts";
+import { exposureText } from "./share-access.ts";
+import { narrows, pathOf } from "./storage-plan.ts";
+
+const callMs = 60_000;
+const refreshMs = 3_000;
+
+const authEntries = z.tuple([z.object({ key: z.string(), caps: z.record(z.string(), z.string()) })]);
+
+async function findUser(
+  ceph: CephCommands,
+  entity: string,
+  call: CallOptions,
+): Promise<z.output<typeof authEntries>[0] | undefined> {
+  const answer = await ceph.run(["auth", "get", entity], call).catch(tolerate("ENOENT"));
+  return answer === undefined ? undefined : parseAnswer("auth get", authEntries, answer)[0];
+}
+
+/**
+ * The order is storage, record, key. A key without a record therefore belongs to somebody else, and a run that was
+ * interrupted completes when it is repeated. A key is narrowed before its record says so.
+ */
+export const connectClient: Handler<"connectClient"> = async (request, { cluster, ceph, signal }) => {
+  const { kind, name } = request;
+  const call = { deadlineMs: callMs, signal };
+  const entity = entityOf(name);
+  const user = await findUser(ceph, entity, call);
+  const previous = clientRecords(cluster).find((record) => record.name === name);
+  if (user !== undefined && previous === undefined) {
+    throw new MicrocephError(
+      "NAME_TAKEN",
+      `Ceph already has a user ${entity} that microceph connect did not create`,
+      { hint: "Choose another name for the client." },
+    );
+  }
+  const older = user === undefined ? !request.newer_key : cephKeyKind(user.key) === olderKind;
+  if (request.newer_key && (await ciphersOf(ceph, call)) === null) {
+    throw new MicrocephError(
+      "USAGE",
+      "this cluster's Ceph does not support the newer key type; omit --newer-key",
+    );
+  }
+  if (request.newer_key && older) {
+    throw new MicrocephError(
+      "USAGE",
+      `${name} already has a key of the older type (aes), and \`microceph connect\` never replaces an existing key`,
+      { hint: `Run \`microceph client rekey ${entity}\` first, or omit \`--newer-key\`.` },
+    );
+  }
+
+  const replaced = narrows(request, previous) ? previous : undefined;
+  if (replaced !== undefined) await refuseConnected(cluster, name, "Without its present files", "", signal);
+
+  const { storage, grants, notes } = await provideStorage(cluster, request, previous, call);
+  // A client's record is compared with the known pools, so a new pool must be known first.
+  if (previous === undefined && storage.pool !== null) await cluster.cephView.renewed(refreshMs);
+  const caps = capabilitiesFor(kind, grants);
+  const { fsid, monitors } = await ceph.monMap(call);
+  const endpoints = monitorList({ ...monitorFacts(cluster), monitors });
+  const mode = await readEncryption(ceph, call);
+  const encryption = mode === "custom" ? "off" : mode;
+  const addresses = [...new Set(endpoints.flatMap(hostsOf))];
+  const chosen = request.fs !== undefined || previous?.chosen === true;
+  const record = { name, kind, ...storage, addresses, ...(chosen && { chosen }) };
+  // The record keeps its old addresses until the script exists, so that a failed run does not clear a warning.
+  if (previous === undefined) saveRecord(cluster, record);
+  const key = await createClientKey(cluster, { entity, caps, older }, call);
+  if (previous !== undefined && !isDeepStrictEqual(previous, record)) saveRecord(cluster, record);
+  const shares = sharesOf(cluster.document.view().services);
+  const exposure = exposureText(record, shares);
+  return {
+    ...clientRow(record, monitors, shares),
+    fsid,
+    key,
+    older_key: cephKeyKind(key) === olderKind,
+    caps,
+    notes: [
+      ...notes,
+      ...(replaced ? formerFilesNotes(replaced, record) : []),
+      ...(exposure === null ? [] : [`Warning: ${exposure}`]),
+    ],
+    script: setupScript({ ...record, fsid, key, endpoints, encryption }),
+  };
+};
+
+function formerFilesNotes(before: ClientRecord, after: ClientRecord): string[] {
+  if (before.fs === after.fs && before.folder === after.folder) return [];
+  return [
+    `${before.name} can no longer use ${pathOf(before)} in the file system ${before.fs}. The files there are kept.`,
+    `If the client still has its earlier setup, first paste the output of \`microceph connect remove ${before.name} --dry-run\` there.`,
+  ];
+}
+
+/** Throws CLIENT_CONNECTED. */
+async function refuseConnected(
+  cluster: MemberContext,
+  name: string,
+  loss: string,
+  alternative: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const use = describeUse(await connectedClients(cluster, signal), entityOf(name));
+  if (use === null) return;
+  throw new MicrocephError("CLIENT_CONNECTED", `${use} ${loss}, ${name} could lose unwritten data`, {
+    hint: `Paste the output of \`microceph connect remove ${name} --dry-run\` on the client first${alternative}.`,
+  });
+}
+
+/** The key is removed before the record, so an interrupted run never leaves a key that nobody lists. */
+export const disconnectClient: Handler<"disconnectClient"> = async (request, { cluster, signal }) => {
+  const { name } = request;
+  const record = clientRecords(cluster).find((one) => one.name === name);
+  if (record === undefined) {
+    throw new MicrocephError("NOT_FOUND", `no client is named ${name}`, {
+      hint: "Run `microceph connect list` to see the clients.",
+    });
+  }
+  const script = undoScript({ ...record, fsid: accessOf(cluster).fsid });
+  if (request.dry_run) return { name, removed: false, script };
+  const call = { deadlineMs: callMs, signal };
+  if (!request.force) await refuseConnected(cluster, name, "Without its key", ", or add `--force`", signal);
+  await removeClientKey(cluster, entityOf(name), call);
+  deleteRecord(cluster, name);
+  return { name, removed: true, script };
+};

@@ -1,0 +1,60 @@
+import { type AdminPaths, runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { pathOf } from "./storage-plan.ts";
+
+// Only the metadata servers know paths. The OSDs can tell a folder's data from the rest of the file system only if that
+// data is in a RADOS namespace of its own.
+
+interface Folder {
+  readonly fs: string;
+  readonly folder: string;
+}
+
+/**
+ * Makes all files of an existing folder go to the folder's own namespace. Idempotent. Throws SHARE_EXPOSED if the folder
+ * already has files elsewhere, PROGRAM_FAILED, DEADLINE_EXCEEDED.
+ */
+export async function isolateFolder(
+  paths: AdminPaths,
+  { fs, folder }: Folder,
+  owner: string | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = pathOf({ folder });
+  const task = {
+    module: "folder_namespace",
+    directory: import.meta.dirname,
+    request: { fs, path, namespace: namespaceOf(folder) },
+    failure: `could not set the layout of ${path} in ${fs}`,
+  };
+  if ((await runOnAdminMount(paths, task, { signal })) !== "done")
+    throw unconfinableFolder({ fs, folder }, owner);
+}
+
+/** @param owner the client whose confined key already names the folder. A restore has then replaced that folder. */
+export function unconfinableFolder({ fs, folder }: Folder, owner: string | undefined): MicrocephError {
+  const path = pathOf({ folder });
+  const data = { fs, folder };
+  if (owner === undefined) {
+    return new MicrocephError(
+      "SHARE_EXPOSED",
+      `the folder ${path} already has files, and a key that can read them could also read the data of every share in the file system ${fs}`,
+      {
+        hint: `Choose a new folder with --folder. To give a new client this folder and the shares' data, add \`--fs ${fs} --folder ${folder}\` and omit --narrow.`,
+        data,
+      },
+    );
+  }
+  return new MicrocephError(
+    "SHARE_EXPOSED",
+    `the key of ${owner} cannot read the files in ${path}, because that folder was replaced, for example by a restore`,
+    {
+      hint: `Run \`microceph connect remove ${owner}\`, which keeps the files. Then connect ${owner} again with \`--fs ${fs} --folder ${folder}\`, which also gives its key the data of the shares in ${fs}, or with a new --folder into which you copy the files.`,
+      data,
+    },
+  );
+}
+
+export function namespaceOf(folder: string): string {
+  return `folder.${folder}`;
+}

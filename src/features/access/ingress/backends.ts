@@ -1,0 +1,55 @@
+import { panelPorts, panels } from "../../../ceph/plan/panels.ts";
+import type { ClusterState } from "../../../control/services/daemon-kind.ts";
+import { type PlacedDaemon, placedDaemons } from "../../../control/services/placed-daemons.ts";
+import { desiredSpec } from "../../../control/services/service-kind.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { nfsRanks } from "../nfs/ranks.ts";
+import { isBehindVirtualIp } from "../nfs/spec.ts";
+import { s3Kind } from "../s3/kind.ts";
+import type { Backend, Front } from "./daemon-config.ts";
+
+/** What haproxy forwards to: the deployed gateways, and the managers if they serve the dashboard or Prometheus. */
+export function frontOf({ services, entries, virtualIp, addressOf }: ClusterState): Front {
+  const isFronted = (service: string): boolean => virtualIp?.services.includes(service) ?? true;
+  const servesNfs = isBehindVirtualIp(virtualIp);
+  const managerPorts = isFronted("dashboard") ? panelPorts(services) : {};
+
+  function backendsOf({ type, handle, body }: PlacedDaemon): Backend[] {
+    const address = addressOf(handle);
+    if (address === null) return [];
+    if (type === s3Kind.type && isFronted(type)) {
+      const { port, tls } = s3Kind.config.parse(body);
+      return [{ handle, address, port, tlsPort: tls?.port ?? null }];
+    }
+    if (type === nfsKind.type && servesNfs) {
+      const { bind, port, rank = null } = nfsKind.config.parse(body);
+      return rank === null ? [] : [{ handle, address: bind ?? address, port, tlsPort: null, rank }];
+    }
+    if (type !== "mgr") return [];
+    return panels.flatMap((panel) => {
+      const port = managerPorts[panel];
+      if (port === undefined) return [];
+      return {
+        handle,
+        address,
+        ...(panel === "prometheus" ? { port, tlsPort: null } : { port: null, tlsPort: port }),
+        panel,
+      };
+    });
+  }
+
+  const placed = placedDaemons(entries);
+  const backends = placed.flatMap(backendsOf);
+  const nfs = desiredSpec(nfsKind, services);
+  const nfsCount = nfs === null ? 0 : Math.max(nfs.count, nfs.targets.length);
+  const hasTls = placed.some(
+    ({ type, body }) => type === s3Kind.type && s3Kind.config.parse(body).tls !== undefined,
+  );
+  return {
+    backends,
+    s3: isFronted(s3Kind.type),
+    ranks: servesNfs ? nfsRanks(new Set(backends.flatMap(({ rank }) => rank ?? [])), nfsCount) : [],
+    // Only the common certificate is used, because a gateway's own certificate may not cover the virtual IP.
+    certificate: hasTls ? (desiredSpec(s3Kind, services)?.tls?.certificate ?? null) : null,
+  };
+}

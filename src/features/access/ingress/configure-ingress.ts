@@ -1,0 +1,123 @@
+import type { Shape } from "../../../api/contract/shape.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { canonicalAddress } from "../../../ids/address.ts";
+import { addressIn } from "../../../node/interface-facts.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { ClusterDeps } from "../../../node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
+import type { FollowedService } from "../../../node/services/follow-service.ts";
+import { specOf } from "../../../node/services/placed-report.ts";
+import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { clustersById } from "../nfs/nfs-clusters.ts";
+import { defaultNfsPort, refuseVirtualPort } from "../nfs/spec.ts";
+import { exportsOf, refuseHiddenClients } from "../nfs/stored-exports.ts";
+import { defaultPort, defaultTlsPort } from "../s3/spec.ts";
+import { assertAddressUnused } from "./address-use.ts";
+import type { enableIngressRequest } from "./contract.ts";
+import { ingressKind } from "./kind.ts";
+import { parseVirtualIp } from "./parse-virtual-ip.ts";
+import { defaultHolders, type IngressSpec, ingressPorts } from "./spec.ts";
+import { suggestAddress } from "./suggest-address.ts";
+
+/** Writes the desired state of the ingress. Throws NOT_FOUND, USAGE, ADDRESS_IN_USE, NFS_CLIENTS_HIDDEN. */
+export async function configureIngress(
+  daemon: NodeContext,
+  request: Shape<typeof enableIngressRequest>,
+  signal: AbortSignal,
+): Promise<FollowedService> {
+  return putSpec(runtimeOf(daemon), ingressKind, await checkIngress(daemon, request, signal));
+}
+
+/** The configured virtual IP, or else an address that could become one. */
+export async function suggestVirtualIp(
+  cluster: KnowsMembers & KnowsAddresses & { readonly deps: Pick<ClusterDeps, "interfaces"> },
+  signal: AbortSignal,
+): Promise<{ current: string | null; suggestion: string | null }> {
+  const current = specOf(cluster, ingressKind)?.vip ?? null;
+  if (current !== null) return { current, suggestion: null };
+  const suggestion = await suggestAddress({
+    interfaces: cluster.deps.interfaces(),
+    members: namedMembers(cluster).map(({ id }) => cluster.addressesOf(id)),
+    assertUnused: (address) => assertAddressUnused(address, signal),
+  });
+  return { current, suggestion };
+}
+
+/** The desired state of the ingress after a request. It changes nothing, and throws what `configureIngress` throws. */
+export async function checkIngress(
+  daemon: NodeContext,
+  request: Shape<typeof enableIngressRequest>,
+  signal: AbortSignal,
+): Promise<IngressSpec> {
+  const cluster = runtimeOf(daemon);
+  const before = specOf(cluster, ingressKind);
+  const networks = [
+    ...cluster.deps.interfaces().map(({ cidr }) => cidr),
+    cluster.publicNetwork() ?? [],
+  ].flat();
+  const { vip, prefix } = parseVirtualIp(request.vip, before, networks);
+  // Without targets or a count, the ingress is placed automatically rather than on this node.
+  const targets = targetsOf(cluster, request, { targets: before?.targets ?? [], count: defaultHolders });
+  const port = request.port ?? before?.port ?? defaultPort;
+  const tlsPort = request.ssl_port ?? before?.tlsPort ?? defaultTlsPort;
+  const { fronts, nfsPort: requestedNfsPort } = frontsOf(request, before);
+  // A gateway that follows the virtual IP is reached there without haproxy.
+  const nfsPort = specOf(cluster, nfsKind)?.followsVip ? undefined : requestedNfsPort;
+  refuseOwnPorts(daemon, port, tlsPort, nfsPort);
+  if (nfsPort !== undefined) refuseHiddenClients(exportsOf(cluster.document.view().services));
+  const nfs = clustersById(specOf(cluster, nfsKind));
+  if (nfsPort !== undefined && nfs.size > 1) {
+    throw new MicrocephError(
+      "USAGE",
+      `the virtual IP can serve only one NFS cluster, but there are several (${[...nfs.keys()].join(" and ")}); remove all except one with: microceph disable nfs --all --cluster-id ID`,
+    );
+  }
+  for (const one of nfs.values()) refuseVirtualPort(one.port, ingressPorts({ port, tlsPort, nfsPort }));
+  if (nfsPort === port || nfsPort === tlsPort) {
+    throw new MicrocephError("USAGE", `port ${nfsPort} cannot be used for both S3 and NFS`);
+  }
+  if (port === tlsPort)
+    throw new MicrocephError("USAGE", `port ${port} cannot be used for both HTTP and HTTPS`);
+  const members = namedMembers(cluster);
+  const owner = members.find(({ id }) => cluster.addressesOf(id).includes(vip));
+  if (owner !== undefined) {
+    throw new MicrocephError(
+      "ADDRESS_IN_USE",
+      `${vip} is already an address of the member ${owner.name}, so it cannot be the virtual IP`,
+    );
+  }
+  const inNetwork = members.filter(
+    ({ id }) => addressIn(cluster.addressesOf(id), `${vip}/${prefix}`) !== null,
+  );
+  if (inNetwork.length === 0)
+    throw new MicrocephError("USAGE", `no member has an address in the network of ${vip}/${prefix}`);
+  // If the address is unchanged, one of our own hosts answers there.
+  if (before === null || canonicalAddress(before.vip) !== vip) await assertAddressUnused(vip, signal);
+  const count = request.count ?? before?.count ?? (targets.length > 0 ? 0 : defaultHolders);
+  const zone = zoneOf(request.zone, before?.zone);
+  const fronted = {
+    ...(fronts === undefined ? {} : { fronts }),
+    ...(nfsPort === undefined ? {} : { nfsPort }),
+  };
+  return { vip, prefix, port, tlsPort, targets, count, ...zone, ...fronted };
+}
+
+/** The fields of the desired state that say which services the virtual IP serves. */
+function frontsOf(
+  request: Pick<Shape<typeof enableIngressRequest>, "services" | "nfs_port">,
+  before: IngressSpec | null,
+): Pick<IngressSpec, "fronts" | "nfsPort"> {
+  const { services, nfs_port } = request;
+  const nfsPort = nfs_port ?? before?.nfsPort ?? defaultNfsPort;
+  if (services === undefined) {
+    const servesNfs = before?.nfsPort !== undefined;
+    return { fronts: before?.fronts, nfsPort: servesNfs ? nfsPort : undefined };
+  }
+  return {
+    fronts: (["rgw", "dashboard"] as const).filter((one) => services.includes(one)),
+    nfsPort: services.includes("nfs") ? nfsPort : undefined,
+  };
+}

@@ -1,0 +1,280 @@
+import { createHash } from "node:crypto";
+import { isIPv6 } from "node:net";
+import { z } from "zod";
+import { configText, written } from "../../../ceph/config/config-text.ts";
+import type { Panel } from "../../../ceph/plan/panels.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import type { Handle } from "../../../ids/ids.ts";
+import { defaultTlsPort } from "../s3/spec.ts";
+import type { IngressConfig } from "./spec.ts";
+
+export interface Backend {
+  readonly handle: Handle;
+  readonly address: string;
+  readonly port: number | null;
+  readonly tlsPort: number | null;
+  /** Set if the backend is a manager module and not a gateway. The ingress listens on the module's port plus one. */
+  readonly panel?: Panel | undefined;
+  /** Set if the backend is an NFS gateway. The rank identifies the gateway to its clients. */
+  readonly rank?: number | undefined;
+}
+
+/** The name of a network interface. Linux allows more characters, but keepalived could read those as syntax. */
+export const interfaceName = z.string().regex(/^[A-Za-z0-9._@:-]{1,32}$/);
+
+/** The backends behind the virtual IP, and the digest of the certificate with which haproxy terminates TLS. */
+export interface Front {
+  readonly backends: readonly Backend[];
+  readonly certificate: string | null;
+  /** True if the virtual IP serves S3, even while no S3 gateway is deployed. */
+  readonly s3: boolean;
+  /** The NFS ranks over which clients are distributed, including ranks that have no gateway at the moment. */
+  readonly ranks: readonly number[];
+}
+
+export interface IngressPaths {
+  readonly socket: string;
+  readonly pid: string;
+  readonly check: string;
+  /** A file that holds a `PriorityChange`. */
+  readonly precedence: string;
+}
+
+/**
+ * Renders haproxy's configuration. haproxy checks the S3 gateways once a second, and retries a request on another
+ * gateway if the connection is refused.
+ * @param certificate the path of a certificate with its key. If it is null, haproxy passes TLS through to the gateways.
+ * @param dropsRoot whether the workers run as the user nobody
+ */
+export function haproxyConfig(
+  { vip, port, tlsPort = defaultTlsPort, nfsPort }: IngressConfig,
+  { backends, s3, ranks }: Omit<Front, "certificate">,
+  { socket, certificate }: Pick<IngressPaths, "socket"> & { readonly certificate: string | null },
+  dropsRoot: boolean,
+): string {
+  const servers = (portField: "port" | "tlsPort", panel?: Panel): string[] =>
+    backends
+      .filter((one) => one.panel === panel && one.rank === undefined)
+      .sort((a, b) => (a.handle < b.handle ? -1 : 1))
+      .flatMap((one) => {
+        const backendPort = one[portField];
+        return backendPort === null
+          ? []
+          : [`  server ${one.handle} ${endpoint(one.address, backendPort)} check`];
+      });
+  const plain = servers("port");
+  const encrypted = servers("tlsPort");
+  const healthCheck = ["  balance leastconn", "  option httpchk HEAD /"];
+  // A restarting gateway refuses connections, and haproxy retries them on another gateway at once. The gateway
+  // therefore need not be marked down quickly, and two gateways that restart in turn are never down at the same time.
+  const checkTiming = "inter 1s fall 3 rise 1 downinter 200ms";
+  const retry = "  retry-on conn-failure empty-response";
+  const [prometheus] = backends.filter(({ panel }) => panel === "prometheus");
+  const [dashboard] = backends.filter(({ panel }) => panel === "dashboard");
+  const lines = [
+    "# Written by microcephd from the gateways that are placed; changes here are overwritten.",
+    "global",
+    ...(dropsRoot ? ["  user nobody", "  group nogroup"] : []),
+    // A reload passes the listening sockets to the new process, so that no connection is refused during the reload.
+    `  stats socket ${socket} mode 600 level admin expose-fd listeners`,
+    "  log stdout format raw local0 notice",
+    "defaults",
+    "  mode http",
+    "  log global",
+    // A host without power does not refuse connections, so a request waits this long before it goes to another gateway.
+    "  timeout connect 1s",
+    "  timeout check 3s",
+    "  timeout client 10m",
+    "  timeout server 10m",
+    "  option redispatch 1",
+    "  retries 5",
+    ...(s3
+      ? [
+          "frontend s3",
+          // `transparent` lets haproxy bind the virtual IP while another node holds it.
+          `  bind ${endpoint(vip, port)} transparent`,
+          "  default_backend gateways",
+          "backend gateways",
+          ...healthCheck,
+          retry,
+          `  default-server ${checkTiming}`,
+          ...plain,
+        ]
+      : []),
+    ...(encrypted.length === 0
+      ? []
+      : [
+          "frontend s3-tls",
+          ...(certificate === null ? ["  mode tcp"] : []),
+          `  bind ${endpoint(vip, tlsPort)} transparent${certificate === null ? "" : ` ssl crt ${certificate}`}`,
+          "  default_backend gateways-tls",
+          "backend gateways-tls",
+          ...(certificate === null ? ["  mode tcp"] : [retry]),
+          ...healthCheck,
+          // A gateway's certificate covers the names that clients use, so it is not verified. The traffic is still
+          // encrypted.
+          `  default-server ${checkTiming} ${certificate === null ? "check-ssl" : "ssl"} verify none`,
+          ...encrypted,
+        ]),
+    // Only the active manager serves the metrics and the dashboard, so the checks select that manager.
+    ...(prometheus?.port == null
+      ? []
+      : [
+          "frontend prometheus",
+          `  bind ${endpoint(vip, prometheus.port + 1)} transparent`,
+          "  default_backend prometheus",
+          "backend prometheus",
+          "  option httpchk GET /metrics",
+          "  http-check expect string ceph_health_status",
+          "  default-server inter 2s fall 2 rise 1",
+          ...servers("port", "prometheus"),
+        ]),
+    ...(dashboard?.tlsPort == null
+      ? []
+      : [
+          "frontend dashboard",
+          "  mode tcp",
+          `  bind ${endpoint(vip, dashboard.tlsPort + 1)} transparent`,
+          "  default_backend dashboard",
+          "backend dashboard",
+          "  mode tcp",
+          "  option httpchk GET /",
+          "  http-check expect status 200",
+          "  default-server inter 2s fall 2 rise 1 check-ssl verify none",
+          ...servers("tlsPort", "dashboard"),
+        ]),
+    ...(nfsPort === undefined || ranks.length === 0
+      ? []
+      : nfsSections({ vip, port: nfsPort }, ranks, backends)),
+  ];
+  // The running haproxy reports this digest, which shows which configuration it has loaded.
+  lines.splice(2, 0, `  description ${createHash("sha256").update(lines.join("\n")).digest("hex")}`);
+  return configText(lines);
+}
+
+function endpoint(address: string, port: number): string {
+  return hostPort(written("address", address), port);
+}
+
+/** The `description` of a configuration that `haproxyConfig` has rendered. */
+export function descriptionOf(config: string): string | null {
+  return /^ {2}description (\S+)$/m.exec(config)?.[1] ?? null;
+}
+
+/**
+ * The NFS frontend and its backends. Each client is mapped to one rank, because only that gateway knows the client's
+ * open files and locks. The client waits for that gateway and is never sent to another. haproxy closes the connection
+ * to a host that stops responding, so that the client reconnects (RFC 8881, 2.10.13).
+ * A gateway also recognises a client by its source address (`check_clid`), so haproxy connects from the virtual IP on
+ * every node. There are no health checks, because a node that does not hold the virtual IP could not run them.
+ */
+function nfsSections(
+  listener: { readonly vip: string; readonly port: number },
+  ranks: readonly number[],
+  backends: readonly Backend[],
+): string[] {
+  const source = `source ${endpoint(listener.vip, 0)}`;
+  return [
+    "frontend nfs",
+    "  mode tcp",
+    `  bind ${endpoint(listener.vip, listener.port)} transparent`,
+    `  use_backend nfs-%[src,crc32(1),mod(${ranks.length})]`,
+    ...ranks.flatMap((rank, index) => [
+      `backend nfs-${index}`,
+      "  mode tcp",
+      ...backends
+        .filter((one) => one.rank === rank && one.port !== null)
+        .map(
+          ({ handle, address, port }) =>
+            `  server ${handle} ${endpoint(address, port ?? 0)} ${source} tcp-ut 5s`,
+        ),
+    ]),
+  ];
+}
+
+/**
+ * The prefix length with which a node assigns the virtual IP. It is a host prefix, because with a shorter one:
+ * - The virtual IP becomes the source of the node's own connections. In IPv4, that affects destinations that are in the
+ * virtual IP's network but not in the node's. In IPv6 it affects all, unless keepalived marks the address as deprecated
+ * (RFC 6724, rule 3), which it does for a host prefix (vrrp_ipaddress.c).
+ * - Linux removes an IPv4 address together with the primary address of its network, for example when that is renewed.
+ */
+export function heldPrefix(vip: string): number {
+  return isIPv6(vip) ? 128 : 32;
+}
+
+/**
+ * Renders keepalived's configuration. VRRP (RFC 5798) assigns the virtual IP to one of the hosts whose haproxy runs.
+ */
+export function keepalivedConfig(
+  { vip }: Pick<IngressConfig, "vip">,
+  handle: Handle,
+  networkInterface: string,
+  { check, precedence }: Pick<IngressPaths, "check" | "precedence">,
+): string {
+  return configText([
+    "# Written by microcephd; changes here are overwritten.",
+    "global_defs {",
+    `  router_id ${handle}`,
+    // Version 3 allows intervals below one second. The virtual IP moves after three missed advertisements.
+    "  vrrp_version 3",
+    "  script_user root",
+    "  enable_script_security",
+    "}",
+    "vrrp_script haproxy {",
+    `  script "${check}"`,
+    "  interval 1",
+    "  fall 2",
+    "  rise 1",
+    "}",
+    // keepalived adds the file's value times the weight to the priority, within 1 to 254. Below -253, it stops.
+    "track_file precedence {",
+    `  file "${precedence}"`,
+    "  weight 200",
+    "}",
+    "vrrp_instance s3 {",
+    // The virtual IP moves when the node that holds it fails, but not when another node comes back.
+    "  state BACKUP",
+    "  nopreempt",
+    `  interface ${interfaceName.parse(networkInterface)}`,
+    `  virtual_router_id ${routerId(vip)}`,
+    `  priority ${priority(handle)}`,
+    "  advert_int 0.5",
+    // Clients that have learned the hardware address of a host that held the address briefly are corrected.
+    "  garp_master_refresh 5",
+    ...(isIPv6(vip) ? ["  native_ipv6"] : []),
+    "  virtual_ipaddress {",
+    `    ${written("address", vip)}/${heldPrefix(vip)}`,
+    "  }",
+    "  track_script {",
+    "    haproxy",
+    "  }",
+    "  track_file {",
+    "    precedence",
+    "  }",
+    "}",
+  ]);
+}
+
+/**
+ * A script that exits with 0 while haproxy's master runs. It uses the shell's built-in `kill`, because the binary may
+ * not be installed.
+ */
+export function checkScript({ pid }: Pick<IngressPaths, "pid">): string {
+  return `#!/bin/sh\nkill -0 "$(cat '${pid}')"\n`;
+}
+
+const byteOf = (text: string): number => createHash("sha256").update(text).digest()[0] ?? 0;
+
+/**
+ * The VRRP router ID, from 1 to 255. All nodes of one virtual IP get the same ID, and it rarely collides with another
+ * router's.
+ */
+function routerId(vip: string): number {
+  return (byteOf(vip) % 255) + 1;
+}
+
+/** The VRRP priority, from 50 to 200. If two priorities are equal, VRRP prefers the host with the higher address. */
+function priority(handle: Handle): number {
+  return 50 + (byteOf(handle) % 151);
+}

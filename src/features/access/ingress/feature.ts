@@ -1,0 +1,26 @@
+import type { Feature } from "../../../node/feature.ts";
+import { placedReport } from "../../../node/services/placed-report.ts";
+import { disablePlaced } from "../../../node/services/placed-services.ts";
+import { serviceJob } from "../../../node/services/service-job.ts";
+import { assertPackages } from "../../../node/services/service-packages.ts";
+import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
+import { ingressEndpoints } from "./contract.ts";
+import { ingressKind } from "./kind.ts";
+import { ingressUpkeep } from "./upkeep.ts";
+
+/** The virtual IP in front of the gateways. */
+export const feature: Feature<typeof ingressEndpoints> = {
+  endpoints: ingressEndpoints,
+  services: [ingressKind],
+  upkeep: ingressUpkeep,
+  handlers: {
+    ingress: (_, { cluster }) => placedReport(cluster, ingressKind),
+    suggestVirtualIp: (_, { cluster, signal }) => suggestVirtualIp(cluster, signal),
+    enableIngress: async (request, { cluster, daemon, signal, start }) => {
+      await assertPackages(cluster, ingressKind, request, signal);
+      return start(serviceJob, await configureIngress(daemon, request, signal));
+    },
+    disableIngress: (request, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, ingressKind, request)),
+  },
+};

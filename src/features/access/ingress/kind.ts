@@ -1,0 +1,92 @@
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
+import {
+  desiredSpec,
+  type PlacementRound,
+  type ServiceKind,
+} from "../../../control/services/service-kind.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import type { Handle } from "../../../ids/ids.ts";
+import { s3Kind } from "../s3/kind.ts";
+import { defaultTlsPort, portsOf } from "../s3/spec.ts";
+import { LocalIngress } from "./local-ingress.ts";
+import {
+  defaultHolders,
+  type IngressConfig,
+  type IngressSpec,
+  ingressConfig,
+  ingressFingerprint,
+  ingressPorts,
+  ingressSpec,
+} from "./spec.ts";
+
+/** haproxy in front of the gateways, at a virtual IP that keepalived moves between hosts. */
+export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> = {
+  type: "ingress",
+  title: "ingress",
+  outage: "Nothing answers at the virtual IP.",
+  spec: ingressSpec,
+  linkedProperties: { "virtual IP": ["vip", "prefix"], ports: ["port", "tlsPort", "nfsPort"] },
+  config: ingressConfig,
+  packages: [{ name: "haproxy" }, { name: "keepalived" }],
+  defaultCount: defaultHolders,
+  extraUnits: ["ingress-vip"],
+  memoryBytes: () => 64 * 2 ** 20,
+  cephx: null,
+  fingerprint: ingressFingerprint,
+  configFor: (spec) => ingressConfig.parse(spec),
+  listensAt: (config) => ({ address: config.vip, ports: ingressPorts(config) }),
+  requiredNetwork: ({ vip, prefix }) => `${vip}/${prefix}`,
+  placement: async (round) => ({ select: (hosts) => oneGatewayRestart(hosts, round) }),
+  virtualIp: (spec) => ({
+    address: spec.vip,
+    ports: ingressPorts(spec),
+    services: [...(spec.fronts ?? ["rgw", "dashboard"]), ...(spec.nfsPort === undefined ? [] : ["nfs"])],
+  }),
+  forwardedPort({ port, tlsPort = defaultTlsPort, nfsPort = null }, service, tls) {
+    if (service === s3Kind.type) return tls ? tlsPort : port;
+    return service === "nfs" ? nfsPort : null;
+  },
+  url(deployed, _, { spec, services }) {
+    const config = spec ?? deployed;
+    if (config.nfsPort !== undefined && spec?.fronts?.includes("rgw") === false) {
+      return `nfs://${hostPort(config.vip, config.nfsPort)}`;
+    }
+    const tlsPort = tlsPortOf(config, services);
+    return tlsPort === null
+      ? `http://${hostPort(config.vip, config.port)}`
+      : `https://${hostPort(config.vip, tlsPort)}`;
+  },
+  summary: (spec, services) => ({
+    port: spec.port,
+    tls_port: tlsPortOf(spec, services),
+    nfs_port: spec.nfsPort ?? null,
+    vip: `${spec.vip}/${spec.prefix}`,
+  }),
+  daemon: (node) => new LocalIngress(node),
+};
+
+/** The ingress serves HTTPS only if the S3 gateways do. */
+function tlsPortOf({ tlsPort = defaultTlsPort }: IngressConfig, services: DesiredServices): number | null {
+  return desiredSpec(s3Kind, services)?.tls === undefined ? null : tlsPort;
+}
+
+/**
+ * An S3 gateway that uses a port of the virtual IP restarts when its host gets the ingress. Such hosts therefore take
+ * turns, and a host that has refused the ingress before comes last.
+ */
+function oneGatewayRestart(
+  hosts: readonly Handle[],
+  { spec, entries, refusals }: PlacementRound<IngressSpec, IngressConfig>,
+): readonly Handle[] {
+  if (spec === null) return hosts;
+  const ports = ingressPorts(spec);
+  const restarting = deployedDaemons(s3Kind, entries)
+    .filter(({ config }) => portsOf(config).some((port) => ports.includes(port)))
+    .map(({ handle }) => handle);
+  const isUnderWay = deployedDaemons(ingressKind, entries).some(
+    ({ handle, open }) => open && restarting.includes(handle),
+  );
+  const [next] = hosts.filter((host) => restarting.includes(host)).sort((a, b) => refusals(a) - refusals(b));
+  return hosts.filter((host) => !restarting.includes(host) || (host === next && !isUnderWay));
+}

@@ -1,0 +1,39 @@
+import { z } from "zod";
+import { port } from "../../../api/contract/services.ts";
+import { placementFields } from "../../../control/services/service-kind.ts";
+import { ipAddress } from "../../../ids/address.ts";
+import { defaultTlsPort } from "../s3/spec.ts";
+
+/** The number of members that can hold the virtual IP, unless the operator chooses otherwise. */
+export const defaultHolders = 2;
+
+/** The configuration of the ingress on one host. */
+export const ingressConfig = z.object({
+  port,
+  /** Absent in decisions of early versions, where it means 443. */
+  tlsPort: port.optional(),
+  /** Absent if the virtual IP does not serve NFS. */
+  nfsPort: port.optional(),
+  vip: ipAddress,
+  /** The prefix length of the virtual IP's network. */
+  prefix: z.int().min(1).max(128),
+});
+export type IngressConfig = z.infer<typeof ingressConfig>;
+
+/** The desired state of the ingress. */
+export const ingressSpec = ingressConfig.extend({
+  ...placementFields,
+  /** The HTTP services behind the virtual IP; absent means all. "dashboard" includes Prometheus. */
+  fronts: z.array(z.enum(["rgw", "dashboard"])).optional(),
+});
+export type IngressSpec = z.infer<typeof ingressSpec>;
+
+export function ingressFingerprint(config: IngressConfig): string {
+  const nfs = config.nfsPort === undefined ? [] : `nfs ${config.nfsPort}`;
+  return [nfs, `${config.vip}/${config.prefix}`, config.port, config.tlsPort ?? []].flat().join(" ");
+}
+
+/** The ports on which the ingress listens for the gateways. */
+export function ingressPorts(config: Pick<IngressConfig, "port" | "tlsPort" | "nfsPort">): number[] {
+  return [config.port, config.tlsPort ?? defaultTlsPort, config.nfsPort ?? []].flat();
+}

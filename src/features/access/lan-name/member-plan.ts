@@ -1,0 +1,34 @@
+import { placedDaemons } from "../../../control/services/placed-daemons.ts";
+import { canonicalAddress } from "../../../ids/address.ts";
+import type { NamedMember } from "../../../node/member/cluster-report.ts";
+import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import { isMaintained } from "../../../node/member/maintained.ts";
+import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import { type Host, type NamePlan, planName } from "./plan.ts";
+import { lanHostName } from "./spec.ts";
+
+export type MemberPlan = NamePlan<Host & NamedMember>;
+
+/** The plan according to this member's knowledge. A suspected member still counts, so that one late packet moves nothing. */
+export function memberPlan(
+  member: KnowsMembers & KnowsServices & Pick<KnowsAddresses, "publicAddress">,
+  pagePort: number | null,
+): MemberPlan | null {
+  const { services, nodes } = member.document.view();
+  const hosts = namedMembers(member).flatMap((one) => {
+    const address = member.publicAddress(one.id);
+    if (address === null || ["failed", "left"].includes(presenceOf(member, one.id))) return [];
+    return { ...one, address, inMaintenance: isMaintained(member, one.handle), facts: nodes[one.id] ?? {} };
+  });
+  const daemons = placedDaemons(member.journal.entries());
+  return planName({ hosts, kinds: member.deps.cephNode.kinds, services, daemons, pagePort });
+}
+
+/** Returns a function that gives the cluster's name, such as `microceph.local`, for the address to which it resolves. */
+export function hostNames(
+  member: Parameters<typeof memberPlan>[0],
+): (address: string | null) => string | null {
+  const name = lanHostName(member);
+  const announced = name === null ? undefined : memberPlan(member, null)?.address;
+  return (address) => (address !== null && announced === canonicalAddress(address) ? name : null);
+}

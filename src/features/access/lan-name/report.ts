@@ -1,0 +1,74 @@
+import type { Condition } from "../../../api/contract/health.ts";
+import type { Call } from "../../../node/call.ts";
+import { readFrom } from "../../../node/member-job.ts";
+import { info, warning } from "../../monitoring/status/condition.ts";
+import { CertificateExpiry } from "../s3/certificate-expiry.ts";
+import { Announcer } from "./announcer.ts";
+import { type NameReport, type ResponderState, responderState } from "./contract.ts";
+import { routes } from "./routes.ts";
+import { type LanName, lanNameOf } from "./spec.ts";
+
+/** A read must answer within two seconds. */
+const askTimeoutMs = 1_500;
+
+/** The name counts as announced only if the announcing member confirms that. */
+export async function nameReport({
+  cluster,
+  daemon,
+  signal,
+}: Pick<Call, "cluster" | "daemon" | "signal">): Promise<NameReport> {
+  const name = lanNameOf(cluster);
+  const plan = name.enabled ? daemon.resident(Announcer).plan(cluster) : null;
+  const responder =
+    plan &&
+    (await readFrom(cluster, plan.announcer.id, routes.lanNameResponder.path, {
+      deadlineMs: askTimeoutMs,
+      signal,
+    })
+      .then((reply) => responderState.parse(reply))
+      .catch(() => null));
+  const state = plan !== null && responder === null ? "unknown" : stateOf(name, responder);
+  const host = `${(state === "announced" && responder?.claimed) || name.label}.local`;
+  const domains = name.domain === null ? [] : [name.domain, `*.${name.domain}`];
+  const uncovered = daemon
+    .resident(CertificateExpiry)
+    .uncovered([...(name.enabled ? [host] : []), ...domains]);
+
+  const warnings = [...conflictConditions(name).map(({ text }) => text), ...(plan?.warnings ?? [])];
+  if (responder?.windows_error)
+    warnings.push(`the cluster does not appear under Network in Windows: ${responder.windows_error}`);
+  if (uncovered.length > 0) {
+    warnings.push(
+      `the certificate of an S3 gateway does not cover ${uncovered.join(", ")}; to replace the certificate, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
+    );
+  }
+  return {
+    state,
+    name: host,
+    requested: `${name.requested}.local`,
+    domain: name.domain,
+    address: plan?.address ?? null,
+    virtual_ip: plan?.isVirtualIp ?? false,
+    announcer: plan?.announcer.name ?? null,
+    services: (plan?.services ?? []).map(({ type, suffix = null, address, port }) => ({
+      type,
+      suffix,
+      address,
+      port,
+    })),
+    windows: responder?.windows ?? false,
+    warnings,
+  };
+}
+
+function stateOf(name: LanName, responder: ResponderState | null): NameReport["state"] {
+  if (!name.enabled) return "off";
+  return responder?.requested === name.requested && responder.claimed !== null ? "announced" : "pending";
+}
+
+/** Two clusters with the default name are normal, so only the loss of a name that the operator chose is a warning. */
+export function conflictConditions({ enabled, name, requested, label }: LanName): Condition[] {
+  if (!enabled || label === requested) return [];
+  const text = `another device on the network had the name ${requested}.local, so the cluster is now ${label}.local; to choose a name, run: microceph name set NAME`;
+  return [(name === null ? info : warning)("NAME_CONFLICT", text)];
+}

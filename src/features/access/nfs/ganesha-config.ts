@@ -1,0 +1,154 @@
+import { z } from "zod";
+import { configText, written } from "../../../ceph/config/config-text.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { ipAddress, isIpNetwork } from "../../../ids/address.ts";
+import { type NfsIdentity, nfsClient, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
+
+const port = z.int().min(1).max(65_535);
+/** The settings of a gateway: where it listens, and which NFS versions it accepts. */
+export const nfsSettings = z.object({
+  cluster: nfsClusterId,
+  port,
+  /** Null means all addresses of the host. */
+  bind: ipAddress.nullable(),
+  /** The lowest accepted minor version of NFSv4. */
+  minVersion: z.int().min(0).max(2),
+});
+export type NfsSettings = z.infer<typeof nfsSettings>;
+
+/** A directory of a file system that clients can mount (ganesha-export-config(8)). */
+export const nfsExport = z.object({
+  /** The ID is part of the clients' file handles, so it is the same on every gateway and never changes. */
+  id: z.int().min(1).max(65_535),
+  /** The path that clients mount. */
+  pseudo: nfsPath,
+  fs: z.string().regex(/^[A-Za-z0-9._-]{1,200}$/),
+  path: nfsPath,
+  readOnly: z.boolean(),
+  squash: nfsSquash,
+  /** If the list is empty, every client that reaches the gateway may mount the export. */
+  clients: z.array(nfsClient).max(64),
+  /** Set if the export belongs to a share, and so must not outlive it. */
+  ofShare: z.literal(true).exactOptional(),
+});
+export type NfsExport = z.infer<typeof nfsExport>;
+
+/**
+ * How ganesha records in RADOS which clients may reclaim locks after a restart (ganesha-core-config(8),
+ * RecoveryBackend).
+ */
+export type NfsRecovery = "rados_ng" | "rados_cluster";
+/** The pool in which the gateways record which clients may reclaim locks. Each NFS cluster has its own namespace. */
+export const nfsPool = ".nfs";
+/** The object in that pool that records whether the gateway with this rank is in its grace period (`rados_cluster`). */
+export const graceObjectOf = (rank: number): string => `grace_node${rank}`;
+
+const squashModes = { none: "No_Root_Squash", root: "Root_Squash", all: "All_Squash" } as const;
+const versions = [0, 1, 2];
+
+/**
+ * Renders the configuration of `ganesha.nfsd` (ganesha-config(8), ganesha-core-config(8), ganesha-ceph-config(8)). The
+ * recovery records in RADOS, and the names by which clients and metadata servers know the gateway, derive from its rank
+ * and not from its host. `conf` is the path of ceph.conf.
+ */
+export function ganeshaConfig(
+  settings: NfsSettings,
+  exports: readonly NfsExport[],
+  own: { readonly rank: number; readonly conf: string; readonly recovery: NfsRecovery },
+): string {
+  const identity: NfsIdentity = { cluster: settings.cluster, rank: own.rank };
+  const user = nfsUser(identity);
+  if (!/^[A-Za-z0-9._-]+$/.test(user) || !/^\/[A-Za-z0-9._/-]+$/.test(own.conf)) {
+    throw new MicrocephError(
+      "USAGE",
+      "the user name or the configuration path of the NFS gateway contains characters that are not allowed",
+      { data: { user, ...own } },
+    );
+  }
+  const { port: listenPort, bind, minVersion } = settings;
+  const seen = new Set<number>();
+  const blocks = [...exports]
+    .sort((a, b) => (a.pseudo < b.pseudo ? -1 : 1))
+    // Two exports that were created at the same time on two nodes may have the same ID, and ganesha would reject both.
+    .filter(({ id }) => !seen.has(id) && seen.add(id))
+    .flatMap((one) => exportBlock(one, user));
+  return configText([
+    "# Written by microcephd; changes here are overwritten.",
+    "NFS_CORE_PARAM {",
+    // With this option, ganesha names its records in RADOS after its rank (-I) instead of its host.
+    "\tClustered = true;",
+    "\tEnable_NLM = false;",
+    "\tEnable_RQUOTA = false;",
+    // Without this option, ganesha 6 and later exit in a container that lacks CAP_SYS_RESOURCE. Earlier versions only
+    // log that the option is unknown.
+    "\tAllow_Set_Io_Flusher_Fail = true;",
+    "\tProtocols = 4;",
+    `\tNFS_Port = ${listenPort};`,
+    ...(bind === null ? [] : [`\tBind_Addr = ${written("address", bind)};`]),
+    "}",
+    "NFSv4 {",
+    "\tDelegations = false;",
+    // Owners are sent as numeric IDs, so clients and gateways need no common user names.
+    "\tOnly_Numeric_Owners = true;",
+    `\tRecoveryBackend = ${own.recovery};`,
+    `\tServer_Owner = "${nfsName(identity)}";`,
+    `\tServer_Scope = "${settings.cluster}";`,
+    `\tMinor_Versions = ${versions.filter((version) => version >= minVersion).join(", ")};`,
+    "}",
+    "RADOS_KV {",
+    `\tceph_conf = "${own.conf}";`,
+    `\tuserid = "${user}";`,
+    `\tnodeid = "${nfsName(identity)}";`,
+    `\tpool = "${nfsPool}";`,
+    `\tnamespace = "${settings.cluster}";`,
+    ...(own.recovery === "rados_cluster" ? [`\tgrace_oid = "${graceObjectOf(own.rank)}";`] : []),
+    "}",
+    // With Kerberos active, ganesha resolves the host name twice before it serves, and each lookup can take ten
+    // seconds.
+    "NFS_KRB5 {",
+    "\tActive_krb5 = false;",
+    "}",
+    "EXPORT_DEFAULTS {",
+    "\tProtocols = 4;",
+    "\tTransports = TCP;",
+    "\tSecType = sys;",
+    "}",
+    ...blocks,
+  ]);
+}
+
+function exportBlock(one: NfsExport, user: string): string[] {
+  const access = one.readOnly ? "RO" : "RW";
+  const isOpen = one.clients.length === 0;
+  const squash = `Squash = ${squashModes[one.squash]};`;
+  return [
+    "EXPORT {",
+    `\tExport_Id = ${one.id};`,
+    `\tPseudo = "${one.pseudo}";`,
+    `\tPath = "${one.path}";`,
+    `\tAccess_Type = ${isOpen ? access : "None"};`,
+    `\t${squash}`,
+    // Other gateways and CephFS mounts change files too. This also makes ganesha check a cached directory before each
+    // use. Not `Dir_Chunk = 0`, as in ganesha's sample: with it, listings show outdated sizes.
+    "\tAttr_Expiration_Time = 0;",
+    "\tFSAL {",
+    "\t\tName = CEPH;",
+    `\t\tUser_Id = "${user}";`,
+    `\t\tFilesystem = "${one.fs}";`,
+    "\t}",
+    ...(isOpen
+      ? []
+      : [
+          "\tCLIENT {",
+          `\t\tClients = ${one.clients.map(client).join(", ")};`,
+          `\t\tAccess_Type = ${access};`,
+          `\t\t${squash}`,
+          "\t}",
+        ]),
+    "}",
+  ];
+}
+
+function client(text: string): string {
+  return written(isIpNetwork(text) ? "network" : "address", text);
+}

@@ -1,0 +1,41 @@
+import { readFile } from "node:fs/promises";
+import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
+import type { Handle } from "../../../ids/ids.ts";
+
+const programTimeoutMs = 20_000;
+
+export interface NfsProgram {
+  /** For example `nfs-ganesha 4.3`. */
+  readonly installed: string;
+  /** True if the running gateway was started before the installed files were installed. */
+  readonly replaced: boolean;
+}
+
+/**
+ * The installed version of nfs-ganesha, and whether this node's gateway runs it; null if no gateway runs or ganesha is
+ * not installed.
+ */
+export async function nfsProgram(
+  deps: Pick<DaemonDeps, "run" | "runner">,
+  handle: Handle,
+): Promise<NfsProgram | null> {
+  const pid = (await deps.runner.status(unitName("nfs", handle)))?.pid ?? null;
+  if (pid === null) return null;
+  const [version, maps] = await Promise.all([
+    nfsVersion(deps),
+    readFile(`/proc/${pid}/maps`, "utf8").catch(() => null),
+  ]);
+  if (version === null || maps === null) return null;
+  return { installed: `nfs-ganesha ${version}`.trim(), replaced: runsReplacedFiles(maps) };
+}
+
+/** The version that the installed ganesha reports, such as `4.3`; null if ganesha is not installed. */
+export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string | null> {
+  const result = await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs }).catch(() => null);
+  return result === null ? null : (/\bV(\d\S*)/.exec(result.stdout)?.[1] ?? "");
+}
+
+/** Whether the memory maps of a process (proc(5)) list a deleted file of ganesha or of Ceph's libraries. */
+export function runsReplacedFiles(maps: string): boolean {
+  return /\/(?:ganesha\.nfsd|lib(?:ganesha|fsal|ntirpc|ceph|rados)[^/\n]*) \(deleted\)$/m.test(maps);
+}

@@ -1,0 +1,262 @@
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { z } from "zod";
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
+import { cephfsAsRoot, daemonReadable, gatewayAccount } from "../../../ceph/daemons/accounts.ts";
+import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
+import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
+import { readKept } from "../../../ceph/daemons/kept-settings.ts";
+import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
+import { listens } from "../../../ceph/daemons/listens.ts";
+import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
+import type { UnitSpec } from "../../../ceph/runner/runner.ts";
+import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
+import type { Handle } from "../../../ids/ids.ts";
+import {
+  ganeshaConfig,
+  graceObjectOf,
+  type NfsExport,
+  type NfsSettings,
+  nfsExport,
+  nfsSettings,
+} from "./ganesha-config.ts";
+import { graceWatchers, joinGrace, type NfsClients, nfsRecovery, waitClaimed } from "./grace.ts";
+import { nfsRank, nfsUser } from "./names.ts";
+
+const programTimeoutMs = 20_000;
+/** The time that a stopping gateway gets to flush the data that its clients have written. */
+const stopSeconds = 30;
+
+/** What the gateway needs to start at boot from the local disk alone: its settings, and the last known exports. */
+const storedSchema = z.object({
+  settings: nfsSettings,
+  /** A gateway that was deployed before ranks existed has no key for this rank, and waits to be deployed again. */
+  rank: nfsRank.default(0),
+  exports: z.array(nfsExport).max(10_000),
+  /** Set until the previous gateway of this rank has been fenced. The gateway does not start before that. */
+  unfenced: z.literal(true).optional(),
+});
+export type KeptNfs = z.infer<typeof storedSchema>;
+
+/** Throws MISSING_PROGRAM if ganesha is not installed. It is not part of Ceph's packages. */
+export async function checkNfsProgram(deps: Pick<DaemonDeps, "run">): Promise<void> {
+  await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs });
+}
+
+/** The stored settings and exports of this node's NFS gateway; null if the node has none. Throws STATE_CORRUPT. */
+export async function keptNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle): Promise<KeptNfs | null> {
+  return readKept(files(deps.paths, handle).stored, storedSchema);
+}
+
+/** Writes the gateway's data directory, keyring, settings and exports. Idempotent. */
+export async function prepareNfs(
+  deps: DaemonDeps,
+  gateway: { readonly handle: Handle; readonly key: string; readonly stored: KeptNfs },
+): Promise<void> {
+  const { handle, key, stored } = gateway;
+  await prepareHostedDaemon(deps, "nfs", { handle, key, entity: entityOf(stored) });
+  await storeNfs(deps, handle, stored);
+}
+
+export async function storeNfs(
+  deps: Pick<DaemonDeps, "paths">,
+  handle: Handle,
+  stored: KeptNfs,
+): Promise<void> {
+  const { stored: storedPath } = files(deps.paths, handle);
+  const text = `${JSON.stringify(stored)}\n`;
+  if ((await readFileIfPresent(storedPath)) !== text) await writeFileAtomic(storedPath, text);
+}
+
+/**
+ * Starts the gateway, or adopts the running one. Changed settings restart the gateway. Changed exports only reload it,
+ * which does not disturb the clients of the other exports. Idempotent.
+ * @param isConfigured true if the caller has just run `configureNfs` for a gateway that is not running
+ */
+export async function startNfs(
+  deps: DaemonDeps,
+  handle: Handle,
+  { isConfigured = false } = {},
+): Promise<void> {
+  const stored = await keptNfs(deps, handle);
+  if (stored === null || stored.unfenced) return;
+  const hasChanged = !isConfigured && (await configureNfs(deps, handle, stored));
+  const unit = unitName("nfs", handle);
+  const { action } = await orDiskFull(unit, () =>
+    deps.runner.ensure(unit, spec(deps.paths, handle, stored), { restartIfChanged: true }),
+  );
+  if (hasChanged && action === "unchanged") await reloadNfs(deps, handle);
+}
+
+/** Makes the gateway read its exports again (ganesha.nfsd(8)). Clients of unchanged exports are not disturbed. */
+export async function reloadNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
+  const pid = (await runner.status(unitName("nfs", handle)))?.pid;
+  if (pid != null) process.kill(pid, "SIGHUP");
+}
+
+/** Writes the configuration file for the installed version of ganesha. @returns whether the file has changed */
+export async function configureNfs(
+  deps: Pick<DaemonDeps, "paths" | "run" | "runner">,
+  handle: Handle,
+  stored: KeptNfs,
+  { rejoin = false }: { readonly rejoin?: boolean } = {},
+): Promise<boolean> {
+  const { settings, rank, exports } = stored;
+  const { config } = files(deps.paths, handle);
+  const recovery = await nfsRecovery(deps);
+  const text = ganeshaConfig(settings, exports, { rank, conf: deps.paths.cephConf, recovery });
+  const before = await readFileIfPresent(config);
+  // A gateway that runs with this grace object has already joined it, so a change of exports needs no monitor.
+  const hasJoined = before?.includes(`"${graceObjectOf(rank)}"`) === true && (await runsNfs(deps, handle));
+  if (recovery === "rados_cluster" && (rejoin || !hasJoined))
+    await joinGrace(deps, clientsOf(deps, handle, stored));
+  if (before === text) return false;
+  await writeFileAtomic(config, text, daemonReadable);
+  return true;
+}
+
+/** Applies the current exports to this node's gateway. @returns whether the exports have changed */
+export async function followExports(
+  deps: DaemonDeps,
+  handle: Handle,
+  exports: readonly NfsExport[],
+): Promise<boolean> {
+  const stored = await keptNfs(deps, handle);
+  if (stored === null || JSON.stringify(stored.exports) === JSON.stringify(exports)) return false;
+  await storeNfs(deps, handle, { ...stored, exports: [...exports] });
+  await startNfs(deps, handle);
+  return true;
+}
+
+/**
+ * Runs `ganesha.nfsd` in the foreground (ganesha.nfsd(8)). Ceph's libraries find ceph.conf and the keyring only through
+ * the environment.
+ */
+function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): UnitSpec {
+  const { config, keyring, pid } = files(paths, handle);
+  const { port, bind, minVersion } = settings;
+  const logging = ["-L", "STDERR", "-N", "NIV_EVENT"];
+  return {
+    argv: ["ganesha.nfsd", "-F", "-I", String(rank), "-f", config, "-p", pid, ...logging],
+    env: {
+      ...daemonEnvironment(),
+      CEPH_CONF: paths.cephConf,
+      CEPH_KEYRING: keyring,
+      // ganesha reads these settings only at its start. They are part of the environment so that a change restarts it.
+      MICROCEPH_NFS: `${bind ?? "*"} ${port} ${minVersion}`,
+    },
+    account: gatewayAccount(paths, {
+      home: paths.dataDir("nfs", handle),
+      // For PR_SET_IO_FLUSHER, which prevents a deadlock when this host mounts its own gateway and runs out of memory.
+      capabilities: ["sys_resource"],
+      args: ["-p", join(paths.gatewayRun, "ganesha.pid")],
+      pidFile: pid,
+      env: cephfsAsRoot,
+    }),
+    cwd: "/",
+    stopSeconds,
+  };
+}
+
+/** Waits until the gateway's port accepts connections. Throws DEADLINE_EXCEEDED. */
+export async function waitNfsServing(
+  { port, bind }: NfsSettings,
+  handle: Handle,
+  wait: WaitOptions,
+): Promise<void> {
+  await waitUntil(
+    `the NFS gateway of ${handle} to listen on port ${port}`,
+    async () => ((await listens({ host: bind ?? "127.0.0.1", port })) ? true : undefined),
+    { intervalMs: 200, ...wait },
+  );
+}
+
+/**
+ * Waits until the clients have reclaimed their locks after a restart. `since` is a time before the gateway's current
+ * run. Throws DEADLINE_EXCEEDED.
+ */
+export async function waitNfsClaimed(
+  deps: Pick<DaemonDeps, "paths" | "run">,
+  handle: Handle,
+  since: number,
+  wait: WaitOptions,
+): Promise<void> {
+  const stored = await keptNfs(deps, handle);
+  if (stored === null) return;
+  await waitClaimed(deps, clientsOf(deps, handle, stored), since, wait);
+}
+
+/**
+ * Blocklists the connection through which a replaced gateway could still change the records of this rank's clients. That
+ * also ends its watch, for which each notification by its successor would wait three seconds. This node's gateway must
+ * not be running.
+ */
+export async function fenceGraceRecords(
+  deps: Pick<DaemonDeps, "paths" | "run">,
+  ceph: Pick<CephCommands, "run">,
+  handle: Handle,
+  stored: KeptNfs,
+): Promise<void> {
+  for (const address of await graceWatchers(deps, clientsOf(deps, handle, stored)))
+    await ceph.run(["osd", "blocklist", "add", address], { deadlineMs: programTimeoutMs, urgent: true });
+}
+
+function clientsOf({ paths }: Pick<DaemonDeps, "paths">, handle: Handle, stored: KeptNfs): NfsClients {
+  const { config, keyring } = files(paths, handle);
+  const identity = ["-c", paths.cephConf, "-n", entityOf(stored), "--keyring", keyring];
+  return { config, identity, cluster: stored.settings.cluster, rank: stored.rank };
+}
+
+/** Whether the process of this node's gateway is running. */
+export async function runsNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<boolean> {
+  return (await deps.runner.status(unitName("nfs", handle)))?.pid != null;
+}
+
+/**
+ * Ends a gateway that has been replaced. If it were stopped in order, it would request a grace period in the database
+ * that now belongs to its successor. Its clients send the successor whatever they have not committed.
+ */
+export async function killNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
+  const pid = (await runner.status(unitName("nfs", handle)))?.pid;
+  try {
+    if (pid != null) process.kill(pid, "SIGKILL");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}
+
+/** Stops the gateway and deletes its data directory, but not its key in the monitors. Idempotent. */
+export async function removeNfs(deps: DaemonDeps, handle: Handle): Promise<void> {
+  // The settings are deleted first. Without them the gateway does not start at boot, whatever else a crash leaves
+  // behind.
+  await rm(files(deps.paths, handle).stored, { force: true });
+  await removeKeyedDaemon(deps, "nfs", handle);
+}
+
+/** The Ceph user and the key of this node's NFS gateway; undefined if the node has none. */
+export async function nfsKey(
+  deps: Pick<DaemonDeps, "paths">,
+  handle: Handle,
+): Promise<{ readonly entity: string; readonly key: string } | undefined> {
+  const stored = await keptNfs(deps, handle);
+  if (stored === null) return undefined;
+  const entity = entityOf(stored);
+  const key = await hostedKey(deps, "nfs", { handle, entity });
+  return key === undefined ? undefined : { entity, key };
+}
+
+/** The gateway's Ceph user. */
+function entityOf({ settings, rank }: Pick<KeptNfs, "settings" | "rank">): string {
+  return `client.${nfsUser({ cluster: settings.cluster, rank })}`;
+}
+
+function files(paths: CephPaths, handle: Handle) {
+  const directory = paths.dataDir("nfs", handle);
+  return {
+    stored: join(directory, "told.json"),
+    config: join(directory, "ganesha.conf"),
+    keyring: join(directory, "keyring"),
+    pid: join(paths.run, "ganesha.pid"),
+  };
+}

@@ -1,0 +1,64 @@
+import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
+import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import { nfsAnnouncements } from "./announcements.ts";
+import { nfsPool } from "./ganesha-config.ts";
+import { LocalNfsGateway } from "./local-gateway.ts";
+import { nfsUser } from "./names.ts";
+import { identityOf, nfsPlacement } from "./placement.ts";
+import { ensureNfsPool } from "./pool.ts";
+import { type NfsConfig, type NfsSpec, nfsClusterOn, nfsConfig, nfsFingerprint, nfsSpec } from "./spec.ts";
+
+const libraryDirectories = ["lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu", "lib", "lib64"];
+
+/** The NFS gateway, `ganesha.nfsd`. */
+export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
+  type: "nfs",
+  title: "NFS gateway",
+  outage: "All NFS shares are offline.",
+  spec: nfsSpec,
+  linkedProperties: { placement: ["binds", "others", "followsVip"] },
+  config: nfsConfig,
+  packages: [
+    { name: "nfs-ganesha", binary: "ganesha.nfsd" },
+    { name: "nfs-ganesha-ceph", files: libraryDirectories.map((path) => `${path}/ganesha/libfsalceph.so`) },
+  ],
+  poolApplication: "nfs",
+  cephx: {
+    // A gateway is a client of every file system, and decides itself which directories it exports.
+    capabilities: {
+      mon: "profile fs-client",
+      mds: "allow rw",
+      osd: `allow rw tag cephfs *=*, allow rw pool=${nfsPool}`,
+    },
+    formerCapabilities: { mon: "allow r" },
+    // The user is named after the rank, because it moves to another host together with the clients' locks.
+    entity(body) {
+      const identity = identityOf(body);
+      return identity === null ? null : `client.${nfsUser(identity)}`;
+    },
+    mountsCephFs: true,
+    inServiceMap: false,
+    survivesBlocklist: false,
+  },
+  fingerprint: nfsFingerprint,
+  configFor(spec, peer) {
+    const { cluster, port, minVersion } = nfsClusterOn(spec, peer ?? "");
+    return { cluster, port, bind: spec.binds?.[peer ?? ""] ?? spec.bind, minVersion };
+  },
+  listensAt: ({ bind, port }) => ({ address: bind, ports: [port] }),
+  announce: nfsAnnouncements,
+  placement: nfsPlacement,
+  followsVirtualIp: ({ followsVip }) => followsVip === true,
+  url: ({ bind, port }, address) => `nfs://${hostPort(bind ?? address, port)}`,
+  summary: ({ port }) => ({ port }),
+  group: ({ cluster }) => cluster,
+  async prepare({ rank }, ceph, call) {
+    if (rank === null)
+      return { abandon: "the NFS gateway was not assigned a rank (its number in the NFS cluster)" };
+    await ensureNfsPool(ceph, call);
+    await disableEarlyReplies(ceph, call);
+    return {};
+  },
+  daemon: (node) => new LocalNfsGateway(node),
+};

@@ -1,0 +1,273 @@
+import { constants } from "node:os";
+import { z } from "zod";
+import type { Condition } from "../../../api/contract/health.ts";
+import type { Shape } from "../../../api/contract/shape.ts";
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { isRefusal } from "../../../ceph/command/words.ts";
+import type { ClusterState } from "../../../control/services/daemon-kind.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type {
+  KnowsMembers,
+  KnowsServices,
+  ReadsDocument,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../../node/member/member-roles.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { resolveNode } from "../../../node/resolve-node.ts";
+import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import type { FollowedService } from "../../../node/services/follow-service.ts";
+import { namesOf, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
+import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import type { FileSystemRow } from "../../storage/file-systems/contract.ts";
+import { listFileSystems } from "../../storage/file-systems/file-systems.ts";
+import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
+import { followsAfter } from "./following.ts";
+import type { NfsExport } from "./ganesha-config.ts";
+import { nfsKind } from "./kind.ts";
+import { nfsBinds } from "./nfs-binds.ts";
+import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
+import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "./spec.ts";
+import {
+  exportEntry,
+  exportId,
+  exportsOf,
+  hiddenExports,
+  refuseHiddenClients,
+  removeStoredExport,
+  shownExports,
+} from "./stored-exports.ts";
+
+const defaultMinVersion = 1;
+
+/** Writes the desired state of the NFS gateways. Throws NOT_FOUND, AMBIGUOUS_NODE, NAME_TAKEN, USAGE. */
+export function configureNfsGateways(
+  daemon: NodeContext,
+  request: Shape<typeof enableNfsRequest>,
+): FollowedService {
+  const cluster = runtimeOf(daemon);
+  const before = specOf(cluster, nfsKind);
+  const { cluster_id: id } = request;
+  const existing = clustersById(before);
+  const ids = [...existing.keys()];
+  const virtualIp = virtualIpOf(cluster);
+  const settings = {
+    cluster: id,
+    port: request.bind_port ?? existing.get(id)?.port ?? defaultNfsPort,
+    minVersion: request.v4_min_version ?? existing.get(id)?.minVersion ?? defaultMinVersion,
+  };
+  if (followsAfter(request, before, virtualIp)) {
+    refuseOthers(ids, id, " at the virtual IP");
+    refuseVirtualPort(settings.port, virtualIp?.ports ?? []);
+    return putSpec(cluster, nfsKind, { ...settings, bind: null, targets: [], count: 1, followsVip: true });
+  }
+  // Both a count and the virtual IP move gateways and clients between hosts, which would mix the NFS clusters.
+  if (request.count !== undefined || (before?.count ?? 0) > 0)
+    refuseOthers(ids, id, " when --count places the gateways");
+  if (isBehindVirtualIp(virtualIp)) refuseOthers(ids, id, " behind the virtual IP");
+  const hosts = requestedHosts(cluster, request.targets);
+  refuseTakenHosts(cluster, hosts, id);
+  const targets = targetsOf(cluster, request, before ?? { targets: [], count: 0 });
+  const count = request.count ?? before?.count ?? 0;
+  const members = namedMembers(cluster);
+  const binds = nfsBinds(
+    request.bind_address,
+    request.targets.length === 0 && ids.every((one) => one === id) ? [] : hosts,
+    before,
+    {
+      members: members.map(({ id, name }) => ({ id, name, addresses: cluster.addressesOf(id) })),
+      self: cluster.self,
+      only: targets.length === 1 && count <= 1 ? targets[0] : undefined,
+    },
+  );
+  refuseVirtualPort(settings.port, virtualIp?.ports ?? []);
+  return putSpec(cluster, nfsKind, {
+    ...withCluster(before, settings, targets),
+    ...binds,
+    targets,
+    count,
+    ...zoneOf(request.zone, before?.zone),
+  });
+}
+
+/** Disables NFS gateways on some members or on all. Throws NOT_FOUND, NAME_TAKEN. */
+export function disableNfsGateways(
+  daemon: NodeContext,
+  request: Shape<typeof disableNfsRequest>,
+): FollowedService {
+  const cluster = runtimeOf(daemon);
+  const before = specOf(cluster, nfsKind);
+  const { cluster_id: id } = request;
+  if (id === undefined) return disablePlaced(daemon, nfsKind, request);
+  const ids = [...clustersById(before).keys()];
+  if (ids.length <= 1) {
+    refuseOthers(ids, id, "");
+    return disablePlaced(daemon, nfsKind, request);
+  }
+  const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
+  if (own.length === 0) {
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `there is no NFS cluster ${id}; the NFS clusters are ${ids.join(" and ")}`,
+    );
+  }
+  if (request.all) return disablePlaced(daemon, nfsKind, { all: false, targets: own });
+  const wrong = requestedHosts(cluster, request.targets).filter((peer) => !own.includes(peer));
+  if (wrong.length > 0) {
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; its gateways are on ${namesOf(cluster, own).join(", ")}`,
+    );
+  }
+  return disablePlaced(daemon, nfsKind, request);
+}
+
+/** The members that a request names, or this node if it names none. */
+function requestedHosts(cluster: KnowsMembers, named: readonly string[]): PeerId[] {
+  return named.length === 0
+    ? [cluster.self]
+    : named.map((node) => resolveNode(node, namedMembers(cluster)).id);
+}
+
+/** As in MicroCeph, a host can run the gateway of only one NFS cluster. Throws NAME_TAKEN. */
+function refuseTakenHosts(cluster: KnowsMembers, hosts: readonly PeerId[], id: string): void {
+  for (const [peer, one] of clustersOf(specOf(cluster, nfsKind))) {
+    if (hosts.includes(peer)) {
+      refuseOthers(
+        [one.cluster],
+        id,
+        ` on ${namesOf(cluster, [peer]).join()}: choose another host with --target`,
+      );
+    }
+  }
+}
+
+function refuseOthers(existing: readonly string[], requestedId: string, where: string): void {
+  const other = existing.find((id) => id !== requestedId);
+  if (other === undefined) return;
+  throw new MicrocephError(
+    "NAME_TAKEN",
+    `the NFS cluster ${other} already exists, and there can be only one NFS cluster${where}`,
+    { hint: `Use --cluster-id ${other} to refer to the existing NFS cluster.`, data: { cluster: other } },
+  );
+}
+
+/** The exports, sorted by their pseudo paths. All NFS gateways serve the same exports. */
+export function listExports(cluster: ReadsDocument): NfsExportRow[] {
+  return exportsOf(cluster.document.view().services).map(rowOf);
+}
+
+/**
+ * Exports a directory of a file system to NFS clients. Repeating the same request changes nothing. Throws NOT_FOUND,
+ * NAME_TAKEN, NFS_CLIENTS_HIDDEN.
+ */
+export async function createExport(
+  cluster: WritesDocument & KnowsServices & RunsCephCommands,
+  request: Shape<typeof nfsExportRequest> & Pick<NfsExport, "ofShare">,
+  signal: AbortSignal,
+): Promise<NfsExportRow> {
+  const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = request;
+  const clients = request.clients.includes("*") ? [] : request.clients;
+  if (isBehindVirtualIp(virtualIpOf(cluster))) refuseHiddenClients([{ pseudo, clients }]);
+  const known = (await listFileSystems(cluster, signal)).find(({ name }) => name === fs);
+  if (known === undefined) {
+    throw new MicrocephError("NOT_FOUND", `there is no file system ${fs}`, {
+      hint: "Run `microceph fs list` to see the file systems, or create one with `microceph fs create NAME`.",
+      data: { name: fs },
+    });
+  }
+  const existing = exportsOf(cluster.document.view().services);
+  const same = existing.find((one) => one.pseudo === pseudo);
+  const id = same?.id ?? exportId(pseudo, new Set(existing.map((one) => one.id)));
+  const created: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
+  const isUpdate = request.update === true && same?.fs === fs && same.path === path;
+  if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(created))) {
+    throw new MicrocephError(
+      "NAME_TAKEN",
+      `the export ${pseudo} already exists, for directory ${same.path} of file system ${same.fs}`,
+      {
+        hint: "Choose another path for clients to mount, or first remove the existing export with `microceph nfs export remove`.",
+        data: { pseudo_path: pseudo },
+      },
+    );
+  }
+  if (same === undefined) await checkDirectory(commandsOf(cluster), known, path, signal);
+  exportEntry.put(cluster.document, { ...created, ...(request.ofShare && { ofShare: true }) });
+  return rowOf(created);
+}
+
+const replySchema = z.object({ return_code: z.int() });
+const checkTimeoutMs = 10_000;
+
+/**
+ * Throws NOT_FOUND if the directory does not exist, because the gateways would skip its export. The check uses
+ * `flush_path`, for which the metadata server first resolves the path. The check passes if the server does not answer.
+ */
+async function checkDirectory(
+  ceph: CephCommands,
+  { name, active }: FileSystemRow,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const [server] = active;
+  if (path === "/" || server === undefined) return;
+  const args = ["tell", `mds.${server}`, "flush_path", path];
+  const isMissing = await ceph.run(args, { deadlineMs: checkTimeoutMs, signal }).then(
+    (reply) => replySchema.safeParse(reply).data?.return_code === -constants.errno.ENOENT,
+    // Ceph 20 fails the command instead. Every release also fails with ENOENT if the metadata server itself is gone.
+    (error: unknown) => isRefusal(error, "ENOENT") && !error.message.includes("command descriptions"),
+  );
+  if (!isMissing) return;
+  throw new MicrocephError("NOT_FOUND", `the file system ${name} has no directory ${path}`, {
+    hint: `Mount ${name} and create the directory, then run the command again.`,
+    data: { name, path },
+  });
+}
+
+/** Throws NOT_FOUND. @returns the removed export */
+export function removeExport(cluster: WritesDocument, pseudo: string): NfsExportRow {
+  const one = exportsOf(cluster.document.view().services).find((each) => each.pseudo === pseudo);
+  if (one === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no NFS export ${pseudo}`, {
+      hint: "Run `microceph nfs export list` to see the exports.",
+    });
+  removeStoredExport(cluster.document, pseudo);
+  return rowOf(one);
+}
+
+/** A warning for each export that is configured but that no gateway serves. */
+export function exportConditions(state: Pick<ClusterState, "services" | "virtualIp">): Condition[] {
+  const served = shownExports(state);
+  const reasons = [
+    ...hiddenExports(served).map(({ pseudo, behind }) => ({
+      pseudo,
+      why: `this export has the same ID as the export ${behind}, because both were created at the same time; remove this export with \`microceph nfs export remove\`, then create it again`,
+    })),
+    ...exportsOf(state.services)
+      .filter(({ pseudo }) => !served.some((one) => one.pseudo === pseudo))
+      .map(({ pseudo }) => ({
+        pseudo,
+        why: "the export is restricted to certain clients, but the ingress hides the clients' addresses from the gateways; remove NFS from the ingress (microceph enable ingress --vip ADDRESS --service rgw --service dashboard), and let one gateway follow the virtual IP (microceph enable nfs --cluster-id NAME --follow-vip)",
+      })),
+  ];
+  return reasons.map(({ pseudo, why }) =>
+    warning("NFS_EXPORT_HIDDEN", `no NFS gateway serves ${pseudo}: ${why}`),
+  );
+}
+
+/** Throws FILE_SYSTEM_EXPORTED, so that a file system is not removed while NFS clients may have it mounted. */
+export function refuseExported(cluster: ReadsDocument, fs: string): void {
+  const exported = listExports(cluster).filter((one) => one.fs === fs);
+  if (exported.length === 0) return;
+  const paths = exported.map((one) => one.pseudo_path);
+  throw new MicrocephError("FILE_SYSTEM_EXPORTED", `${fs} is exported by NFS as ${paths.join(", ")}`, {
+    data: { name: fs, paths },
+  });
+}
+
+function rowOf({ pseudo, fs, path, readOnly, squash, clients }: NfsExport): NfsExportRow {
+  return { pseudo_path: pseudo, fs, path, read_only: readOnly, squash, clients: [...clients] };
+}

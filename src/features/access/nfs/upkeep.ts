@@ -1,0 +1,76 @@
+import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import { clusterState } from "../../../node/services/placed-report.ts";
+import { reloadNfs } from "./ganesha.ts";
+import { nfsKind } from "./kind.ts";
+import { replaceLostPool } from "./lost-pool.ts";
+import { missingExports } from "./missing-exports.ts";
+import { shownExports } from "./stored-exports.ts";
+
+/**
+ * The first and the longest delay between attempts to mount an export. Its directory may have been deleted permanently.
+ */
+const retryDelayMs = { first: 5_000, last: 120_000 };
+
+export const nfsUpkeep: Upkeep = (member) => [
+  applyExports(member),
+  mountMissing(member),
+  replaceLostPool(member),
+  endEarlyReplies(member),
+];
+
+/** Earlier releases placed NFS gateways with early replies left on. The host of a gateway checks once after its start. */
+function endEarlyReplies({ cephView, deps }: Pick<MemberContext, "cephView" | "deps">): UpkeepTask {
+  let isChecked = false;
+  return {
+    follows: [],
+    trouble: "could not set Ceph's option mds_early_reply",
+    run: async (signal) => {
+      const { commands, daemons } = deps.cephNode;
+      if (isChecked || commands === null || !cephView.answers || !daemons.of(nfsKind).isHere) return;
+      await disableEarlyReplies(commands, { deadlineMs: 60_000, signal });
+      isChecked = true;
+    },
+  };
+}
+
+/** Applies the current exports to this node's NFS gateway, if there is one. */
+function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): UpkeepTask {
+  return {
+    follows: ["document"],
+    trouble: "could not update the exports of the NFS gateway yet",
+    run: async () => {
+      const { cephNode, log } = member.deps;
+      const gateway = cephNode.daemons.of(nfsKind);
+      if (!gateway.isHere) return;
+      if (await gateway.updateExports(shownExports(clusterState(member))))
+        log.info("updated the exports of the NFS gateway");
+    },
+  };
+}
+
+/** Retries the exports that the gateway could not mount, and publishes them to the other members in the meantime. */
+function mountMissing(member: KnowsMembers & Pick<MemberContext, "deps" | "upkeep">): UpkeepTask {
+  const { cephNode, log, steadyNow } = member.deps;
+  const gateway = cephNode.daemons.of(nfsKind);
+  let next = { at: 0, pause: retryDelayMs.first };
+  return {
+    follows: ["journal"],
+    trouble: "could not check whether the NFS gateway serves all exports",
+    run: async () => {
+      if (!gateway.isHere) return;
+      const missing = await missingExports(cephNode.deps, member.handle);
+      const published = member.document.view().nodes[member.self]?.missingExports ?? [];
+      // The facts are published before the retry, because the log lists no missing export while a retry runs.
+      if (missing[0] !== published[0]) await member.upkeep.settleFacts();
+      if (missing.length === 0) next = { at: 0, pause: retryDelayMs.first };
+      else if (steadyNow() >= next.at) {
+        next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, retryDelayMs.last) };
+        log.warn({ missing }, "the NFS gateway could not mount these exports; retrying");
+        await reloadNfs(cephNode.deps, member.handle);
+      }
+    },
+  };
+}

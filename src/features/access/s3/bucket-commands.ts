@@ -1,0 +1,111 @@
+import { InvalidArgumentError } from "commander";
+import { type CliCommand, command } from "../../../cli/command.ts";
+import type { Table } from "../../../cli/render/table.ts";
+import { bytes as bytesText } from "../../../cli/render/words.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { byteSize } from "../../../ids/byte-size.ts";
+import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
+import { qualifiedName } from "./bucket-name.ts";
+import type { S3Bucket, S3BucketDetails } from "./contract.ts";
+
+const nameHelp = "bucket name; for a bucket of a tenant, write TENANT/NAME";
+
+export const bucketCommands: CliCommand[] = [
+  command("s3 bucket", "Manage the buckets of all users"),
+
+  command("s3 bucket create", "Create a bucket for a user")
+    .argument("<name>", "bucket name")
+    .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
+    .run(async (session, name, { owner }) => {
+      const { client, print } = session;
+      const created = await client.createS3Bucket({ name, owner });
+      await print(created, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
+      await remindOfAdmission(session);
+    }),
+
+  command("s3 bucket list", "List the buckets with their owners and sizes").list(({ client, print }) =>
+    print(client.s3Buckets(), bucketTable),
+  ),
+
+  command("s3 bucket show", "Show a bucket's size, versioning and quota")
+    .argument("<name>", nameHelp)
+    .run(({ client, print }, bucket) => print(client.s3Bucket({ bucket }), bucketText)),
+
+  command("s3 bucket set", "Change a bucket's versioning or quota")
+    .argument("<name>", nameHelp)
+    .option("--versioning <state>", "keep the earlier versions of overwritten and deleted objects", [
+      "on",
+      "off",
+    ])
+    .option("--quota <size>", "maximum total size of the objects, such as 500G, or none", parseQuota)
+    .option("--max-objects <count>", "maximum number of objects, or none", parseObjectLimit)
+    .run(async ({ client, print }, bucket, { versioning, quota, maxObjects }) => {
+      if (versioning === undefined && quota === undefined && maxObjects === undefined) {
+        throw new MicrocephError("USAGE", "specify at least one of --versioning, --quota and --max-objects");
+      }
+      const request = {
+        bucket,
+        versioning: versioning === undefined ? undefined : versioning === "on",
+        quota_bytes: quota === "none" ? null : quota,
+        quota_objects: maxObjects === "none" ? null : maxObjects,
+      };
+      await print(client.configureS3Bucket(request), bucketText);
+    }),
+
+  command("s3 bucket remove", "Remove a bucket")
+    .argument("<name>", nameHelp)
+    .option("--purge-data", "also delete all objects in the bucket, and their earlier versions")
+    .run(({ client, printResult }, bucket, { purgeData }) =>
+      printResult(
+        client.removeS3Bucket({ bucket, purge_data: purgeData }),
+        () => `Removed bucket ${bucket}.\n`,
+      ),
+    ),
+];
+
+function parseQuota(text: string): number | "none" {
+  if (text.trim().toLowerCase() === "none") return "none";
+  const bytes = byteSize(text) ?? 0;
+  // A smaller size almost certainly lacks its unit, and would stop all uploads.
+  if (bytes >= 2 ** 20 && Number.isSafeInteger(bytes)) return bytes;
+  throw new InvalidArgumentError("Specify a size from 1M to 7P with its unit, such as 500G, or 'none'.");
+}
+
+function parseObjectLimit(text: string): number | "none" {
+  if (text.trim().toLowerCase() === "none") return "none";
+  if (/^[1-9]\d{0,14}$/.test(text.trim())) return Number(text);
+  throw new InvalidArgumentError("Specify a whole number above 0, such as 100000, or 'none'.");
+}
+
+const versioningTexts: Readonly<Record<S3BucketDetails["versioning"], string>> = {
+  off: "off",
+  enabled: "on (earlier versions take up space until you delete them)",
+  suspended: "off (earlier versions that already exist are kept)",
+  unknown: "unknown (this release of Ceph does not report it)",
+};
+
+function bucketText(bucket: S3BucketDetails): string {
+  const { objects, bytes, quota_bytes, quota_objects } = bucket;
+  const isFull = bytes >= (quota_bytes ?? Infinity) || objects >= (quota_objects ?? Infinity);
+  const lines = [
+    `Bucket:      ${qualifiedName(bucket)}`,
+    `Owner:       ${bucket.owner}`,
+    `Size:        ${bytesText(bytes)} (${quota_bytes === null ? "no quota" : `quota ${bytesText(quota_bytes)}`})`,
+    `Objects:     ${objects} (${quota_objects === null ? "no limit" : `limit ${quota_objects}`})`,
+    `Versioning:  ${versioningTexts[bucket.versioning]}`,
+    ...(isFull ? ["The bucket has reached its quota, so uploads are refused. No object was deleted."] : []),
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+function bucketTable(buckets: readonly S3Bucket[]): Table {
+  return {
+    header: ["BUCKET", "OWNER", "OBJECTS", "SIZE"],
+    rows: buckets.map((bucket) => [
+      qualifiedName(bucket),
+      bucket.owner,
+      String(bucket.objects),
+      bytesText(bucket.bytes),
+    ]),
+  };
+}

@@ -1,0 +1,89 @@
+import { X509Certificate } from "node:crypto";
+import type { Condition } from "../../../api/contract/health.ts";
+import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { readCertificate } from "./certificate-store.ts";
+import { s3Kind } from "./kind.ts";
+
+const callTimeoutMs = 10_000;
+const warningMs = 14 * 86_400_000;
+
+/** The first and the last moment at which a certificate is valid, in epoch milliseconds. */
+export interface Validity {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The warning for a short-lived certificate begins in the last quarter of its life, so a new one never has it. */
+export function expiryCondition({ from, to }: Validity, hosts: readonly string[], now: number): Condition[] {
+  if (to - now > Math.min(warningMs, (to - from) / 4)) return [];
+  const subject = `the TLS certificate of the S3 gateway on ${hosts.join(", ")}`;
+  const day = new Date(to).toISOString().slice(0, 10);
+  const problem = to > now ? `expires on ${day}` : `expired on ${day}, so clients refuse to connect`;
+  return [
+    {
+      code: "CERTIFICATE_EXPIRES",
+      severity: to > now ? "warning" : "error",
+      text: `${subject} ${problem}; to renew it, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
+    },
+  ];
+}
+
+/** Knows when the certificates of the deployed gateways expire. Each is read from the monitors once. */
+export class CertificateExpiry implements Resident {
+  readonly #node: Pick<NodeContext, "cluster" | "log" | "now">;
+  /** By digest; null if the monitors do not have the certificate. */
+  readonly #certificates = new Map<string, X509Certificate | null>();
+  readonly #stopped = new AbortController();
+
+  constructor(node: Pick<NodeContext, "cluster" | "log" | "now">) {
+    this.#node = node;
+  }
+
+  conditions(): Condition[] {
+    return [...this.#hostsByDigest()].flatMap(([digest, hosts]) => {
+      const leaf = this.#certificates.get(digest);
+      if (!leaf) return [];
+      const validity = { from: Date.parse(leaf.validFrom), to: Date.parse(leaf.validTo) };
+      return expiryCondition(validity, hosts, this.#node.now());
+    });
+  }
+
+  /** The host names, which may be wildcards, that the certificate of some gateway is known not to cover. */
+  uncovered(names: readonly string[]): string[] {
+    const leaves = [...this.#hostsByDigest().keys()].flatMap(
+      (digest) => this.#certificates.get(digest) ?? [],
+    );
+    return names.filter((name) => leaves.some((leaf) => !leaf.checkHost(name.replace("*", "any-bucket"))));
+  }
+
+  async follow(): Promise<void> {
+    const { cluster, log } = this.#node;
+    const ceph = cluster?.cephView.answers ? cluster.deps.cephNode.commands : null;
+    if (ceph === null) return;
+    try {
+      for (const digest of this.#hostsByDigest().keys()) {
+        if (this.#certificates.has(digest)) continue;
+        const call = { deadlineMs: callTimeoutMs, signal: this.#stopped.signal };
+        const pair = await readCertificate(ceph, digest, call);
+        this.#certificates.set(digest, pair ? new X509Certificate(pair.certificate) : null);
+      }
+    } catch (error) {
+      log.debug({ error: messageOf(error) }, "could not read the certificate of an S3 gateway");
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+  }
+
+  #hostsByDigest(): Map<string, string[]> {
+    const hosts = new Map<string, string[]>();
+    for (const { handle, config } of deployedDaemons(s3Kind, this.#node.cluster?.journal.entries() ?? [])) {
+      const digest = config.tls?.certificate;
+      if (digest !== undefined) hosts.set(digest, [...(hosts.get(digest) ?? []), handle]);
+    }
+    return hosts;
+  }
+}

@@ -1,0 +1,118 @@
+import { X509Certificate } from "node:crypto";
+import type { Condition } from "../../../api/contract/health.ts";
+import type { CertificatePair } from "../../../control/services/given-certificate.ts";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { Call } from "../../../node/call.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
+import { putSpec } from "../../../node/services/placed-services.ts";
+import { storeAuthority } from "../../admin/page-server/account-handlers.ts";
+import { memberAddresses, sharedHostsOf } from "../../admin/page-server/page-addresses.ts";
+import { PageHost } from "../../admin/page-server/page-host.ts";
+import { covers } from "../../admin/page-server/tls/authority.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
+import { authorityIn, issueGatewayCertificate, needsRenewal, unlistedHosts } from "./cluster-certificate.ts";
+import { s3Kind } from "./kind.ts";
+
+const callTimeoutMs = 20_000;
+
+/** A certificate lists all members, so that a gateway can move without a new one. */
+function allHosts(cluster: MemberContext): string[] {
+  return [...sharedHostsOf(cluster), ...memberAddresses(cluster).map(({ address }) => address)];
+}
+
+/** The names and addresses at which clients reach a gateway now. */
+function servedHosts(cluster: MemberContext): string[] {
+  const addresses = hostsOf(cluster, s3Kind).flatMap((peer) => cluster.publicAddress(peer) ?? []);
+  return [...sharedHostsOf(cluster), ...addresses];
+}
+
+/** A certificate for the gateways from the cluster's authority, which is created if necessary. Throws USAGE. */
+export async function newClusterCertificate(
+  call: Pick<Call, "cluster" | "daemon">,
+): Promise<CertificatePair> {
+  const authority = await storeAuthority(false, call);
+  const hosts = allHosts(call.cluster);
+  if (hosts.some((host) => covers(authority, host)))
+    return issueGatewayCertificate(hosts, authority, call.daemon.now());
+  throw new MicrocephError(
+    "USAGE",
+    `the cluster's certificate authority does not cover ${hosts.join(", ")}`,
+    {
+      hint: "Run `microceph certificate authority --replace` first.",
+    },
+  );
+}
+
+/** The leader keeps the gateways' certificate current if it comes from the cluster's authority. */
+export class CertificateRenewal implements Resident {
+  readonly #node: NodeContext;
+  readonly #stopped = new AbortController();
+  /** The gateways' common certificate. `leaf` is null if it is the operator's. */
+  #known: { readonly digest: string; readonly leaf: X509Certificate | null } | undefined;
+  #isRunning = false;
+
+  constructor(node: NodeContext) {
+    this.#node = node;
+  }
+
+  conditions(): Condition[] {
+    const { cluster } = this.#node;
+    const { authority } = this.#node.resident(PageHost).replica.state;
+    const known = this.#known;
+    if (cluster === null || !known?.leaf || known.digest !== digestOf(cluster)) return [];
+    const lacking = unlistedHosts(known.leaf, servedHosts(cluster)).filter(
+      (host) => authority === null || !covers(authority, host),
+    );
+    if (lacking.length === 0) return [];
+    const text = `S3 clients reject the gateways' certificate at ${lacking.join(", ")}, which the cluster's certificate authority does not cover. To create a new authority, whose certificate every client must then install, run: microceph certificate authority --replace`;
+    return [warning("CERTIFICATE_INCOMPLETE", text)];
+  }
+
+  async follow(): Promise<void> {
+    const { cluster, log } = this.#node;
+    if (cluster === null || this.#isRunning) return;
+    this.#isRunning = true;
+    try {
+      await this.#renew(cluster);
+    } catch (error) {
+      log.warn({ error: messageOf(error) }, "could not check or renew the certificate of the S3 gateways");
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+  }
+
+  async #renew(cluster: MemberContext): Promise<void> {
+    const digest = digestOf(cluster);
+    const ceph = cluster.deps.cephNode.commands;
+    if (digest === undefined || ceph === null || !cluster.cephView.answers) return;
+    const call = { deadlineMs: callTimeoutMs, signal: this.#stopped.signal };
+    if (this.#known?.digest !== digest) {
+      const chain = (await readCertificate(ceph, digest, call))?.certificate;
+      const isOurs = chain !== undefined && authorityIn(chain) !== null;
+      this.#known = { digest, leaf: isOurs ? new X509Certificate(chain) : null };
+    }
+    const { leaf } = this.#known;
+    const { ok, holder } = cluster.quorum.report();
+    const { isCurrent, state } = this.#node.resident(PageHost).replica;
+    if (leaf === null || !ok || holder !== cluster.self || !isCurrent || state.authority === null) return;
+    const now = this.#node.now();
+    if (!needsRenewal(leaf, servedHosts(cluster), state.authority, now)) return;
+    const pair = issueGatewayCertificate(allHosts(cluster), state.authority, now);
+    const certificate = await storeCertificatePair(ceph, pair, call);
+    // The operator may have changed the service meanwhile.
+    const spec = specOf(cluster, s3Kind);
+    if (spec?.tls?.certificate !== digest) return;
+    putSpec(cluster, s3Kind, { ...spec, tls: { ...spec.tls, certificate } });
+  }
+}
+
+function digestOf(cluster: MemberContext): string | undefined {
+  return specOf(cluster, s3Kind)?.tls?.certificate;
+}

@@ -1,0 +1,50 @@
+import { X509Certificate } from "node:crypto";
+import type { CertificatePair } from "../../../control/services/given-certificate.ts";
+import { isIpAddress } from "../../../ids/address.ts";
+import type { Authority } from "../../admin/page-server/shared/state.ts";
+import { covers } from "../../admin/page-server/tls/authority.ts";
+import { issueServerCertificate, selfSignedName } from "../../admin/page-server/tls/issue.ts";
+import { renewBeforeMs } from "../../admin/page-server/tls/served-certificates.ts";
+
+// The gateways can use a certificate from the cluster's authority. It is stored like an operator's certificate, so
+// members of earlier versions serve it too. Only its subject marks it as ours.
+
+const purpose = "S3 gateways";
+
+/** One certificate for all gateways and the ingress, followed by the authority's. Hosts that the authority does not cover are omitted. */
+export function issueGatewayCertificate(
+  hosts: readonly string[],
+  authority: Authority,
+  now: number,
+): CertificatePair {
+  const covered = [...new Set(hosts)].filter((host) => covers(authority, host));
+  const { certificate, key } = issueServerCertificate(covered, authority, now, purpose);
+  return { certificate: `${certificate}${authority.certificate}`, key };
+}
+
+/** The PEM certificate of the authority that has issued this chain; null if the chain is the operator's. */
+export function authorityIn(chain: string): string | null {
+  if (new X509Certificate(chain).subject !== `CN=${selfSignedName} ${purpose}`) return null;
+  return chain.split(/(?=-----BEGIN CERTIFICATE-----)/)[1] ?? null;
+}
+
+export function unlistedHosts(leaf: X509Certificate, hosts: readonly string[]): string[] {
+  return hosts.filter((host) => !(isIpAddress(host) ? leaf.checkIP(host) : leaf.checkHost(host)));
+}
+
+/** Whether a certificate from `issueGatewayCertificate` has to be replaced. Each replacement restarts the gateways. */
+export function needsRenewal(
+  leaf: X509Certificate,
+  hosts: readonly string[],
+  authority: Authority,
+  now: number,
+): boolean {
+  // A clock that shows a time before the authority's creation is wrong, and would issue an expired certificate.
+  if (now < authority.version) return false;
+  return (
+    !leaf.verify(new X509Certificate(authority.certificate).publicKey) ||
+    Date.parse(leaf.validTo) - now <= renewBeforeMs ||
+    Date.parse(leaf.validFrom) > now ||
+    unlistedHosts(leaf, hosts).some((host) => covers(authority, host))
+  );
+}

@@ -1,0 +1,84 @@
+import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { placedReport } from "../../../node/services/placed-report.ts";
+import { disablePlaced } from "../../../node/services/placed-services.ts";
+import { serviceJob } from "../../../node/services/service-job.ts";
+import { assertPackages } from "../../../node/services/service-packages.ts";
+import { publishedPrograms } from "../../lifecycle/upgrade/member-programs.ts";
+import { gatewayFaultConditions } from "../../lifecycle/upgrade/version-conditions.ts";
+import { bucketDetails } from "./bucket-stats.ts";
+import { CertificateExpiry } from "./certificate-expiry.ts";
+import { CertificateRenewal } from "./certificate-renewal.ts";
+import { configureBucket } from "./configure-bucket.ts";
+import { configureGateways, setCertificate } from "./configure-gateways.ts";
+import { s3Endpoints } from "./contract.ts";
+import { createBucket } from "./create-bucket.ts";
+import { existingBucket } from "./find-bucket.ts";
+import { existingStorageNotes, planGatewayStorage } from "./gateway-storage.ts";
+import { s3Kind } from "./kind.ts";
+import { radosgwAdminOf } from "./radosgw-admin.ts";
+import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
+import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
+import { reconcilePoolTags } from "./tag-upkeep.ts";
+
+/** The S3 gateways, their users and their buckets. */
+export const feature: Feature<typeof s3Endpoints> = {
+  endpoints: s3Endpoints,
+  jobs: [removeS3UserJob, removeBucketJob],
+  services: [s3Kind],
+  upkeep: reconcilePoolTags,
+  resident: [CertificateExpiry, CertificateRenewal],
+  conditions: (node) => {
+    const { cluster } = node;
+    if (cluster === null) return [];
+    const hosts = deployedDaemons(s3Kind, cluster.journal.entries()).map(({ handle }) => handle);
+    const programs = publishedPrograms(cluster).filter(({ handle }) => hosts.some((host) => host === handle));
+    return [
+      ...gatewayFaultConditions(programs),
+      ...node.resident(CertificateExpiry).conditions(),
+      ...node.resident(CertificateRenewal).conditions(),
+    ];
+  },
+  handlers: {
+    gateways: (_, { cluster }) => placedReport(cluster, s3Kind),
+    planGatewayStorage: async (request, { cluster, signal }) => {
+      const call = { deadlineMs: 30_000, signal };
+      const plan = await planGatewayStorage(cluster, request, call);
+      if (plan !== null) return plan.summary === undefined ? {} : { storage: plan.summary };
+      const notes = await existingStorageNotes(commandsOf(cluster), request, call);
+      return notes.length === 0 ? {} : { notes };
+    },
+    enableGateway: async (request, { cluster, daemon, signal, start }) => {
+      await assertPackages(cluster, s3Kind, request, signal);
+      return start(serviceJob, await configureGateways(daemon, request, signal));
+    },
+    setGatewayCertificate: async (request, { daemon, signal, start }) =>
+      start(serviceJob, await setCertificate(daemon, request, signal)),
+    disableGateway: (request, { daemon, start }) => start(serviceJob, disablePlaced(daemon, s3Kind, request)),
+    s3Users: (_, call) => s3UsersOf(call).list(),
+    createS3User: ({ name, display_name, swift }, call) =>
+      s3UsersOf(call).create(name, display_name ?? name, swift),
+    s3User: ({ user }, call) => s3UsersOf(call).get(user),
+    createS3Key: ({ user, type }, call) => {
+      const users = s3UsersOf(call);
+      return type === "swift" ? users.newSwiftKey(user) : users.addKey(user);
+    },
+    removeS3Key: ({ user, access_key }, call) => s3UsersOf(call).removeKey(user, access_key),
+    removeS3User: async ({ user, purge_data }, call) => {
+      await s3UsersOf(call).checkRemoval(user, purge_data);
+      return call.start(removeS3UserJob, { user, purgeData: purge_data });
+    },
+    s3Buckets: (_, call) => s3UsersOf(call).buckets(),
+    createS3Bucket: (asked, call) => createBucket(s3UsersOf(call), asked, call.signal),
+    s3Bucket: async ({ bucket }, call) => bucketDetails(await existingBucket(radosgwAdminOf(call), bucket)),
+    configureS3Bucket: ({ bucket, ...change }, call) =>
+      configureBucket(
+        { run: radosgwAdminOf(call), users: s3UsersOf(call), signal: call.signal },
+        bucket,
+        change,
+      ),
+    removeS3Bucket: async ({ bucket, purge_data }, call) =>
+      call.start(removeBucketJob, await checkBucketRemoval(radosgwAdminOf(call), bucket, purge_data)),
+  },
+};

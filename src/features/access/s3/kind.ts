@@ -1,0 +1,60 @@
+import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import { gatewayUser } from "./capabilities.ts";
+import { readCertificate } from "./certificate-store.ts";
+import { ensureGatewayPools } from "./gateway-pools.ts";
+import { LocalS3Gateway } from "./local-gateway.ts";
+import {
+  defaultPort,
+  type GatewayConfig,
+  type GatewaySpec,
+  gatewayConfig,
+  gatewayFingerprint,
+  gatewaySpec,
+  portsOf,
+} from "./spec.ts";
+
+/** The S3 and Swift gateway, `radosgw`. */
+export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {
+  type: "rgw",
+  title: "S3 gateway",
+  outage: "All S3 buckets are offline.",
+  spec: gatewaySpec,
+  linkedProperties: { "ports and certificates": ["port", "tls", "certificates"] },
+  config: gatewayConfig,
+  packages: [{ name: "radosgw" }],
+  poolApplication: "rgw",
+  cephx: {
+    ...gatewayUser,
+    optionPrefix: "rgw_",
+    readsOptionsAtStart: true,
+    mountsCephFs: false,
+    inServiceMap: true,
+    survivesBlocklist: false,
+  },
+  fingerprint: gatewayFingerprint,
+  configFor({ port, tls, certificates }, peer) {
+    if (tls === undefined) return { port };
+    return { port, tls: { ...tls, certificate: certificates?.[peer ?? ""] ?? tls.certificate } };
+  },
+  listensAt: (config) => ({ address: null, ports: portsOf(config) }),
+  announce: ({ port, tls }) => [
+    tls === undefined
+      ? { type: "_s3._tcp", port: port ?? defaultPort, txt: ["scheme=http"] }
+      : { type: "_s3._tcp", port: tls.port, txt: ["scheme=https"], tls: true },
+  ],
+  url: ({ port, tls }, address) =>
+    tls === undefined
+      ? `http://${hostPort(address, port ?? defaultPort)}`
+      : `https://${hostPort(address, tls.port)}`,
+  summary: ({ port, tls }) => ({ port, tls_port: tls?.port ?? null }),
+  async prepare({ tls }, ceph, call) {
+    await ensureGatewayPools(ceph, call);
+    if (tls === undefined) return {};
+    const pair = await readCertificate(ceph, tls.certificate, call);
+    return pair === undefined
+      ? { abandon: "the gateway's certificate is no longer stored" }
+      : { secrets: { tls: pair } };
+  },
+  daemon: (node) => new LocalS3Gateway(node),
+};

@@ -1,0 +1,155 @@
+import { unitName } from "../../../ceph/daemons/deps.ts";
+import type {
+  Deployment,
+  LocalDaemon,
+  LocalNode,
+  ProbeFailure,
+  Restart,
+} from "../../../control/services/daemon-kind.ts";
+import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
+import { certificatePair } from "../../../control/services/given-certificate.ts";
+import { storedHostKey } from "../../../control/services/key-only-daemon.ts";
+import { PlacedHere } from "../../../control/services/placed-here.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { DecisionNumber } from "../../../state/journal/types.ts";
+import { GatewayProbe } from "./probe.ts";
+import {
+  forgetOtherCertificates,
+  type KeptGateway,
+  keepRgwSettings,
+  loopback,
+  prepareRgw,
+  removeRgw,
+  rgwSettings,
+  runsRgw,
+  startRgw,
+  waitRgwServing,
+} from "./radosgw.ts";
+import { type GatewayConfig, gatewayFingerprint, portsOf } from "./spec.ts";
+
+/** The first gateway of a cluster initialises its pools before it listens, which takes long on a slow machine. */
+const startTimeoutMs = 120_000;
+
+function isSame(one: GatewayConfig | null, other: GatewayConfig): boolean {
+  return one !== null && gatewayFingerprint(one) === gatewayFingerprint(other);
+}
+
+/**
+ * This node's S3 gateway. It listens on all addresses, unless the virtual IP uses one of its ports on this node: then it
+ * listens on the host's own address only. The journal does not record that choice, because each host makes it locally.
+ */
+export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
+  readonly #node: LocalNode;
+  readonly #here: PlacedHere;
+  readonly #probe = new GatewayProbe();
+
+  constructor(node: LocalNode) {
+    this.#node = node;
+    this.#here = new PlacedHere(node.memory, "ceph/rgw-decision");
+  }
+
+  /** Throws PORT_IN_USE and ADDRESS_UNAVAILABLE before anything is changed, and DEADLINE_EXCEEDED. */
+  deploy({ key, config, secrets, by, confirm, signal }: Deployment<GatewayConfig>): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const node = this.#node;
+      const { handle } = node;
+      const pair = certificatePair.optional().parse(secrets.tls);
+      const before = await rgwSettings(node, handle);
+      const ownPorts = before !== null && (await runsRgw(node, handle)) ? portsOf(before) : [];
+      const settings = await this.#withAddress(config, before);
+      const addresses = settings.address === undefined ? undefined : [settings.address, loopback];
+      for (const port of portsOf(config).filter((one) => !ownPorts.includes(one))) {
+        await assertPortFreeOn(handle, port, addresses);
+      }
+      await confirm();
+      this.#here.placed(by, before !== null && !isSame(before, config));
+      await prepareRgw(node, { handle, key, settings, pair });
+      await startRgw(node, handle);
+      await waitRgwServing(node, handle, { deadlineMs: startTimeoutMs, signal });
+      this.#here.serves(by);
+      await forgetOtherCertificates(node, handle, config);
+    });
+  }
+
+  /** A deployment has taken effect if its gateway runs, or if it has replaced the settings of an earlier one. */
+  undo(config: GatewayConfig): Promise<boolean> {
+    return this.#here.inOrder(async () => {
+      const node = this.#node;
+      if (!isSame(await rgwSettings(node, node.handle), config)) return true;
+      if (this.#here.isChanged || (await runsRgw(node, node.handle))) return false;
+      await removeRgw(node, node.handle);
+      this.#here.forget();
+      return true;
+    });
+  }
+
+  start(): Promise<void> {
+    return this.#here.inOrder(async () => {
+      await this.#updateAddress();
+      await startRgw(this.#node, this.#node.handle);
+    });
+  }
+
+  async restart({ signal }: Restart): Promise<void> {
+    const node = this.#node;
+    await node.runner.restart(unitName("rgw", node.handle));
+    await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs, signal });
+  }
+
+  /** Throws DEADLINE_EXCEEDED. */
+  rebind(): Promise<void> {
+    return this.#here.inOrder(async () => {
+      if (!(await this.#updateAddress())) return;
+      const node = this.#node;
+      // A gateway that was stopped uses the new address at its next start.
+      if ((await node.runner.status(unitName("rgw", node.handle)))?.state === "stopped") return;
+      await startRgw(node, node.handle);
+      await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs });
+    });
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
+    const stored = await rgwSettings(this.#node, this.#node.handle);
+    return stored && this.#probe.run(stored, signal);
+  }
+
+  remove(by: DecisionNumber): Promise<boolean> {
+    return this.#here.drop(by, () => removeRgw(this.#node, this.#node.handle));
+  }
+
+  forget(): void {
+    this.#here.forget();
+  }
+
+  storedKey(): ReturnType<LocalDaemon["storedKey"]> {
+    return storedHostKey(this.#node, "rgw");
+  }
+
+  /** Stores the address on which the gateway should listen. @returns whether that address has changed */
+  async #updateAddress(): Promise<boolean> {
+    const stored = await rgwSettings(this.#node, this.#node.handle);
+    if (stored === null) return false;
+    // At boot the host may not have its address yet.
+    const settings = await this.#withAddress(stored, stored).catch(() => stored);
+    if (settings.address === stored.address) return false;
+    await keepRgwSettings(this.#node, this.#node.handle, settings);
+    return true;
+  }
+
+  /** Adds the address on which the gateway listens, unless it listens on all. Throws ADDRESS_UNAVAILABLE. */
+  async #withAddress({ port, tls }: GatewayConfig, before: KeptGateway | null): Promise<KeptGateway> {
+    const config = { port, ...(tls === undefined ? {} : { tls }) };
+    const virtualPorts = await this.#node.virtualPorts();
+    if (virtualPorts === null) return config;
+    const sharesPort = portsOf(config).some((one) => virtualPorts.includes(one));
+    // When the virtual IP moves to another port, the former port is in use until the new one serves.
+    const isAlreadyBound = before?.address !== undefined && isSame(before, config);
+    if (!sharesPort && !isAlreadyBound) return config;
+    const address = this.#node.publicAddress() ?? before?.address;
+    if (address !== undefined) return { ...config, address };
+    throw new MicrocephError(
+      "ADDRESS_UNAVAILABLE",
+      `${this.#node.handle} has no address in Ceph's public network`,
+    );
+  }
+}

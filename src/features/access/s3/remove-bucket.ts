@@ -1,0 +1,96 @@
+import { z } from "zod";
+import type { Shape } from "../../../api/contract/shape.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { formatBytes } from "../../../ids/byte-size.ts";
+import { counted } from "../../../ids/counted.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import type { JobTools } from "../../../node/jobs.ts";
+import { type BucketStats, bucketRow } from "./bucket-stats.ts";
+import { existingBucket, findBucket } from "./find-bucket.ts";
+import { type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
+
+/** `marker` identifies the bucket that the user meant. A later bucket with the same name has another marker. */
+const bucketRemoval = z.object({ name: z.string(), marker: z.string(), purgeData: z.boolean() });
+type BucketRemoval = Shape<typeof bucketRemoval>;
+
+/** Refuses a removal before its job starts. Throws NOT_FOUND, BUCKET_NOT_EMPTY. */
+export async function checkBucketRemoval(
+  run: RadosgwAdmin,
+  name: string,
+  purgeData: boolean,
+): Promise<BucketRemoval> {
+  const stats = await existingBucket(run, name);
+  const removal = { name, marker: stats.marker, purgeData };
+  if (bucketRow(stats).objects > 0 && !mayPurge(removal, stats)) throw notEmpty(name, stats);
+  return removal;
+}
+
+/** An interrupted removal continues when it is run again. Throws BUCKET_NOT_EMPTY, SERVICE_REFUSED, DEADLINE_EXCEEDED. */
+export async function removeBucket(
+  run: RadosgwAdmin,
+  removal: BucketRemoval,
+  report: JobTools["report"],
+): Promise<{ readonly name: string }> {
+  const { name, marker } = removal;
+  const read = async (): Promise<BucketStats | undefined> => {
+    const stats = await findBucket(run, name);
+    return stats?.marker === marker ? stats : undefined;
+  };
+  const before = await read();
+  if (before === undefined) return { name };
+  const total = bucketRow(before).objects;
+  const purge = mayPurge(removal, before);
+  report(0, `removing bucket ${name}`);
+  await removeInRounds(
+    run,
+    ["bucket", "rm", `--bucket=${name}`, ...(purge ? ["--purge-objects"] : [])],
+    async () => {
+      const stats = await read();
+      return stats && bucketRow(stats).objects;
+    },
+    (objects) =>
+      report(
+        objects < total ? Math.floor((100 * (total - objects)) / total) : 0,
+        `bucket ${name} still holds ${counted(objects, "object")}`,
+      ),
+  );
+  // `bucket rm` exits with 0 even if it has removed nothing.
+  const after = await read();
+  if (after === undefined) return { name };
+  if (!purge) throw notEmpty(name, after);
+  throw new MicrocephError("SERVICE_REFUSED", `Ceph did not finish removing the bucket ${name}`, {
+    hint: "Stop the clients that write to the bucket, then run the command again.",
+  });
+}
+
+/** `radosgw-admin` ignores object lock, whose purpose is that not even the owner can delete an object early. */
+const mayPurge = ({ purgeData }: BucketRemoval, stats: BucketStats): boolean =>
+  purgeData && stats.object_lock_enabled === false;
+
+function notEmpty(name: string, stats: BucketStats): MicrocephError {
+  const { objects, bytes } = bucketRow(stats);
+  // Ceph does not count delete markers as objects, but they keep a bucket from being removed.
+  const contents =
+    objects === 0
+      ? "delete markers, which versioning leaves in place of deleted objects"
+      : `${counted(objects, "object")} (${formatBytes(bytes)}), including earlier versions`;
+  const message = `the bucket ${name} of ${stats.owner} still holds ${contents}`;
+  return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint: emptyingHint(name, stats) });
+}
+
+function emptyingHint(name: string, { object_lock_enabled: isLocked }: BucketStats): string {
+  if (isLocked === undefined)
+    return "This release of Ceph does not report whether the bucket uses object lock, so --purge-data cannot be used. Delete the objects with an S3 client.";
+  return isLocked
+    ? "The bucket uses object lock, so --purge-data cannot be used. Delete the objects with an S3 client when their retention has ended."
+    : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --purge-data`;
+}
+
+/** The job of `s3 bucket remove`. */
+export const removeBucketJob = defineJob({
+  kind: "s3.bucket.remove",
+  request: bucketRemoval,
+  needs: "ceph",
+  run: (removal, work) => removeBucket(radosgwAdminOf(work), removal, work.report),
+});

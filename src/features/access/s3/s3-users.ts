@@ -1,0 +1,229 @@
+import { z } from "zod";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Call } from "../../../node/call.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import type { JobTools } from "../../../node/jobs.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { activeVirtualIp, placedReport, specOf } from "../../../node/services/placed-report.ts";
+import { bucketRow, bucketStats } from "./bucket-stats.ts";
+import { readCertificate } from "./certificate-store.ts";
+import { authorityIn } from "./cluster-certificate.ts";
+import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
+import { s3Kind } from "./kind.ts";
+import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
+
+const userSchema = z.object({
+  user_id: z.string(),
+  display_name: z.string().default(""),
+  keys: z.array(z.object({ access_key: z.string(), secret_key: z.string() })).default([]),
+  swift_keys: z.array(z.object({ user: z.string(), secret_key: z.string() })).default([]),
+  subusers: z.array(z.object({ id: z.string() })).default([]),
+});
+
+/** Manages the users and buckets of the S3 gateways through radosgw-admin(8). Throws GATEWAY_NEEDED. */
+export class S3Users {
+  readonly #run: RadosgwAdmin;
+  readonly #endpoints: () => string[];
+  readonly #authority: () => Promise<string[] | undefined>;
+
+  constructor(
+    run: RadosgwAdmin,
+    endpoints: () => string[],
+    authority: () => Promise<string[] | undefined> = async () => undefined,
+  ) {
+    this.#authority = authority;
+    this.#run = run;
+    this.#endpoints = endpoints;
+  }
+
+  #admin(args: readonly string[], user = ""): Promise<unknown> {
+    return this.#run(args, adminTimeoutMs).catch((error: unknown) => {
+      throw refusal(error, user) ?? error;
+    });
+  }
+
+  async list(): Promise<S3UserRow[]> {
+    const names = z.array(z.string()).parse(await this.#admin(["user", "list"]));
+    return names.sort().map((name) => ({ name }));
+  }
+
+  /** Throws NOT_FOUND. */
+  async get(name: string): Promise<S3User> {
+    return this.#user(["user", "info"], name);
+  }
+
+  /**
+   * With `swift`, also creates a Swift key. If the call is interrupted before that, `newSwiftKey` creates it. Throws
+   * NAME_TAKEN.
+   */
+  async create(name: string, displayName: string, swift: boolean): Promise<S3User> {
+    const created = await this.#user(["user", "create"], name, `--display-name=${displayName}`);
+    return swift ? this.newSwiftKey(name) : created;
+  }
+
+  /** Throws NOT_FOUND. */
+  async addKey(name: string): Promise<S3User> {
+    // `key create` also fails for an unknown user, but with a message that is not recognised as NOT_FOUND.
+    await this.get(name);
+    return this.#user(["key", "create"], name, "--key-type=s3", "--gen-access-key", "--gen-secret");
+  }
+
+  /** Throws NOT_FOUND. */
+  async removeKey(name: string, accessKey: string): Promise<S3User> {
+    const { keys } = await this.get(name);
+    if (!keys.some(({ access_key }) => access_key === accessKey)) {
+      throw new MicrocephError("NOT_FOUND", `the S3 user ${name} has no key ${accessKey}`, {
+        hint: "Run `microceph s3 user key NAME` to see the user's keys.",
+      });
+    }
+    return this.#user(["key", "rm"], name, "--key-type=s3", `--access-key=${accessKey}`);
+  }
+
+  /**
+   * Swift authenticates a user through a subuser, which has one key. The previous key stops working. Throws NOT_FOUND.
+   */
+  async newSwiftKey(name: string): Promise<S3User> {
+    const { subusers } = userSchema.parse(await this.#admin(["user", "info", `--uid=${name}`], name));
+    const swift = `${name}:swift`;
+    const args = subusers.some(({ id }) => id === swift)
+      ? ["key", "create"]
+      : ["subuser", "create", "--access=full"];
+    return this.#user(args, name, `--subuser=${swift}`, "--key-type=swift", "--gen-secret");
+  }
+
+  /** Refuses a removal that would fail, before its job starts. Throws NOT_FOUND, USER_HAS_BUCKETS. */
+  async checkRemoval(name: string, purgeData: boolean): Promise<void> {
+    await this.get(name);
+    if (!purgeData && (await this.#bucketsOf(name)).length > 0) throw hasBuckets(name);
+  }
+
+  /**
+   * Removes the buckets one by one, and then the user. An interrupted removal continues when it is run again. Throws
+   * USER_HAS_BUCKETS, and DEADLINE_EXCEEDED if a round removes no object.
+   */
+  async remove(name: string, purgeData: boolean, report: JobTools["report"]): Promise<S3UserRow> {
+    try {
+      // Another tenant may have a bucket with the same name, so `user rm`, which knows the owners, removes a tenant's
+      // buckets.
+      if (purgeData)
+        await (name.includes("$") ? this.#purge(name, report) : this.#removeBuckets(name, report));
+      report(90, `removing ${name}`);
+      // A bucket may have been created in the meantime.
+      await this.#admin(["user", "rm", `--uid=${name}`, ...(purgeData ? ["--purge-data"] : [])], name);
+    } catch (error) {
+      // An earlier run of this job has already removed the user.
+      if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+    }
+    return { name };
+  }
+
+  async #purge(name: string, report: JobTools["report"]): Promise<void> {
+    const remaining = async (): Promise<number | undefined> => {
+      const buckets = await this.buckets([`--uid=${name}`]);
+      return buckets.length === 0 ? undefined : buckets.reduce((sum, { objects }) => sum + objects, 0);
+    };
+    if ((await remaining()) === undefined) return;
+    await removeInRounds(this.#run, ["user", "rm", `--uid=${name}`, "--purge-data"], remaining, (objects) =>
+      report(0, `${objects} objects of ${name} are left`),
+    );
+  }
+
+  async #removeBuckets(name: string, report: JobTools["report"]): Promise<void> {
+    const buckets = await this.#bucketsOf(name);
+    for (const [done, bucket] of buckets.entries()) {
+      const progress = (text: string): void => report(Math.floor((90 * done) / buckets.length), text);
+      progress(`removing bucket ${bucket} (${done + 1} of ${buckets.length})`);
+      const remaining = async (): Promise<number | undefined> =>
+        (await this.buckets([`--uid=${name}`])).find((one) => one.name === bucket)?.objects;
+      await removeInRounds(
+        this.#run,
+        ["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"],
+        remaining,
+        (objects) => progress(`${objects} objects are left in bucket ${bucket}`),
+      );
+    }
+  }
+
+  async #bucketsOf(name: string): Promise<readonly string[]> {
+    return z.array(z.string()).parse(await this.#admin(["bucket", "list", `--uid=${name}`], name));
+  }
+
+  /** The buckets of all users, or those that the arguments select. */
+  async buckets(args: readonly string[] = []): Promise<S3Bucket[]> {
+    const stats = z.array(bucketStats).parse(await this.#admin(["bucket", "stats", ...args]));
+    return stats.map(bucketRow).sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Runs a command that prints the user. */
+  async #user(command: readonly string[], name: string, ...flags: string[]): Promise<S3User> {
+    // The certificate is read first, so that its failure cannot hide a key that has been created.
+    const authority = await this.#authority();
+    const answer = await this.#admin([...command, `--uid=${name}`, ...flags], name);
+    const { user_id, display_name, keys, swift_keys } = userSchema.parse(answer);
+    return {
+      name: user_id,
+      display_name,
+      endpoints: this.#endpoints(),
+      keys,
+      swift_keys,
+      ...(authority && { authority }),
+    };
+  }
+}
+
+/** Each method of the result throws GATEWAY_NEEDED if no gateway is deployed. */
+export function s3UsersOf(call: Pick<Call, "cluster" | "signal">): S3Users {
+  return new S3Users(
+    radosgwAdminOf(call),
+    () => endpoints(call.cluster),
+    () => gatewayAuthority(call),
+  );
+}
+
+/** The lines of the authority's certificate; undefined unless the gateways use the cluster's authority. */
+async function gatewayAuthority({
+  cluster,
+  signal,
+}: Pick<Call, "cluster" | "signal">): Promise<string[] | undefined> {
+  const digest = specOf(cluster, s3Kind)?.tls?.certificate;
+  if (digest === undefined) return undefined;
+  const pair = await readCertificate(commandsOf(cluster), digest, { deadlineMs: adminTimeoutMs, signal });
+  return pair && authorityIn(pair.certificate)?.trim().split("\n");
+}
+
+/** The job of `s3 user remove`. */
+export const removeS3UserJob = defineJob({
+  kind: "s3.user.remove",
+  request: z.object({ user: z.string(), purgeData: z.boolean() }),
+  needs: "ceph",
+  run: ({ user, purgeData }, work) => s3UsersOf(work).remove(user, purgeData, work.report),
+});
+
+const hasBuckets = (user: string): MicrocephError =>
+  new MicrocephError("USER_HAS_BUCKETS", `the S3 user ${user} has buckets`);
+
+/** Translates the message of a failed `radosgw-admin` into one of our errors; null if the message is not recognised. */
+function refusal(error: unknown, user: string): MicrocephError | null {
+  if (!isMicrocephError(error, "PROGRAM_FAILED")) return null;
+  const message = error.message;
+  if (/no user info saved/.test(message))
+    return new MicrocephError("NOT_FOUND", `there is no S3 user ${user}`, {
+      hint: "Run `microceph s3 user list` to see the users.",
+    });
+  if (/user: .+ exists/s.test(message))
+    return new MicrocephError("NAME_TAKEN", `the S3 user ${user} already exists`);
+  if (/must specify purge data/.test(message)) return hasBuckets(user);
+  return null;
+}
+
+/** The URLs at which S3 is served: that of the virtual IP if there is one, then those of the gateways. */
+export function endpoints(
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
+): string[] {
+  const nodes = [...(activeVirtualIp(cluster)?.nodes ?? []), ...placedReport(cluster, s3Kind).nodes];
+  return [
+    ...new Set(nodes.flatMap(({ url, state }) => (url?.startsWith("http") && state === "placed" ? url : []))),
+  ];
+}

@@ -1,0 +1,79 @@
+import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-options.ts";
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { portNumber } from "../../../cli/option-values.ts";
+import { line } from "../../../cli/render/words.ts";
+import {
+  changeService,
+  countOption,
+  disableCommand,
+  disableDescription,
+  placementOf,
+  type ServiceView,
+  targetOption,
+  waitOption,
+  zoneOption,
+} from "../../../cli/service-commands.ts";
+import { classOption, erasureOption, storageText } from "../../storage/pools/storage-options.ts";
+import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
+
+const view: ServiceView = { read: (client) => client.gateways(), none: "No S3 gateway configured." };
+
+export const serviceCommands: CliCommand[] = [
+  command("enable rgw", "Enable S3 and Swift gateways (RGW)")
+    .preset(...targetOption())
+    .option(...countOption)
+    .option(...zoneOption)
+    .option(
+      "--port <port>",
+      "HTTP port (default: the current port, or 80 if none is set); with a certificate, HTTP is off unless you set this port",
+      portNumber,
+    )
+    .option(
+      "--https",
+      "also serve HTTPS, with a self-renewing certificate from the cluster's certificate authority unless the gateways already have a certificate",
+    )
+    .option("--ssl-port <port>", "HTTPS port (default: unchanged, initially 443)", portNumber)
+    .option(...certificateOption)
+    .option(...keyOption)
+    .option(...classOption)
+    .option(...erasureOption)
+    .preset(...waitOption("the service is running"))
+    .run((session, options) =>
+      changeService(view, async (client) => {
+        const storage = { class: options.class, erasure: options.erasure };
+        const plan = hasStorageOptions(storage) ? await client.planGatewayStorage(storage) : {};
+        const job = await client.enableGateway({
+          ...placementOf(options),
+          ...storage,
+          port: options.port || undefined,
+          https: options.https,
+          ssl_port: options.sslPort || undefined,
+          ...(await pairOf(options)),
+        });
+        if (plan.storage && session.format === "table")
+          session.tell(plan.storage, storageText, session.io.stdout);
+        for (const note of plan.notes ?? []) session.tell(note, line);
+        return job;
+      })(session, options),
+    ),
+
+  disableCommand(
+    command("disable rgw", disableDescription("S3 gateways", "users and buckets are kept")),
+    view,
+    (client, request) => client.disableGateway(request),
+  ),
+
+  command("certificate", "Manage the TLS certificates of services"),
+
+  command("certificate set", "Replace the TLS certificate of a service, one gateway at a time")
+    .argument("<service>", "service that gets the certificate", ["rgw"])
+    .requiredOption(...certificateOption)
+    .requiredOption(...keyOption)
+    .option("--target <node>", "member whose gateway gets the certificate (default: all)")
+    .option("--restart", "has no effect; accepted for compatibility with MicroCeph scripts")
+    .run(async (session, _service, options) => {
+      const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
+      const request = { ssl_certificate, ssl_private_key, node: options.target };
+      await changeService(view, (client) => client.setGatewayCertificate(request))(session, { wait: true });
+    }),
+];

@@ -1,0 +1,212 @@
+import { isDeepStrictEqual } from "node:util";
+import { whileLoading } from "../../../ceph/command/while-refused.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import type { Call } from "../../../node/call.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
+import { daemonLimit } from "../../../node/member/voter-control.ts";
+import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
+import { refuseSnapshotsInUse } from "../../protection/snapshots/share-guard.ts";
+import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
+import { clientRecords } from "../connect/records.ts";
+import { assertNfsPackages } from "../nfs/following.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spec.ts";
+import { refuseHiddenClients } from "../nfs/stored-exports.ts";
+import { checkSmbGateway } from "../smb/configure.ts";
+import { smbKind } from "../smb/kind.ts";
+import { accountNamed } from "../users/users.ts";
+import { chooseFileSystem } from "./choose-file-system.ts";
+import { clientListsOf } from "./client-lists.ts";
+import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
+import { refuseConflictingExports, refuseExposure } from "./guards.ts";
+import type { ShareRemoval } from "./jobs.ts";
+import { changedSettings, newSettings } from "./settings.ts";
+import { type Share, type ShareSettings, shareSettings } from "./share-schema.ts";
+import { findShare, pseudoPathOf, sharesOf } from "./stored-shares.ts";
+import { changeTimeoutMs, fileSystemsWithShares, readSubvolume, subvolumeIdentity } from "./subvolumes.ts";
+
+// Everything that can refuse a request about a share, before anything is changed.
+
+const callTimeoutMs = 20_000;
+
+type Request = Pick<Call, "cluster" | "ceph" | "signal">;
+
+/** Throws NOT_FOUND. */
+export function shareNamed(cluster: ReadsDocument, name: string): Share {
+  const share = findShare(cluster.document.view().services, name);
+  if (share !== undefined) return share;
+  throw noSuchShare(name);
+}
+
+function noSuchShare(name: string): MicrocephError {
+  return new MicrocephError("NOT_FOUND", `there is no share ${name}`, {
+    hint: "Run `microceph share list` to see the shares.",
+    data: { name },
+  });
+}
+
+/** Throws NAME_TAKEN if a share with this name has other settings. The same request may be repeated to complete it. */
+export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings): void {
+  const existing = findShare(cluster.document.view().services, settings.name);
+  if (existing === undefined || isDeepStrictEqual(shareSettings.parse(existing), settings)) return;
+  throw new MicrocephError("NAME_TAKEN", `the share ${existing.name} already exists with other settings`, {
+    hint: `Change it with \`microceph share set ${shellWord(existing.name)}\`, or choose another name.`,
+    data: { name: existing.name },
+  });
+}
+
+/** @returns the settings of the new share */
+export async function checkCreation(request: CreateShareRequest, call: Request): Promise<ShareSettings> {
+  const { services } = call.cluster.document.view();
+  const fs = request.fs ?? findShare(services, request.name)?.fs ?? (await defaultFileSystem(call));
+  const settings = newSettings(request, fs);
+  refuseOtherShare(call.cluster, settings);
+  for (const user of [...settings.users, ...settings.readOnlyUsers]) accountNamed(call.cluster, user);
+  refuseOlderMembers(call.cluster, settings);
+  await checkServable(settings, settings, call);
+  if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
+  return settings;
+}
+
+async function defaultFileSystem({ cluster, ceph, signal }: Request): Promise<string> {
+  const { all, standby } = readFileSystems(
+    await ceph.run(["fs", "dump"], { deadlineMs: callTimeoutMs, signal }),
+  );
+  const existing = all.map(({ name }) => name);
+  const clients = clientRecords(cluster).filter(({ fs }) => fs !== null);
+  const used = [...new Set(sharesOf(cluster.document.view().services).map(({ fs }) => fs))];
+  // A share that is created again must find its files, although a key reaches them.
+  const mayAvoidFiles = used.length === 0 && clients.length > 0;
+  return chooseFileSystem({
+    existing,
+    withShares: mayAvoidFiles ? await fileSystemsWithShares(ceph, existing, [], signal) : used,
+    clients,
+    hasSpareMds: standby > 0 || all.length < Math.min(daemonLimit, cluster.journal.members().size),
+  });
+}
+
+/** Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private. */
+export async function refuseOpeningKeptFiles(
+  settings: ShareSettings,
+  { cluster, ceph, signal }: Request,
+): Promise<void> {
+  const { name, smb, nfs, allUsers } = settings;
+  const isOpenByNfs = nfs && clientListsOf(settings).nfs.length === 0;
+  const isOpen = isOpenByNfs || (smb && allUsers);
+  if (!isOpen || findShare(cluster.document.view().services, name) !== undefined) return;
+  const read = () => readSubvolume(ceph, settings, { deadlineMs: changeTimeoutMs, signal });
+  const kept = await whileLoading(read, signal);
+  if (kept === null || kept.usedBytes === 0) return;
+  const [who, restriction, opening] = isOpenByNfs
+    ? ["client", "--nfs-client NETWORK", "--nfs-client '*'"]
+    : ["user", "--user", "--all-users true"];
+  throw new MicrocephError(
+    "SHARE_EXPOSED",
+    `the files of an earlier share named ${name} still exist, and the new share would open them to every ${who}`,
+    {
+      hint: `Create the share with ${restriction}, so that only the ${who}s that you specify have access. To allow every ${who} afterwards, run \`microceph share set ${shellWord(name)} ${opening}\`. Nothing was changed.`,
+      data: { share: name },
+    },
+  );
+}
+
+export async function checkChange(name: string, change: SetShareRequest, call: Request): Promise<void> {
+  const before = shareNamed(call.cluster, name);
+  const settings = changedSettings(before, change);
+  for (const user of [...change.add_users, ...change.add_read_only_users]) accountNamed(call.cluster, user);
+  // A misspelt name would otherwise look as if the user had lost access.
+  for (const user of change.remove_users) {
+    if (![...before.users, ...before.readOnlyUsers].includes(user)) accountNamed(call.cluster, user);
+  }
+  // An existing share must stay changeable after a downgrade, for example to take access away.
+  if (before.clientsByProtocol === undefined) refuseOlderMembers(call.cluster, settings);
+  await checkServable(settings, change, call);
+}
+
+/** Throws MEMBERS_NOT_UPGRADED if a member would lock clients out, because it cannot keep the two lists apart. */
+export function refuseOlderMembers(cluster: KnowsMembers, { clientsByProtocol }: ShareSettings): void {
+  if (clientsByProtocol === undefined) return;
+  const { nodes } = cluster.document.view();
+  const older = namedMembers(cluster)
+    .filter(({ id }) => id !== cluster.self && nodes[id]?.separatesClientLists !== true)
+    .map(({ name }) => name);
+  if (older.length === 0) return;
+  throw new MicrocephError(
+    "MEMBERS_NOT_UPGRADED",
+    `separate client lists for SMB and NFS require a newer version of MicroCeph Mesh on ${older.join(", ")}`,
+    {
+      hint: "Install the current package there, or use one list for both protocols with --client. Nothing was changed.",
+      data: { nodes: older },
+    },
+  );
+}
+
+/** The protocols whose gateways a request enables if necessary. Other changes leave a disabled gateway disabled. */
+export type Enabled = Pick<SetShareRequest, "smb" | "nfs">;
+
+export async function checkServable(
+  settings: ShareSettings,
+  enabled: Enabled,
+  { cluster, signal }: Request,
+): Promise<void> {
+  refuseConflictingExports(cluster.document.view().services, settings);
+  if (enabled.smb && specOf(cluster, smbKind) === null) await checkSmbGateway(cluster, {}, signal);
+  if (!settings.nfs) return;
+  const virtualIp = virtualIpOf(cluster);
+  if (isBehindVirtualIp(virtualIp))
+    refuseHiddenClients([{ pseudo: pseudoPathOf(settings), clients: clientListsOf(settings).nfs }]);
+  if (!enabled.nfs || specOf(cluster, nfsKind) !== null) return;
+  if (!isBehindVirtualIp(virtualIp)) refuseVirtualPort(defaultNfsPort, virtualIp?.ports ?? []);
+  await assertNfsPackages(cluster, { targets: [], follow_vip: true }, signal);
+}
+
+/** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED, SNAPSHOT_IN_USE. */
+export async function checkRemoval(
+  request: { readonly name: string; readonly delete_files: boolean; readonly confirmed: boolean },
+  call: Request,
+): Promise<ShareRemoval> {
+  const { name, delete_files: deleteFiles } = request;
+  const share = findShare(call.cluster.document.view().services, name);
+  if (share === undefined && !deleteFiles) throw noSuchShare(name);
+  const fs = share?.fs ?? (await fileSystemWithKeptFiles(name, call));
+  if (deleteFiles && !request.confirmed) {
+    throw new MicrocephError(
+      "DATA_LOSS_UNCONFIRMED",
+      `this would delete all files of the share ${name}, and its snapshots`,
+      {
+        data: { name },
+      },
+    );
+  }
+  if (deleteFiles && share !== undefined)
+    await refuseSnapshotsInUse(call.cluster, call.ceph, share, call.signal);
+  const removal = { name: share?.name ?? name, fs, createdAt: share?.createdAt ?? null, deleteFiles };
+  if (!deleteFiles) return removal;
+  const options = { deadlineMs: callTimeoutMs, signal: call.signal };
+  return { ...removal, subvolume: await subvolumeIdentity(call.ceph, removal, options) };
+}
+
+/** The file system in which a removed share has left its files. Throws NOT_FOUND, USAGE. */
+async function fileSystemWithKeptFiles(name: string, call: Request): Promise<string> {
+  const found: string[] = [];
+  for (const fs of await fileSystemNames(call)) {
+    const options = { deadlineMs: callTimeoutMs, signal: call.signal };
+    if ((await readSubvolume(call.ceph, { name, fs }, options)) !== null) found.push(fs);
+  }
+  const [fs, ...others] = found;
+  if (fs === undefined) throw noSuchShare(name);
+  if (others.length === 0) return fs;
+  throw new MicrocephError(
+    "USAGE",
+    `several file systems (${found.join(" and ")}) contain files of a removed share named ${name}`,
+    {
+      hint: "Choose the file system by creating the share again with --fs. Then remove the share with --delete-files.",
+    },
+  );
+}
+
+async function fileSystemNames({ ceph, signal }: Request): Promise<string[]> {
+  return (await fileSystemsOf(ceph, { deadlineMs: callTimeoutMs, signal })).map(({ name }) => name);
+}

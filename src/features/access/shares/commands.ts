@@ -1,0 +1,148 @@
+import type { Job } from "../../../api/contract/jobs.ts";
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { collect, confirmOption, truth } from "../../../cli/option-values.ts";
+import type { Session } from "../../../cli/session.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { byteSize } from "../../../ids/byte-size.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
+import type { ShareChange } from "./contract.ts";
+import { shareTable, shareText, unconfirmedText } from "./share-text.ts";
+import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
+
+const clientHelp = (protocols: string): string =>
+  `address or network that is allowed to connect by ${protocols}, such as 192.0.2.0/24, or '*' for all; repeatable`;
+const unlessEmpty = (list: string[]): string[] | undefined => (list.length === 0 ? undefined : list);
+
+export const commands: CliCommand[] = [
+  command("share", "Share directories with Windows, macOS and Linux"),
+
+  command("share create", "Create a share, and the file system and gateways that it needs")
+    .argument("<name>", "name under which clients see the share")
+    .option("--smb", "offer the share by SMB (default, unless --nfs is given)")
+    .option("--nfs", "offer the share by NFS; requires --nfs-client or --client")
+    .option(
+      "--writer <protocol>",
+      "protocol that has write access if the share is offered by both SMB and NFS; the other protocol is read-only (default: smb)",
+      ["smb", "nfs"],
+    )
+    .preset(
+      "--user <name>",
+      "user who gets read-write access; repeatable (default: all users, unless --read-only is given)",
+      collect,
+      [],
+    )
+    .preset("--read-only <name>", "user who gets read-only access; repeatable", collect, [])
+    .preset("--smb-client <address>", `${clientHelp("SMB")} (default: all)`, collect, [])
+    .preset("--nfs-client <address>", clientHelp("NFS"), collect, [])
+    .preset("--client <address>", clientHelp("SMB and NFS"), collect, [])
+    .option("--quota <size>", "maximum size of the share, such as 500G or 2T", quota)
+    .option("--time-machine", "offer the share to macOS as a backup target")
+    .option(
+      "--fs <name>",
+      'file system to use or create (default: that of the other shares, or the only one that no key of `microceph connect` reaches, or a new one named "shares")',
+    )
+    .option(
+      "--vip <address>",
+      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
+    )
+    .option("--no-vip", "do not ask for a virtual IP when the first share is created")
+    .run(async (session, name, options) => {
+      // commander stores `--no-vip` as false.
+      const { vip, advice }: VirtualIpChoice =
+        options.vip === undefined ? await chooseVirtualIp(session) : { vip: options.vip || undefined };
+      const job = session.client.createShare({
+        name,
+        smb: options.smb,
+        nfs: options.nfs,
+        writer: options.writer,
+        fs: options.fs,
+        users: options.user,
+        read_only_users: options.readOnly,
+        clients: options.client,
+        smb_clients: unlessEmpty(options.smbClient),
+        nfs_clients: unlessEmpty(options.nfsClient),
+        quota_bytes: options.quota || undefined,
+        time_machine: options.timeMachine,
+        vip,
+      });
+      await showChanged(session, await job);
+      if (advice !== undefined) session.tell(null, () => advice);
+      await remindOfAdmission(session);
+    }),
+
+  command("share list", "List the shares, their usage, and whether they are served")
+    .alias("ls")
+    .list(({ client, print }) => print(client.shares(), shareTable)),
+
+  command("share show", "Show a share's settings, and how to connect to it")
+    .argument("<name>", "share to show")
+    .run(({ client, print }, name) => print(client.share({ name }), shareText)),
+
+  command("share set", "Change a share; if anybody loses access, the share's SMB clients have to reconnect")
+    .argument("<name>", "share to change")
+    .preset("--user <name>", "give this user read-write access; repeatable", collect, [])
+    .preset("--read-only <name>", "give this user read-only access; repeatable", collect, [])
+    .preset("--remove-user <name>", "remove this user from the share; repeatable", collect, [])
+    .option(
+      "--all-users <bool>",
+      "whether all users have read-write access, including those not given with --user",
+      truth,
+    )
+    .preset("--smb-client <address>", `${clientHelp("SMB")}; replaces the list for SMB`, collect, [])
+    .preset("--nfs-client <address>", `${clientHelp("NFS")}; replaces the list for NFS`, collect, [])
+    .preset("--client <address>", `${clientHelp("SMB and NFS")}; replaces both lists`, collect, [])
+    .option("--quota <size>", "maximum size of the share, such as 2T, or 'none'", quota)
+    .option("--smb <bool>", "whether the share is offered by SMB", truth)
+    .option("--nfs <bool>", "whether the share is offered by NFS", truth)
+    .option("--time-machine <bool>", "whether the share is offered to macOS as a backup target", truth)
+    .run(async (session, name, options) => {
+      const job = session.client.setShare({
+        name,
+        smb: options.smb,
+        nfs: options.nfs,
+        all_users: options.allUsers,
+        add_users: options.user,
+        add_read_only_users: options.readOnly,
+        remove_users: options.removeUser,
+        clients: unlessEmpty(options.client),
+        smb_clients: unlessEmpty(options.smbClient),
+        nfs_clients: unlessEmpty(options.nfsClient),
+        quota_bytes: options.quota === 0 ? null : options.quota,
+        time_machine: options.timeMachine,
+      });
+      await showChanged(session, await job);
+    }),
+
+  command("share remove", "Remove a share; its files are kept unless you add --delete-files")
+    .argument("<name>", "share to remove")
+    .option(
+      "--delete-files",
+      "also delete all files and snapshots of the share; this also works for a share that was removed earlier",
+    )
+    .option(confirmOption, "agree to delete all its files")
+    .run(({ client, printResult }, name, { deleteFiles = false, yesIReallyMeanIt: confirmed }) =>
+      printResult<ShareChange>(
+        client.removeShare({ name, delete_files: deleteFiles, confirmed }),
+        (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : unconfirmedText}`,
+      ),
+    ),
+];
+
+async function showChanged({ client, finish, print, tell }: Session, job: Job): Promise<void> {
+  const { name, applied } = (await finish(job)).result as unknown as ShareChange;
+  await print(client.share({ name }), shareText);
+  if (!applied) tell(unconfirmedText, () => unconfirmedText);
+}
+
+function removedText(name: string, deleteFiles: boolean): string {
+  if (deleteFiles) return `Removed the share ${name} and deleted its files.\n`;
+  return `Removed the share ${name}. Its files are kept, and a new share with this name will contain them. To delete them, run:\n  microceph share remove ${shellWord(name)} --delete-files --yes-i-really-mean-it\n`;
+}
+
+/** Bytes; 0 means no quota. */
+function quota(text: string): number {
+  const bytes = text === "none" ? 0 : byteSize(text);
+  if (bytes !== undefined) return bytes;
+  throw new MicrocephError("USAGE", `--quota takes a size such as 500G or 2T, not "${text.slice(0, 40)}"`);
+}

@@ -1,0 +1,173 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { flag, type Shape, text } from "../../../api/contract/shape.ts";
+import { newPoolName } from "../../storage/pools/contract.ts";
+import { enableIngressRequest } from "../ingress/contract.ts";
+import { typedNfsClient } from "../nfs/names.ts";
+import { userName } from "../users/names.ts";
+import { protocol, shareName } from "./names.ts";
+
+const userNames = z.array(userName).max(500).default([]);
+const clients = z.array(typedNfsClient).max(64);
+const protocolClients = (name: string) =>
+  clients
+    .min(1)
+    .optional()
+    .describe(
+      `the addresses and networks that are allowed to connect by ${name}, or \`*\` for all clients; takes precedence over \`clients\``,
+    );
+const quota = z.int().min(1024 ** 2, "must be at least 1 MiB");
+const fileSystem = newPoolName.max(48);
+
+const shareEndpoint = z.object({
+  protocol,
+  read_only: z.boolean(),
+  address: z
+    .string()
+    .nullable()
+    .describe("the address that clients connect to; null if no member has a gateway"),
+  host_name: z
+    .string()
+    .nullable()
+    .describe("the cluster's name on the local network, if that name resolves to `address`"),
+  port: z.int().nullable(),
+  problem: text.nullable().describe("why the share is not served by this protocol; null if it is"),
+});
+export type ShareEndpoint = Shape<typeof shareEndpoint>;
+
+const shareRow = z.object({
+  name: z.string(),
+  fs: z.string(),
+  path: z.string().describe("the share's directory in the file system"),
+  writer: protocol.describe("the only protocol through which files can be changed"),
+  all_users: z
+    .boolean()
+    .describe(
+      "whether every user has read-write access through SMB, except those who are listed as read-only",
+    ),
+  users: z.array(z.string()),
+  read_only_users: z.array(z.string()),
+  clients: z
+    .array(z.string())
+    .describe(
+      "addresses and networks that are allowed to connect by every protocol that the share offers; an empty list allows all clients",
+    ),
+  smb_clients: z
+    .array(z.string())
+    .optional()
+    .describe("the list for SMB; if it is absent, `clients` applies"),
+  nfs_clients: z
+    .array(z.string())
+    .optional()
+    .describe("the list for NFS; if it is absent, `clients` applies"),
+  direct_clients: z
+    .array(z.string())
+    .optional()
+    .describe("the clients of `microceph connect` whose keys reach the share, regardless of its settings"),
+  quota_bytes: z.number().nullable(),
+  used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
+  time_machine: z.boolean(),
+  suggested_keep: z
+    .string()
+    .optional()
+    .describe("a snapshot policy that suits the share better than its current one"),
+  endpoints: z.array(shareEndpoint),
+  gateways_fail_over: z
+    .boolean()
+    .describe("whether another host takes over at the same address if a gateway fails"),
+});
+export type ShareRow = Shape<typeof shareRow>;
+
+export const createShareRequest = z.strictObject({
+  name: shareName,
+  smb: flag("offer the share by SMB; SMB is the default if neither `smb` nor `nfs` is set"),
+  nfs: flag("offer the share by NFS"),
+  writer: protocol
+    .optional()
+    .describe(
+      "the protocol that has write access if the share is offered by both SMB and NFS (default: smb)",
+    ),
+  fs: fileSystem.optional().describe("the file system, which is created if necessary"),
+  users: userNames.describe(
+    "users who get read-write access (default: all users, unless read-only users are given)",
+  ),
+  read_only_users: userNames,
+  clients: clients
+    .default([])
+    .describe(
+      "addresses and networks that are allowed to connect by either protocol, or `*` for all clients; NFS requires this list or `nfs_clients`",
+    ),
+  smb_clients: protocolClients("SMB"),
+  nfs_clients: protocolClients("NFS"),
+  quota_bytes: quota.optional(),
+  time_machine: flag("offer the share to macOS as a backup target"),
+  vip: enableIngressRequest.shape.vip
+    .optional()
+    .describe(
+      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
+    ),
+});
+export type CreateShareRequest = Shape<typeof createShareRequest>;
+
+export const setShareRequest = z.strictObject({
+  smb: z.boolean().optional(),
+  nfs: z.boolean().optional(),
+  all_users: z.boolean().optional(),
+  add_users: userNames.describe("users who get read-write access"),
+  add_read_only_users: userNames.describe("users who get read-only access"),
+  remove_users: userNames.describe("users to remove from the share's read-write and read-only lists"),
+  clients: clients
+    .min(1)
+    .optional()
+    .describe(
+      "the new list of addresses and networks that are allowed to connect by either protocol, or `*` for all clients",
+    ),
+  smb_clients: protocolClients("SMB"),
+  nfs_clients: protocolClients("NFS"),
+  quota_bytes: quota.nullable().optional().describe("the maximum size of the share; null removes the quota"),
+  time_machine: z.boolean().optional(),
+});
+export type SetShareRequest = Shape<typeof setShareRequest>;
+
+export const removeShareRequest = z.strictObject({
+  delete_files: flag(
+    "also delete all files of the share; this also works for a share that was removed earlier",
+  ),
+  confirmed: flag("agree to delete all its files"),
+});
+
+/** The result of the jobs that change a share. */
+export interface ShareChange {
+  readonly name: string;
+  /** False if the SMB gateway has not confirmed the change yet. */
+  readonly applied: boolean;
+}
+
+const shareParams = z.strictObject({ name: shareName });
+
+export const shareEndpoints = {
+  shares: {
+    summary: "The shares, with their usage and whether clients can reach them",
+    reply: z.array(shareRow),
+  },
+  share: {
+    summary: "One share, with its usage and whether clients can reach it",
+    params: shareParams,
+    reply: shareRow,
+  },
+  createShare: {
+    summary:
+      "Create a share, and the file system and gateways that it needs. The job's result is {name, applied}",
+    body: createShareRequest,
+  },
+  setShare: {
+    summary: "Change a share; omitted fields are unchanged. The job's result is {name, applied}",
+    params: shareParams,
+    body: setShareRequest,
+  },
+  removeShare: {
+    summary: "Remove a share; its files are kept by default. The job's result is {name, applied}",
+    params: shareParams,
+    body: removeShareRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,59 @@
+import type { Feature } from "../../../node/feature.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
+import { shareEndpoints } from "./contract.ts";
+import { checkVirtualIp } from "./gateways.ts";
+import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
+import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
+import { keepReadsWorking } from "./reads-when-full.ts";
+import { reportShare, reportShares } from "./report.ts";
+import { keepExportsAligned } from "./share-exports.ts";
+import { shareEntry, sharesOf } from "./stored-shares.ts";
+
+/** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
+export const feature: Feature<typeof shareEndpoints> = {
+  endpoints: shareEndpoints,
+  entries: [shareEntry],
+  jobs: [createShareJob, setShareJob, removeShareJob],
+  upkeep: (member) => [...keepReadsWorking(member), ...keepExportsAligned(member)],
+  conditions: ({ cluster }) =>
+    sharesOf(cluster?.document.view().services ?? {})
+      .filter(({ smb, nfs }) => !smb && !nfs)
+      .map(({ name }) =>
+        warning(
+          "SHARE_NOT_OFFERED",
+          `no client can reach the share ${name}, because SMB and NFS were turned off on two members at the same time; to offer it again, run: microceph share set ${name} --smb true`,
+        ),
+      ),
+  guards: {
+    createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
+      const { services } = cluster.document.view();
+      refuseShareExport(services, pseudo);
+      refuseSecondWriter(services, { pseudo, fs, path, readOnly });
+    },
+    removeExport: ({ pseudo_path }, { cluster }) =>
+      refuseShareExport(cluster.document.view().services, pseudo_path),
+    removeFileSystem: ({ name }, { cluster }) =>
+      refuseSharedFileSystem(cluster.document.view().services, name),
+  },
+  handlers: {
+    shares: (_, { cluster, signal }) =>
+      reportShares(cluster, sharesOf(cluster.document.view().services), signal),
+    share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
+    createShare: async ({ vip, ...request }, call) => {
+      const settings = await checkCreation(request, call);
+      if (vip !== undefined) await checkVirtualIp(vip, call);
+      return call.join(createShareJob, {
+        ...settings,
+        checksKeptFiles: true,
+        ...(vip !== undefined && { vip }),
+      });
+    },
+    setShare: async ({ name, ...change }, call) => {
+      const requestedOn = shareNamed(call.cluster, name);
+      await checkChange(name, change, call);
+      return call.start(setShareJob, { name, change, requestedOn });
+    },
+    removeShare: async (request, call) => call.join(removeShareJob, await checkRemoval(request, call)),
+  },
+};

@@ -1,0 +1,234 @@
+import { z } from "zod";
+import type { Shape } from "../../../api/contract/shape.ts";
+import { whileLoading } from "../../../ceph/command/while-refused.ts";
+import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import { endPolicy, prepareSchedules, setDefaultPolicy } from "../../protection/snapshots/policies.ts";
+import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
+import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
+import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { createExport } from "../nfs/nfs.ts";
+import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
+import { untilApplied } from "../smb/applied.ts";
+import {
+  checkServable,
+  type Enabled,
+  refuseOpeningKeptFiles,
+  refuseOtherShare,
+  shareNamed,
+} from "./checks.ts";
+import { clientListsOf } from "./client-lists.ts";
+import { type ShareChange, setShareRequest } from "./contract.ts";
+import { whileDisksSettle } from "./first-disks.ts";
+import { enableGateways, enableVirtualIp } from "./gateways.ts";
+import { refuseConflictingExports, refuseExposure } from "./guards.ts";
+import { refuseOvertaken } from "./overtaken.ts";
+import { changedSettings } from "./settings.ts";
+import { isExportOf } from "./share-exports.ts";
+import { type Share, share, shareSettings } from "./share-schema.ts";
+import { findShare, pseudoPathOf, shareEntry, shareId } from "./stored-shares.ts";
+import {
+  changeTimeoutMs,
+  deleteSubvolume,
+  ensureSubvolume,
+  setQuota,
+  subvolumeIdentity,
+} from "./subvolumes.ts";
+
+const callTimeoutMs = 30_000;
+const mdsTimeoutMs = 180_000;
+/** If a member dies before its removal of a share has reached the other members, clients go on using that share. */
+const confirmationLifetimeMs = 15 * 60_000;
+
+const shareCreation = shareSettings.extend({
+  /** Absent when a backup is restored, because its settings belong to the files. */
+  checksKeptFiles: z.boolean().optional(),
+  vip: z.string().optional(),
+});
+
+/** Every step does nothing if its result exists, so the job can run again from the start. */
+export const createShareJob = defineJob({
+  kind: "share.create",
+  request: shareCreation,
+  needs: "ceph",
+  run: async (request, work) => {
+    const { cluster, ceph, report, signal } = work;
+    const settings = shareSettings.parse(request);
+    refuseOtherShare(cluster, settings);
+    await ensureFileSystem(settings.fs, work);
+    // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
+    report(11, "preparing the schedule for snapshots");
+    await prepareSchedules(cluster, ceph, settings.fs, signal);
+    if (request.checksKeptFiles) await refuseOpeningKeptFiles(settings, work);
+    if (request.vip !== undefined) {
+      await enableVirtualIp(request.vip, work);
+      // Only now is it known which members need the gateways' packages.
+      await checkServable(settings, settings, work);
+    }
+    report(15, "creating the share's directory");
+    const path = await ensureSubvolume(ceph, settings, signal);
+    await setDefaultPolicy(cluster, ceph, settings, signal);
+    // The steps above may have taken minutes.
+    refuseOtherShare(cluster, settings);
+    const { services } = cluster.document.view();
+    refuseConflictingExports(services, settings);
+    const existing = findShare(services, settings.name);
+    if (existing === undefined) refuseExposure(services, settings);
+    const createdAt = existing?.createdAt ?? new Date().toISOString();
+    return publish(share.parse({ ...settings, path, createdAt }), settings, work);
+  },
+});
+
+export const setShareJob = defineJob({
+  kind: "share.set",
+  request: z.object({
+    name: z.string(),
+    change: setShareRequest,
+    /** The share at the time of the request; absent in a job of an earlier version. */
+    requestedOn: share.optional(),
+  }),
+  needs: "ceph",
+  run: async ({ name, change, requestedOn }, work) => {
+    const changed = (): Share => {
+      const current = shareNamed(work.cluster, name);
+      const result = changedSettings(current, change);
+      if (requestedOn !== undefined) refuseOvertaken(share.parse(requestedOn), current, result);
+      return result;
+    };
+    if (change.quota_bytes !== undefined) await setQuota(work.ceph, changed(), work.signal);
+    return publish(changed(), change, work);
+  },
+});
+
+const shareRemoval = z.object({
+  name: z.string(),
+  fs: z.string(),
+  /** Null if only the files of a removed share are left. */
+  createdAt: z.string().nullable(),
+  deleteFiles: z.boolean(),
+  /** The `subvolumeIdentity` when the deletion was confirmed. A job without it deletes nothing. */
+  subvolume: z.string().nullable().optional(),
+});
+export type ShareRemoval = Shape<typeof shareRemoval>;
+
+export const removeShareJob = defineJob({
+  kind: "share.remove",
+  request: shareRemoval,
+  needs: "ceph",
+  run: runRemoval,
+});
+
+const removalMemory = z.object({ startedAt: z.number() });
+
+export async function runRemoval(
+  removal: ShareRemoval,
+  work: Omit<CephWork, "daemon">,
+): Promise<ShareChange> {
+  const { cluster, ceph, report, signal } = work;
+  const { name } = removal;
+  const startedAt = removalMemory.safeParse(work.memory).data?.startedAt ?? cluster.deps.now();
+  if (removal.deleteFiles) {
+    work.remember({ startedAt });
+    await refuseStaleDeletion(removal, startedAt, work);
+  }
+  const existing = shareToRemove(cluster, removal);
+  if (existing !== undefined) {
+    removeExportOf(cluster, existing);
+    shareEntry.remove(cluster.document, shareId(name));
+  }
+  report(30, "disconnecting the share's clients");
+  const applied = await untilApplied(cluster, signal);
+  if (removal.deleteFiles) {
+    await refuseStaleDeletion(removal, startedAt, work);
+    shareToRemove(cluster, removal);
+    report(60, "deleting the share's files and snapshots");
+    endPolicy(cluster, { kind: "share", name });
+    // A deletion that has begun is completed, however long it takes, unless a new share takes the files over.
+    const confirm = (): Promise<void> => refuseStaleDeletion(removal, cluster.deps.now(), work);
+    await deleteSubvolume(ceph, removal, confirm, signal);
+  }
+  return { name, applied };
+}
+
+/** Throws DATA_LOSS_UNCONFIRMED. It asks Ceph, because this member's document may be out of date after a restart. */
+async function refuseStaleDeletion(
+  removal: ShareRemoval,
+  startedAt: number,
+  { cluster, ceph, signal }: Pick<CephWork, "cluster" | "ceph" | "signal">,
+): Promise<void> {
+  const read = () => subvolumeIdentity(ceph, removal, { deadlineMs: changeTimeoutMs, signal });
+  const current = await whileLoading(read, signal);
+  const isRecent = cluster.deps.now() - startedAt <= confirmationLifetimeMs;
+  if (current === null || (current === removal.subvolume && isRecent)) return;
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    `the files of the share ${removal.name} were not deleted, because the share might have been used or created again since the deletion was confirmed`,
+    { hint: "If you still want to delete the files, run the command again.", data: { name: removal.name } },
+  );
+}
+
+/** Throws NAME_TAKEN if the share was created again after this removal had been requested, for example before a crash. */
+export function shareToRemove(
+  cluster: Pick<WritesDocument, "document">,
+  { name, createdAt }: ShareRemoval,
+): Share | undefined {
+  const existing = findShare(cluster.document.view().services, name);
+  if (existing === undefined || existing.createdAt === createdAt) return existing;
+  throw new MicrocephError(
+    "NAME_TAKEN",
+    `the share ${name} was created again while it was being removed, so the new share and its files are kept`,
+    { hint: "To remove the new share, run the command again.", data: { name } },
+  );
+}
+
+export async function ensureFileSystem(
+  name: string,
+  { cluster, ceph, report, signal }: CephWork,
+): Promise<void> {
+  const find = async () =>
+    (await fileSystemsOf(ceph, { deadlineMs: callTimeoutMs, signal })).find((one) => one.name === name);
+  if ((await find()) === undefined) {
+    report(5, `creating the file system ${name}`);
+    await whileDisksSettle(
+      ceph,
+      () => createFileSystem(cluster, fileSystemRequest.parse({ name }), signal),
+      signal,
+    );
+  }
+  await allowLargeFiles(ceph, name, { deadlineMs: callTimeoutMs, signal });
+  report(10, `waiting for a metadata server to serve ${name}`);
+  await waitUntil(`a metadata server to serve ${name}`, async () => (await find())?.active[0], {
+    deadlineMs: mdsTimeoutMs,
+    intervalMs: 500,
+    signal,
+  });
+}
+
+/** Stores a share, and enables the gateways that it needs. */
+async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise<ShareChange> {
+  const { cluster, signal } = work;
+  // No export may outlive the setting that it belongs to.
+  if (!stored.nfs) removeExportOf(cluster, stored);
+  shareEntry.put(cluster.document, stored);
+  if (stored.nfs) {
+    const { fs, path, writer } = stored;
+    const clients = clientListsOf(stored).nfs;
+    const access = {
+      read_only: writer !== "nfs",
+      squash: "root",
+      clients,
+      update: true,
+      ofShare: true,
+    } as const;
+    await createExport(cluster, { pseudo_path: pseudoPathOf(stored), fs, path, ...access }, signal);
+  }
+  await enableGateways(enabled, work);
+  return { name: stored.name, applied: await untilApplied(cluster, signal) };
+}
+
+function removeExportOf(cluster: Pick<WritesDocument, "document">, stored: Share): void {
+  const own = exportsOf(cluster.document.view().services).find((one) => isExportOf(stored, one));
+  if (own !== undefined) removeStoredExport(cluster.document, own.pseudo);
+}

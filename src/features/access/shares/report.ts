@@ -1,0 +1,193 @@
+import type { PlacedReport } from "../../../api/contract/services.ts";
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type {
+  CallsMembers,
+  KnowsMembers,
+  KnowsServices,
+  RunsCephCommands,
+} from "../../../node/member/member-roles.ts";
+import {
+  activeVirtualIp,
+  clusterState,
+  fitHolders,
+  placedOn,
+  placedReport,
+  specOf,
+  virtualIpHolders,
+} from "../../../node/services/placed-report.ts";
+import { suggestedKeep } from "../../protection/snapshots/stored-policies.ts";
+import { clientRecords } from "../connect/records.ts";
+import { reachesAllOf } from "../connect/share-access.ts";
+import { ingressKind } from "../ingress/kind.ts";
+import { hostNames } from "../lan-name/member-plan.ts";
+import { admitsNobody } from "../nfs/common-clients.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { shownExports } from "../nfs/stored-exports.ts";
+import { smbAddress } from "../smb/address.ts";
+import { isApplied } from "../smb/applied.ts";
+import { smbKind } from "../smb/kind.ts";
+import { servedShares } from "../smb/served.ts";
+import { accountsOf, usableAccounts } from "../users/accounts.ts";
+import { clientListsOf } from "./client-lists.ts";
+import type { ShareEndpoint, ShareRow } from "./contract.ts";
+import type { Share } from "./share-schema.ts";
+import { pseudoPathOf } from "./stored-shares.ts";
+import { readSubvolume } from "./subvolumes.ts";
+
+const callTimeoutMs = 8_000;
+
+type Member = KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">;
+type Gateway = Pick<ShareEndpoint, "address" | "port" | "problem"> & { readonly failsOver: boolean };
+
+interface Storage {
+  readonly usedBytes: number | null;
+  readonly problem: string | null;
+}
+
+export function reportShares(
+  cluster: Member & CallsMembers & RunsCephCommands,
+  shares: readonly Share[],
+  signal: AbortSignal,
+): Promise<ShareRow[]> {
+  // The SMB gateway confirms all shares with one answer.
+  const applied = !shares.some(({ smb }) => smb) || isApplied(cluster, signal);
+  const hostNameOf = hostNames(cluster);
+  return Promise.all(shares.map((share) => reportShare(cluster, share, signal, applied, hostNameOf)));
+}
+
+/** A share counts as served only if its directory can be read, and its gateway answers and has its current settings. */
+export async function reportShare(
+  cluster: Member & CallsMembers & RunsCephCommands,
+  share: Share,
+  signal: AbortSignal,
+  applied: boolean | Promise<boolean> = !share.smb || isApplied(cluster, signal),
+  hostNameOf: (address: string | null) => string | null = hostNames(cluster),
+): Promise<ShareRow> {
+  const [{ usedBytes, problem }, isCurrent] = await Promise.all([
+    readStorage(cluster.deps.cephNode.commands, share, signal),
+    applied,
+  ]);
+  const gateways = [
+    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, isCurrent) } as const] : []),
+    ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share) } as const] : []),
+  ];
+  const lists = clientListsOf(share);
+  return {
+    name: share.name,
+    fs: share.fs,
+    path: share.path,
+    writer: share.writer,
+    all_users: share.allUsers,
+    users: share.users,
+    read_only_users: share.readOnlyUsers,
+    clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
+    smb_clients: lists.smb,
+    nfs_clients: lists.nfs,
+    direct_clients: clientRecords(cluster).flatMap((one) => (reachesAllOf(one, share.fs) ? one.name : [])),
+    quota_bytes: share.quotaBytes,
+    used_bytes: usedBytes,
+    time_machine: share.timeMachine,
+    suggested_keep: suggestedKeep(cluster.document.view().services, share),
+    endpoints: gateways.map((gateway) => ({
+      protocol: gateway.protocol,
+      read_only: gateway.protocol !== share.writer,
+      address: gateway.address,
+      host_name: hostNameOf(gateway.address),
+      port: gateway.port,
+      problem: gateway.problem ?? problem ?? conflictAt(cluster, gateway.address),
+    })),
+    gateways_fail_over: gateways.every(({ failsOver }) => failsOver),
+  };
+}
+
+async function readStorage(
+  ceph: Pick<CephCommands, "run"> | null,
+  share: Share,
+  signal: AbortSignal,
+): Promise<Storage> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const subvolume = ceph === null ? undefined : await readSubvolume(ceph, share, call).catch(() => undefined);
+  if (subvolume === undefined)
+    return { usedBytes: null, problem: `the file system ${share.fs} could not be checked` };
+  if (subvolume?.path !== share.path)
+    return { usedBytes: null, problem: "the share's directory no longer exists" };
+  return { usedBytes: subvolume.usedBytes, problem: null };
+}
+
+function conflictAt(cluster: Member, address: string | null): string | null {
+  const isContested = address === specOf(cluster, ingressKind)?.vip && virtualIpHolders(cluster).length > 1;
+  return isContested ? `several members hold ${address}, so some clients might not reach the gateway` : null;
+}
+
+function gatewayProblem({ wanted, nodes }: PlacedReport, title: string): string | null {
+  if (wanted === null) return `the ${title} is disabled`;
+  return nodes.some(({ state }) => state === "placed") ? null : `no ${title} is answering`;
+}
+
+/** Whether another member is ready to take over the virtual IP. */
+function hasSpareHolder(cluster: Member): boolean {
+  return fitHolders(cluster).length > 1;
+}
+
+function lockout(share: Share, protocol: "smb" | "nfs"): string | null {
+  return admitsNobody(clientListsOf(share)[protocol]) ? "no client address has access" : null;
+}
+
+function smbGateway(cluster: Member, share: Share, isCurrent: boolean): Gateway {
+  const accounts = usableAccounts(accountsOf(cluster.document.view().services));
+  const hasUsers = servedShares([share], accounts).length > 0;
+  const { address, port, isVirtual, problem } = smbAddress(cluster);
+  return {
+    address,
+    port,
+    failsOver: isVirtual && hasSpareHolder(cluster),
+    problem:
+      gatewayProblem(placedReport(cluster, smbKind), smbKind.title) ??
+      problem ??
+      (hasUsers ? null : "no user has access") ??
+      lockout(share, "smb") ??
+      (isCurrent ? null : "the SMB gateway has not confirmed the current shares and users"),
+  };
+}
+
+function nfsGateway(cluster: Member, share: Share): Gateway {
+  const report = placedReport(cluster, nfsKind);
+  const pseudo = pseudoPathOf(share);
+  const isExported =
+    shownExports(clusterState(cluster)).some((one) => one.pseudo === pseudo) &&
+    !Object.values(cluster.document.view().nodes).some((node) => node.missingExports?.includes(pseudo));
+  const problem =
+    gatewayProblem(report, nfsKind.title) ??
+    lockout(share, "nfs") ??
+    (isExported ? null : "the NFS gateway does not export the share");
+  const ingress = specOf(cluster, ingressKind);
+  if (ingress?.nfsPort !== undefined) {
+    const isMovable =
+      report.wanted?.targets.length === 0 && report.nodes.length < cluster.journal.members().size;
+    return {
+      address: ingress.vip,
+      port: ingress.nfsPort,
+      failsOver: isMovable && hasSpareHolder(cluster),
+      problem: problem ?? (activeVirtualIp(cluster) === null ? "no member holds the virtual IP" : null),
+    };
+  }
+  const spec = specOf(cluster, nfsKind);
+  if (ingress !== null && spec?.followsVip) {
+    const holders = virtualIpHolders(cluster);
+    const isHeld = placedOn(cluster, nfsKind).some(
+      ([{ id }, one]) => one !== undefined && holders.includes(id),
+    );
+    return {
+      address: ingress.vip,
+      port: spec.port,
+      failsOver: hasSpareHolder(cluster),
+      problem:
+        problem ?? (isHeld ? null : `the NFS gateway does not run on a member that holds ${ingress.vip}`),
+    };
+  }
+  const gateway = report.nodes.find(({ state }) => state === "placed") ?? report.nodes[0];
+  const url = URL.parse(gateway?.url ?? "");
+  const address = url?.hostname.replace(/^\[|\]$/g, "") ?? null;
+  return { address, port: url && Number(url.port), failsOver: false, problem };
+}

@@ -1,0 +1,10 @@
+import type { Routes } from "../../../api/route.ts";
+import type { shareEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof shareEndpoints> = {
+  shares: { method: "GET", path: "/1.0/shares", deadline: "ceph" },
+  createShare: { method: "POST", path: "/1.0/shares", deadline: "ceph" },
+  share: { method: "GET", path: "/1.0/shares/{name}", deadline: "ceph" },
+  setShare: { method: "PUT", path: "/1.0/shares/{name}", deadline: "ceph" },
+  removeShare: { method: "DELETE", path: "/1.0/shares/{name}", deadline: "ceph" },
+};

@@ -1,0 +1,118 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { clientListsOf, withClientLists } from "./client-lists.ts";
+import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
+import type { ClientLists, ShareSettings } from "./share-schema.ts";
+
+/** The settings of a new share. Throws USAGE. */
+export function newSettings(request: CreateShareRequest, fs: string): ShareSettings {
+  const { name, nfs, users, read_only_users: readOnlyUsers } = request;
+  const smb = request.smb || !nfs;
+  const writer = request.writer ?? (smb ? "smb" : "nfs");
+  if (!{ smb, nfs }[writer]) throw usage(`--writer ${writer} requires --${writer}`);
+  if (nfs && (request.nfs_clients ?? request.clients).length === 0) throw clientsRequired();
+  refuseRepeated(users, readOnlyUsers);
+  if (!smb) refuseUsersForNfs([...users, ...readOnlyUsers]);
+  const settings = checked({
+    name,
+    fs,
+    smb,
+    nfs,
+    writer,
+    allUsers: users.length + readOnlyUsers.length === 0,
+    users: sorted(users),
+    readOnlyUsers: sorted(readOnlyUsers),
+    clients: [],
+    quotaBytes: request.quota_bytes ?? null,
+    timeMachine: request.time_machine,
+  });
+  return withClientLists<ShareSettings>(settings, changedLists({ smb: [], nfs: [] }, request, settings));
+}
+
+/** The settings of a share after a change. Applying a change twice gives the same result. Throws USAGE. */
+export function changedSettings<Settings extends ShareSettings>(
+  before: Settings,
+  change: SetShareRequest,
+): Settings {
+  const { add_users: writers, add_read_only_users: readers, remove_users: removed } = change;
+  const { smb = before.smb, nfs = before.nfs, all_users: allUsers = before.allUsers } = change;
+  refuseRepeated(writers, readers, removed);
+  if (!smb) refuseUsersForNfs([...writers, ...readers]);
+  if (allUsers && removed.length > 0) {
+    throw usage(
+      `${removed.join(", ")} would still have access, because the share is open to all users: add --all-users false, and add --user for each user who keeps access`,
+    );
+  }
+  const lists = clientListsOf(before);
+  if (nfs && !before.nfs && lists.nfs.length === 0 && (change.nfs_clients ?? change.clients) === undefined)
+    throw clientsRequired();
+  const named = [...writers, ...readers, ...removed];
+  const others = (names: readonly string[]): string[] => names.filter((name) => !named.includes(name));
+  const settings = checked({
+    ...before,
+    smb,
+    nfs,
+    allUsers,
+    users: sorted([...others(before.users), ...writers]),
+    readOnlyUsers: sorted([...others(before.readOnlyUsers), ...readers]),
+    quotaBytes: change.quota_bytes === undefined ? before.quotaBytes : change.quota_bytes,
+    timeMachine: change.time_machine ?? before.timeMachine,
+  });
+  // NFS must not inherit a list that was chosen for SMB and is being replaced.
+  const dropsNfsList = !before.nfs && !nfs && change.smb_clients && before.clientsByProtocol === undefined;
+  return withClientLists(
+    settings,
+    changedLists(dropsNfsList ? { ...lists, nfs: [] } : lists, change, settings),
+  );
+}
+
+/** The list for one protocol takes precedence over the list for both. Throws USAGE. */
+function changedLists(
+  before: ClientLists,
+  { clients, smb_clients: smb, nfs_clients: nfs }: Pick<SetShareRequest, `${"" | "smb_" | "nfs_"}clients`>,
+  offered: Pick<ShareSettings, "smb" | "nfs">,
+): ClientLists {
+  if (smb !== undefined && !offered.smb)
+    throw usage("--smb-client requires a share that is offered by SMB; turn SMB on with --smb");
+  if (nfs !== undefined && !offered.nfs)
+    throw usage("--nfs-client requires a share that is offered by NFS; turn NFS on with --nfs");
+  return { smb: clientList(smb ?? clients ?? before.smb), nfs: clientList(nfs ?? clients ?? before.nfs) };
+}
+
+function checked<Settings extends ShareSettings>(settings: Settings): Settings {
+  const { smb, nfs, writer, timeMachine } = settings;
+  if (!smb && !nfs)
+    throw usage("a share needs SMB or NFS; to stop offering the share, run `microceph share remove NAME`");
+  if (timeMachine && !(smb && writer === "smb"))
+    throw usage("--time-machine requires a share that can be written through SMB");
+  return settings;
+}
+
+function clientsRequired(): MicrocephError {
+  return usage(
+    "NFS has no passwords, so it requires a list of clients: add --nfs-client NETWORK, or --nfs-client '*' to allow all clients",
+  );
+}
+
+function refuseUsersForNfs(names: readonly string[]): void {
+  if (names.length > 0)
+    throw usage("users apply only to SMB, which this share does not offer; restrict NFS with --nfs-client");
+}
+
+function refuseRepeated(...lists: readonly (readonly string[])[]): void {
+  const all = lists.flatMap(sorted);
+  const repeated = all.find((name, index) => all.indexOf(name) !== index);
+  if (repeated !== undefined)
+    throw usage(`the user ${repeated} appears in two options that contradict each other`);
+}
+
+function clientList(clients: readonly string[]): string[] {
+  return clients.includes("*") ? [] : sorted(clients);
+}
+
+function sorted(items: readonly string[]): string[] {
+  return [...new Set(items)].sort();
+}
+
+function usage(message: string): MicrocephError {
+  return new MicrocephError("USAGE", message);
+}

@@ -1,0 +1,45 @@
+import { isDeepStrictEqual } from "node:util";
+import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { NfsExport } from "../nfs/ganesha-config.ts";
+import { exportEntry, exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
+import { clientListsOf } from "./client-lists.ts";
+import type { Share } from "./share-schema.ts";
+import { findShare, pseudoPathOf, shareEntry, shareId } from "./stored-shares.ts";
+
+export function isExportOf(share: Share, { pseudo, fs, path }: NfsExport): boolean {
+  return pseudo === pseudoPathOf(share) && fs === share.fs && path === share.path;
+}
+
+/**
+ * Makes the exports of shares agree with the shares. The two are separate entries, so a merge can leave an export whose
+ * share was removed or narrowed on another member.
+ */
+export function alignExports({ document }: Pick<WritesDocument, "document">): void {
+  const { services } = document.view();
+  for (const one of exportsOf(services)) {
+    const name = one.pseudo.slice(1);
+    const share = findShare(services, name);
+    const isUnreadable = share === undefined && services[shareEntry.keyOf(shareId(name))] !== undefined;
+    const belongs = share !== undefined && isExportOf(share, one);
+    // An export from an earlier version has no mark, and is recognised only while its share exists.
+    if (isUnreadable || !(belongs || one.ofShare)) continue;
+    if (!belongs || !share.nfs) {
+      removeStoredExport(document, one.pseudo);
+      continue;
+    }
+    const clients = clientListsOf(share).nfs;
+    if (!isDeepStrictEqual(clients.toSorted(), one.clients.toSorted()))
+      exportEntry.put(document, { ...one, clients });
+  }
+}
+
+export const keepExportsAligned: Upkeep = (member) => [
+  {
+    follows: ["document"],
+    trouble: "could not update the NFS export of a share",
+    run: async () => {
+      if (!member.document.refetching) alignExports(member);
+    },
+  },
+];

@@ -1,0 +1,133 @@
+import type { Table } from "../../../cli/render/table.ts";
+import { formatBytes } from "../../../ids/byte-size.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import { timeMachineAdvice } from "../../protection/snapshots/time-machine-advice.ts";
+import { mountCommand } from "../nfs/mount-command.ts";
+import type { ShareEndpoint, ShareRow } from "./contract.ts";
+
+const smbPort = 445;
+
+export function shareTable(shares: readonly ShareRow[]): Table {
+  return {
+    header: ["NAME", "PROTOCOLS", "USED", "QUOTA", "STATE"],
+    rows: shares.map((share) => [
+      share.name,
+      share.endpoints.map(protocolText).join(", "),
+      usedText(share),
+      quotaText(share),
+      stateText(share),
+    ]),
+  };
+}
+
+/** The settings of a share, and how to connect to it. */
+export function shareText(share: ShareRow): string {
+  const fields = [
+    ["Share", share.name],
+    ["State", stateText(share)],
+    ["Protocols", share.endpoints.map(protocolText).join(", ")],
+    ...(share.endpoints.some(({ protocol }) => protocol === "smb") ? [["SMB users", usersText(share)]] : []),
+    ...clientFields(share),
+    ["Used", usedText(share)],
+    ["Quota", quotaText(share)],
+    ...(share.time_machine ? [["Time Machine", "yes"]] : []),
+    ["Directory", `${share.path} in the file system ${share.fs}`],
+  ];
+  const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
+  const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+}
+
+function clientFields(share: ShareRow): string[][] {
+  const lists = share.endpoints.map(({ protocol }) => allowedClients(share, protocol).join(", ") || "all");
+  if (new Set(lists).size === 1) return [["Clients", lists[0] ?? ""]];
+  return share.endpoints.map(({ protocol }, at) => [`${protocol.toUpperCase()} clients`, lists[at] ?? ""]);
+}
+
+function directAccessNote({ direct_clients: clients = [] }: ShareRow): string {
+  if (clients.length === 0) return "";
+  return `\nThe keys of these clients can read and change this share without a password: ${clients.join(", ")}. To narrow a key, run: microceph connect KIND NAME --narrow\n`;
+}
+
+/** An empty list means all clients. A member of an earlier version reports one list for both protocols. */
+export function allowedClients(share: ShareRow, protocol: ShareEndpoint["protocol"]): readonly string[] {
+  return share[`${protocol}_clients`] ?? share.clients;
+}
+
+/** A client in another network, or one without multicast DNS, cannot resolve a name that ends in `.local`. */
+function addressNotes({ endpoints }: ShareRow): string {
+  const notes = endpoints.flatMap(({ host_name: name, address }) =>
+    name ? `If a client cannot resolve ${name}, use ${address} instead.\n` : [],
+  );
+  return [...new Set(notes)].join("");
+}
+
+function snapshotNote({ name, suggested_keep: keep }: ShareRow): string {
+  if (keep === undefined) return "";
+  const { text, command } = timeMachineAdvice(name, keep);
+  return `\n${text} To keep fewer, run:\n  ${command}\n`;
+}
+
+function readOnlyNote({ name, writer, endpoints }: ShareRow): string {
+  if (endpoints.some(({ protocol }) => protocol === writer)) return "";
+  return `\nNobody can change this share's files, because only ${writer.toUpperCase()} has write access, and it is turned off. To turn it on, run: microceph share set ${shellWord(name)} --${writer} true\n`;
+}
+
+const noFailover =
+  "No other host is ready to take over, so this share becomes unavailable if its gateway's host fails. For failover, the cluster needs a virtual IP (`microceph enable ingress --vip ADDRESS`), and a second member must be online and able to hold that address (see `microceph explain ingress`). The gateways must not be pinned to a member.\n";
+
+function aligned(fields: readonly (readonly string[])[], indent: string): string {
+  return fields.map(([label, value]) => `${indent}${`${label}:`.padEnd(14)}${value}\n`).join("");
+}
+
+/** Pairs of a client system and what to enter there. */
+export function connectionFields(share: ShareRow, endpoint: ShareEndpoint): string[][] {
+  const { protocol, port } = endpoint;
+  const address = endpoint.host_name ?? endpoint.address;
+  if (address === null || port === null) return [];
+  const { name } = share;
+  if (protocol === "nfs")
+    return [["Linux (NFS)", mountCommand(`nfs://${hostPort(address, port)}`, `/${name}`)]];
+  const isDefault = port === smbPort;
+  const urlHost = isDefault ? hostPort(address, port).replace(/:\d+$/, "") : hostPort(address, port);
+  // A UNC path cannot contain colons.
+  const uncHost = address.includes(":") ? `${address.replaceAll(":", "-")}.ipv6-literal.net` : address;
+  const unc = `\\\\${uncHost}\\${name}`;
+  const user = share.users[0] ?? share.read_only_users[0] ?? "USER";
+  // Without `hard`, Linux reports an error once the server has been unreachable for ten seconds, as in a failover.
+  const options = `username=${user},hard${isDefault ? "" : `,port=${port}`}`;
+  return [
+    ["Windows", isDefault ? unc : `net use * "${unc}" /TCPPORT:${port}`],
+    ["macOS", `smb://${urlHost}/${encodeURIComponent(name)}`],
+    ["Linux", `mount -t cifs -o ${options} ${shellWord(`//${address}/${name}`)} /mnt`],
+  ];
+}
+
+function protocolText({ protocol, read_only }: ShareEndpoint): string {
+  return `${protocol.toUpperCase()}${read_only ? " (read only)" : ""}`;
+}
+
+function usersText({ all_users, users, read_only_users }: ShareRow): string {
+  const readers = read_only_users.map((name) => `${name} (read only)`);
+  return [...(all_users ? ["all users"] : users), ...readers].join(", ") || "none";
+}
+
+function usedText({ used_bytes }: ShareRow): string {
+  return used_bytes === null ? "unknown" : formatBytes(used_bytes);
+}
+
+function quotaText({ quota_bytes }: ShareRow): string {
+  return quota_bytes === null ? "none" : formatBytes(quota_bytes);
+}
+
+function stateText({ endpoints }: ShareRow): string {
+  const problems = endpoints.flatMap(({ protocol, problem }) =>
+    problem === null ? [] : `${protocol.toUpperCase()}: ${problem}`,
+  );
+  if (endpoints.length === 0) return "offered by neither SMB nor NFS";
+  return problems.join("; ") || "served";
+}
+
+export const unconfirmedText =
+  "The SMB gateway has not confirmed the change yet. Check `microceph share list`.\n";

@@ -1,0 +1,170 @@
+import { randomUUID } from "node:crypto";
+import { z } from "zod";
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { whileLoading, whileRefused } from "../../../ceph/command/while-refused.ts";
+import { tolerate } from "../../../ceph/command/words.ts";
+import type { ShareSettings } from "./share-schema.ts";
+import { fileOwnerId, shareId } from "./stored-shares.ts";
+
+// Each share is a CephFS subvolume. The manager then provides quotas, usage, snapshots and deletion in the background,
+// and no host has to mount anything.
+
+const group = "microceph-shares";
+/** The directory that contains all shares of a file system. */
+export const sharesDirectory = `/volumes/${group}`;
+
+/** The subvolume of a share. It contains the directory that clients see, and has the share's snapshots. */
+export function subvolumeDirectory({ name }: Pick<ShareSettings, "name">): string {
+  return `${sharesDirectory}/${shareId(name)}`;
+}
+
+/** The manager mounts the file system first, and may have to wait for a metadata server. */
+export const changeTimeoutMs = 120_000;
+
+type Ceph = Pick<CephCommands, "run">;
+type Located = Pick<ShareSettings, "name" | "fs">;
+
+const infoSchema = z.object({ path: z.string(), bytes_used: z.number() });
+
+export interface Subvolume {
+  readonly path: string;
+  readonly usedBytes: number;
+}
+
+function words(verb: string, { name, fs }: Located, ...more: string[]): string[] {
+  return ["fs", "subvolume", verb, fs, shareId(name), ...more, `--group_name=${group}`];
+}
+
+/** Null if the share has no subvolume. */
+export async function readSubvolume(
+  ceph: Ceph,
+  share: Located,
+  call: CallOptions,
+): Promise<Subvolume | null> {
+  const answer = await ceph.run(words("info", share), call).catch(tolerate("ENOENT"));
+  if (answer === undefined) return null;
+  const { path, bytes_used: usedBytes } = parseAnswer("fs subvolume info", infoSchema, answer);
+  return { path, usedBytes };
+}
+
+/** The file systems that hold the files of a share, even of one that was removed. Each needs a metadata server. */
+export async function fileSystemsWithShares(
+  ceph: Ceph,
+  names: readonly string[],
+  shares: readonly Pick<ShareSettings, "fs">[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const holdsShares = async (fs: string): Promise<boolean> => {
+    if (shares.some((share) => share.fs === fs)) return true;
+    const args = ["fs", "subvolume", "ls", fs, `--group_name=${group}`];
+    const list = () => ceph.run(args, { deadlineMs: changeTimeoutMs, signal });
+    const answer = await whileLoading(list, signal).catch(tolerate("ENOENT"));
+    return parseAnswer("fs subvolume ls", z.array(z.unknown()), answer ?? []).length > 0;
+  };
+  const answers = await Promise.all(names.map(holdsShares));
+  return names.filter((_, at) => answers[at]);
+}
+
+/** A key in a subvolume's metadata. It gets a new random value whenever a share is created on the subvolume. */
+const generationKey = "microceph-generation";
+const metadataSchema = z.object({ [generationKey]: z.string().default("") });
+/** Early releases of Ceph 16 and 17 have no commands for metadata. */
+const tolerateNoMetadata = tolerate("EINVAL");
+
+function metadataWords(verb: string, share: Located, ...more: string[]): string[] {
+  return words(verb, share, ...more).toSpliced(2, 0, "metadata");
+}
+
+/**
+ * A value that changes when the subvolume is replaced (its path contains a UUID) or is taken over by a new share. Null if
+ * the share has no subvolume. The function writes nothing, so that a share can be deleted from a full cluster.
+ */
+export async function subvolumeIdentity(
+  ceph: Ceph,
+  share: Located,
+  call: CallOptions,
+): Promise<string | null> {
+  const subvolume = await readSubvolume(ceph, share, call);
+  if (subvolume === null) return null;
+  const answer = await ceph.run(metadataWords("ls", share), call).catch(tolerateNoMetadata);
+  const metadata = parseAnswer("fs subvolume metadata ls", metadataSchema, answer ?? {});
+  return `${subvolume.path}#${metadata[generationKey]}`;
+}
+
+/** Creates the subvolume of a share, or takes over the one that a removed share has left. Idempotent. */
+export async function ensureSubvolume(
+  ceph: Ceph,
+  share: ShareSettings,
+  signal: AbortSignal,
+): Promise<string> {
+  const call = { deadlineMs: changeTimeoutMs, signal };
+  await whileLoading(() => ceph.run(["fs", "subvolumegroup", "create", share.fs, group], call), signal);
+  // NFS clients write under their own numbers, which nobody here knows.
+  const mode = share.writer === "nfs" ? "777" : "755";
+  const owner = [`--uid=${fileOwnerId}`, `--gid=${fileOwnerId}`, `--mode=${mode}`];
+  await ceph.run(words("create", share, ...owner), call);
+  await ceph.run(metadataWords("set", share, generationKey, randomUUID()), call).catch(tolerateNoMetadata);
+  await setQuota(ceph, share, signal);
+  return parseAnswer("fs subvolume info", infoSchema, await ceph.run(words("info", share), call)).path;
+}
+
+export async function setQuota(ceph: Ceph, share: ShareSettings, signal: AbortSignal): Promise<void> {
+  const size = String(share.quotaBytes ?? "infinite");
+  await ceph.run(words("resize", share, size), { deadlineMs: changeTimeoutMs, signal });
+}
+
+function snapshotWords(verb: string, share: Located, ...more: string[]): string[] {
+  return words(verb, share, ...more).toSpliced(2, 0, "snapshot");
+}
+
+const snapshotsSchema = z.array(z.object({ name: z.string() }));
+
+/** The names of a share's own snapshots. */
+export async function subvolumeSnapshots(ceph: Ceph, share: Located, signal: AbortSignal): Promise<string[]> {
+  const answer = await ceph.run(snapshotWords("ls", share), { deadlineMs: changeTimeoutMs, signal });
+  return parseAnswer("fs subvolume snapshot ls", snapshotsSchema, answer).map(({ name }) => name);
+}
+
+/** Idempotent. */
+export async function createSubvolumeSnapshot(
+  ceph: Ceph,
+  share: Located,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await ceph.run(snapshotWords("create", share, name), { deadlineMs: changeTimeoutMs, signal });
+}
+
+/** Idempotent. With `--force`, Ceph also removes the snapshot when the cluster is too full to update its metadata. */
+export async function removeSubvolumeSnapshot(
+  ceph: Ceph,
+  share: Located,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await ceph.run(snapshotWords("rm", share, name, "--force"), { deadlineMs: changeTimeoutMs, signal });
+}
+
+/**
+ * Deletes all files and snapshots of a share. Ceph frees their space in the background. Idempotent.
+ * @param confirm runs before each deletion, and throws if a new share has taken the subvolume over meanwhile
+ */
+export async function deleteSubvolume(
+  ceph: Ceph,
+  share: Located,
+  confirm: () => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  const remove = async (): Promise<void> => {
+    for (const name of await subvolumeSnapshots(ceph, share, signal)) {
+      await confirm();
+      await removeSubvolumeSnapshot(ceph, share, name, signal);
+    }
+    await confirm();
+    await ceph.run(words("rm", share), { deadlineMs: changeTimeoutMs, signal });
+  };
+  // A schedule may take one more snapshot before it is stopped.
+  const wait = { deadlineMs: changeTimeoutMs, intervalMs: 1_000, signal };
+  await whileRefused(["ENOTEMPTY"], remove, wait).catch(tolerate("ENOENT"));
+}

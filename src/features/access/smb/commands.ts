@@ -1,0 +1,31 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { portNumber } from "../../../cli/option-values.ts";
+import { changeService, type ServiceView, waitOption } from "../../../cli/service-commands.ts";
+
+const view: ServiceView = { read: (client) => client.smb(), none: "No SMB gateway configured." };
+
+export const commands: CliCommand[] = [
+  command(
+    "enable smb",
+    "Enable or move the SMB gateway; `share create` enables the gateway automatically when a share needs it",
+  )
+    .option(
+      "--target <node>",
+      "member that always runs the gateway (default: the member that holds the virtual IP, or any member if there is no virtual IP)",
+    )
+    .option(
+      "--port <port>",
+      "port that the gateway listens on (default: the current port, or 445 if none is set)",
+      portNumber,
+    )
+    .preset(...waitOption("the service is running"))
+    .run(
+      changeService(view, (client, { target, port }) =>
+        client.enableSmb({ target, port: port || undefined }),
+      ),
+    ),
+
+  command("disable smb", "Stop the SMB gateway; shares and users are kept")
+    .preset(...waitOption("the service has stopped"))
+    .run(changeService(view, (client) => client.disableSmb())),
+];

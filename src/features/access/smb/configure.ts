@@ -1,0 +1,75 @@
+import { createHash } from "node:crypto";
+import type { PlacementRequest } from "../../../api/contract/services.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type {
+  CallsMembers,
+  KnowsMembers,
+  KnowsServices,
+  WritesDocument,
+} from "../../../node/member/member-roles.ts";
+import { resolveNode } from "../../../node/resolve-node.ts";
+import type { FollowedService } from "../../../node/services/follow-service.ts";
+import { refuseUnawareMembers } from "../../../node/services/known-kinds.ts";
+import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
+import { putSpec } from "../../../node/services/placed-services.ts";
+import { assertInstalled, missingOn } from "../../../node/services/service-packages.ts";
+import type { EnableSmbRequest } from "./contract.ts";
+import { smbKind } from "./kind.ts";
+import { refuseSnap } from "./samba.ts";
+import { defaultSmbPort } from "./spec.ts";
+
+/** Throws MEMBERS_NOT_UPGRADED, and MISSING_PROGRAM if a member that may get the gateway lacks Samba. */
+export async function checkSmbGateway(
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
+  { target }: EnableSmbRequest,
+  signal: AbortSignal,
+): Promise<void> {
+  refuseSnap();
+  refuseUnawareMembers(cluster, smbKind);
+  const members = namedMembers(cluster);
+  const required =
+    target === undefined
+      ? cluster.deps.cephNode.kinds.services.flatMap((kind) => (kind.virtualIp ? hostsOf(cluster, kind) : []))
+      : [resolveNode(target, members).id];
+  const candidates = members.filter(
+    ({ id, alive }) => alive && (required.length === 0 || required.includes(id)),
+  );
+  await assertInstalled(smbKind, {
+    members: candidates,
+    ask: ({ id }) => missingOn(cluster, id, signal),
+    count: required.length === 0 ? 1 : candidates.length,
+  });
+}
+
+/** The gateway follows the virtual IP. Throws MISSING_PROGRAM if a member that may get that address lacks Samba. */
+export async function checkSambaOnHolders(
+  cluster: KnowsMembers & CallsMembers,
+  { targets, count }: Pick<PlacementRequest, "targets" | "count">,
+  signal: AbortSignal,
+): Promise<void> {
+  if (specOf(cluster, smbKind)?.targets.length !== 0) return;
+  const members = namedMembers(cluster);
+  const named = targets.map((target) => resolveNode(target, members).id);
+  const mayBeAnyMember = named.length === 0 || (count ?? 0) > named.length;
+  await assertInstalled(smbKind, {
+    members: members.filter(({ id, alive }) => alive && (mayBeAnyMember || named.includes(id))),
+    ask: ({ id }) => missingOn(cluster, id, signal),
+  });
+}
+
+/** Writes the desired state of the gateway. Throws MEMBERS_NOT_UPGRADED, NOT_FOUND, AMBIGUOUS_NODE. */
+export function configureSmbGateway(
+  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "options">,
+  { target, port }: EnableSmbRequest,
+): FollowedService {
+  refuseUnawareMembers(cluster, smbKind);
+  const before = specOf(cluster, smbKind);
+  const digest = createHash("sha256").update(cluster.options.cluster.id).digest("hex");
+  return putSpec(cluster, smbKind, {
+    serverName: before?.serverName ?? `CEPH-${digest.slice(0, 10).toUpperCase()}`,
+    port: port ?? before?.port ?? defaultSmbPort,
+    targets: target === undefined ? [] : [resolveNode(target, namedMembers(cluster)).id],
+    count: 1,
+  });
+}

@@ -1,0 +1,47 @@
+import type { Feature } from "../../../node/feature.ts";
+import { placedReport } from "../../../node/services/placed-report.ts";
+import { disablePlaced, refuseOwnPorts } from "../../../node/services/placed-services.ts";
+import { serviceJob } from "../../../node/services/service-job.ts";
+import {
+  connectionLimitConditions,
+  olderMemberConditions,
+  outdatedConditions,
+  unreachableConditions,
+} from "./conditions.ts";
+import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./configure.ts";
+import { smbEndpoints } from "./contract.ts";
+import { smbKind } from "./kind.ts";
+import { writtenFilesIn } from "./locks.ts";
+import { smbUpkeep } from "./upkeep.ts";
+
+/** The SMB gateway, which serves the shares. */
+export const feature: Feature<typeof smbEndpoints> = {
+  endpoints: smbEndpoints,
+  services: [smbKind],
+  upkeep: smbUpkeep,
+  conditions: ({ cluster }) =>
+    cluster === null
+      ? []
+      : [
+          ...unreachableConditions(cluster),
+          ...outdatedConditions(cluster),
+          ...connectionLimitConditions(cluster),
+          ...olderMemberConditions(cluster),
+        ],
+  guards: {
+    enableIngress: (request, { cluster, signal }) => checkSambaOnHolders(cluster, request, signal),
+  },
+  handlers: {
+    smb: (_, { cluster }) => placedReport(cluster, smbKind),
+    enableSmb: async (request, { cluster, daemon, signal, start }) => {
+      refuseOwnPorts(daemon, request.port);
+      await checkSmbGateway(cluster, request, signal);
+      return start(serviceJob, configureSmbGateway(cluster, request));
+    },
+    disableSmb: (_, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, smbKind, { all: true, targets: [] })),
+    smbOpenFiles: async (_, { cluster }) =>
+      writtenFilesIn(await cluster.deps.cephNode.daemons.of(smbKind).locks()),
+    smbApplied: (_, { cluster }) => ({ digest: cluster.deps.cephNode.daemons.of(smbKind).applied }),
+  },
+};

@@ -1,0 +1,284 @@
+import { entityOf, keptKey, prepareKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
+import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
+import { mdsTimeoutMs } from "../../../control/services/cephfs-sessions.ts";
+import type {
+  Deployment,
+  LocalDaemon,
+  LocalNode,
+  ProbeFailure,
+  Restart,
+} from "../../../control/services/daemon-kind.ts";
+import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
+import { PlacedHere } from "../../../control/services/placed-here.ts";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
+import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import type { DecisionNumber } from "../../../state/journal/types.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
+import { connectionLimit } from "./connection-limit.ts";
+import { gatewayEviction } from "./fence.ts";
+import { writtenFilesIn } from "./locks.ts";
+import { readLogins } from "./logins.ts";
+import { probeSmb } from "./probe.ts";
+import {
+  checkSamba,
+  configureSamba,
+  lacksSignInLogger,
+  readStored,
+  reloadSamba,
+  removeSamba,
+  type StoredSamba,
+  sambaConnections,
+  sambaLocks,
+  sambaPid,
+  sambaProgram,
+  startSamba,
+  stopSamba,
+  writeStored,
+} from "./samba.ts";
+import { type Desired, desiredDigest, desiredOf, servedShares, sharesToClose } from "./served.ts";
+import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts";
+
+const startTimeoutMs = 60_000;
+const pollIntervalMs = 250;
+/** How long a refused connection is reported, so that a busy gateway does not raise one incident after another. */
+const reportLimitMs = 600_000;
+/** How long a necessary restart waits for a moment without writers. A virtual machine never closes its image. */
+const idleTimeoutMs = 600_000;
+
+/** This node's SMB gateway. */
+export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
+  readonly #node: LocalNode;
+  readonly #here: PlacedHere;
+  #applied: string | null = null;
+  #updateError: string | undefined;
+  readonly #updateCause = new StableCause<string>(3);
+  /** True while the gateway runs as an earlier version started it. */
+  #isOutdated = false;
+  #unsafeSince: number | null = null;
+  #appliedLimit: number | null = null;
+  /** The last time that a probe found every connection in use. */
+  #full: { readonly limit: number; readonly at: number } | null = null;
+
+  constructor(node: LocalNode) {
+    this.#node = node;
+    this.#here = new PlacedHere(node.memory, "ceph/smb-decision");
+  }
+
+  /** Whether this node has the gateway. */
+  get isHere(): boolean {
+    return this.#here.isHere;
+  }
+
+  /** The digest of the shares and accounts that the gateway has applied in full; null if there is none. */
+  get applied(): string | null {
+    return this.#applied;
+  }
+
+  /** Throws MISSING_PROGRAM and PORT_IN_USE before anything is changed, and DEADLINE_EXCEEDED. */
+  deploy({ key, config, cluster, by, confirm, signal }: Deployment<SmbConfig>): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const node = this.#node;
+      const settings = smbSettings.parse(config);
+      checkSamba(node);
+      const ownPort = (await sambaPid(node)) === null ? null : (await readStored(node))?.settings.port;
+      if (settings.port !== ownPort) await assertPortFreeOn(node.handle, settings.port);
+      await confirm();
+      this.#applied = null;
+      // A gateway with another key belongs to a decision that has been superseded, and has been fenced.
+      if ((await keptKey(node, "smb", node.handle)) !== key) await removeSamba(node);
+      const fileSystems = sharesOf(cluster.services).map(({ fs }) => fs);
+      const predecessors = (config.predecessors ?? []).map(smbUser);
+      const evict = gatewayEviction(predecessors, fileSystems);
+      await waitUntil(
+        "the previous SMB gateway to be fenced",
+        async () => {
+          await confirm();
+          return (await evict(node.commands())) || undefined;
+        },
+        { deadlineMs: mdsTimeoutMs.placed, intervalMs: pollIntervalMs, signal },
+      );
+      const desired = desiredOf(cluster.services);
+      const { logins } = await readLogins(node.commands(), desired.accounts, []);
+      const shares = servedShares(desired.shares, logins);
+      // The first update raises the limit to what this node's budget allows.
+      const stored = { settings, logins, shares, maxConnections: connectionLimit(0) };
+      await confirm();
+      this.#here.placed(by);
+      await prepareKeyedDaemon(node, "smb", { handle: node.handle, key });
+      const wasRunning = (await sambaPid(node)) !== null;
+      await stopSamba(node);
+      if (wasRunning) await this.#evictOwn(stored);
+      await writeStored(node, stored);
+      await this.#start(stored);
+      await this.#untilAnswering(stored, signal);
+    });
+  }
+
+  /** A deployment has taken effect as soon as it has stored its settings, which it does only after the fencing. */
+  undo(config: SmbConfig): Promise<boolean> {
+    return this.#here.inOrder(async () => {
+      const stored = await readStored(this.#node);
+      if (stored === null) {
+        await removeSamba(this.#node);
+        this.forget();
+        return true;
+      }
+      await this.#start(stored);
+      return smbFingerprint(stored.settings) !== smbFingerprint(config);
+    });
+  }
+
+  /**
+   * Applies the current shares and accounts. Throws NOT_READY if a password could not be read. Everything else has been
+   * applied then, and that user cannot sign in.
+   */
+  async update(desired: Desired, maxConnections: number): Promise<void> {
+    try {
+      await this.#apply(desired, maxConnections);
+      this.#updateError = undefined;
+      this.#updateCause.clear();
+    } catch (error) {
+      const message = messageOf(error).slice(0, 500);
+      this.#updateError = this.#updateCause.note(withoutNumbers(message), message);
+      throw error;
+    }
+  }
+
+  async faults(): Promise<Partial<NodeFacts>> {
+    const full = this.#full;
+    const isFull = full?.limit === this.#appliedLimit && performance.now() - full.at < reportLimitMs;
+    return {
+      ...(this.#updateError !== undefined && { shareUpdateError: this.#updateError }),
+      ...(isFull && { reachedShareLimit: full.limit }),
+    };
+  }
+
+  #apply(desired: Desired, maxConnections: number): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const node = this.#node;
+      const digest = desiredDigest(desired);
+      const isCurrent = digest === this.#applied && maxConnections === this.#appliedLimit;
+      const before = isCurrent ? null : await readStored(node);
+      if (before === null) return;
+      const { logins, missing } = await readLogins(node.commands(), desired.accounts, before.logins);
+      const stored = { ...before, logins, shares: servedShares(desired.shares, logins), maxConnections };
+      await configureSamba(node, stored);
+      if ((await sambaPid(node)) !== null)
+        await reloadSamba(node, sharesToClose(before.shares, stored.shares));
+      // This is stored last, so that the connections are closed again after a crash.
+      await writeStored(node, stored);
+      this.#appliedLimit = maxConnections;
+      this.#applied = missing.length === 0 ? digest : null;
+      if (missing.length > 0)
+        throw new MicrocephError("NOT_READY", `could not read the password of ${missing.join(", ")}`);
+    });
+  }
+
+  /**
+   * Adopts the gateway at boot, or starts it once its former sessions are evicted. If another host has taken over in
+   * the meantime, this gateway's key no longer exists, so it cannot reach any file.
+   */
+  async start(signal: AbortSignal): Promise<void> {
+    const tryStart = (isLastTry: boolean): Promise<true | undefined> =>
+      this.#here.inOrder(async () => {
+        const stored = await readStored(this.#node);
+        if (stored === null) return true;
+        const isReady = isLastTry || (await sambaPid(this.#node)) !== null || (await this.#evictOwn(stored));
+        if (!isReady) return undefined;
+        await this.#start(stored);
+        return true;
+      });
+    const wait = { deadlineMs: mdsTimeoutMs.booted, intervalMs: 8 * pollIntervalMs, signal };
+    await waitUntil("metadata servers to serve the shares", () => tryStart(false), wait).catch(
+      async (error: unknown) => {
+        if (signal.aborted) return;
+        this.#node.log.warn(
+          { error: messageOf(error) },
+          "starting the SMB gateway although the file systems of its shares are not available yet",
+        );
+        await tryStart(true);
+      },
+    );
+  }
+
+  /**
+   * Restarts a gateway that an earlier version started, which can lose data (see smbd_launcher.py), or that has lost its
+   * logger. For a while, the restart waits until no file is open for writing, so that it interrupts no transfer.
+   */
+  async restartIfUnsafe(signal: AbortSignal): Promise<void> {
+    if (!this.#isOutdated && !(await lacksSignInLogger(this.#node))) {
+      this.#unsafeSince = null;
+      return;
+    }
+    this.#unsafeSince ??= performance.now();
+    const isOverdue = performance.now() - this.#unsafeSince > idleTimeoutMs;
+    if (isOverdue || writtenFilesIn(await this.locks()).length === 0) await this.restart({ signal });
+  }
+
+  /** Throws NOT_FOUND, DEADLINE_EXCEEDED. */
+  restart({ signal }: Pick<Restart, "signal">): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const stored = await readStored(this.#node);
+      if (stored === null) throw new MicrocephError("NOT_FOUND", `${this.#node.handle} has no SMB gateway`);
+      await stopSamba(this.#node);
+      await this.#evictOwn(stored);
+      await this.#start(stored);
+      await this.#untilAnswering(stored, signal);
+    });
+  }
+
+  remove(by: DecisionNumber): Promise<boolean> {
+    return this.#here.drop(by, async () => {
+      this.#applied = null;
+      await removeSamba(this.#node);
+    });
+  }
+
+  forget(): void {
+    this.#applied = null;
+    this.#here.forget();
+  }
+
+  async storedKey(): ReturnType<LocalDaemon["storedKey"]> {
+    const key = await keptKey(this.#node, "smb", this.#node.handle);
+    return key === undefined ? undefined : { entity: entityOf("smb", this.#node.handle), key };
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
+    const stored = await readStored(this.#node);
+    if (stored === null) return null;
+    const failure = await probeSmb("127.0.0.1", stored.settings.port, signal);
+    if (failure === null || (await sambaConnections(this.#node)) < stored.maxConnections) return failure;
+    // The gateway has refused the probe but serves its clients, whom a restart would interrupt.
+    this.#full = { limit: stored.maxConnections, at: performance.now() };
+    return null;
+  }
+
+  locks(): Promise<unknown> {
+    return sambaLocks(this.#node);
+  }
+
+  async program(): ReturnType<typeof sambaProgram> {
+    const program = await sambaProgram(this.#node);
+    return program && { ...program, replaced: program.replaced || this.#isOutdated };
+  }
+
+  async #start(stored: StoredSamba): Promise<void> {
+    this.#isOutdated = !(await startSamba(this.#node, stored));
+  }
+
+  /** Sessions of processes that were killed or that hang would block their files for a minute. smbd must not be running. */
+  #evictOwn({ shares }: StoredSamba): Promise<boolean> {
+    const fileSystems = shares.map(({ fs }) => fs);
+    return gatewayEviction([smbUser(this.#node.handle)], fileSystems)(this.#node.commands());
+  }
+
+  async #untilAnswering({ settings }: StoredSamba, signal: AbortSignal): Promise<void> {
+    await waitUntil(
+      `the SMB gateway of ${this.#node.handle} to answer on port ${settings.port}`,
+      async () => (await probeSmb("127.0.0.1", settings.port, signal)) === null || undefined,
+      { deadlineMs: startTimeoutMs, intervalMs: 200, signal },
+    );
+  }
+}

@@ -1,0 +1,10 @@
+import type { Routes } from "../../../api/route.ts";
+import type { smbEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof smbEndpoints> = {
+  smb: { method: "GET", path: "/1.0/services/smb" },
+  enableSmb: { method: "PUT", path: "/1.0/services/smb", deadline: "ceph" },
+  disableSmb: { method: "DELETE", path: "/1.0/services/smb" },
+  smbOpenFiles: { method: "GET", path: "/1.0/services/smb/open-files", deadline: "ceph" },
+  smbApplied: { method: "GET", path: "/1.0/services/smb/applied" },
+};

@@ -1,0 +1,166 @@
+import { dirname } from "node:path";
+import { configText } from "../../../ceph/config/config-text.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { versionsDirectory } from "../shares/previous-versions.ts";
+import { fileOwnerId } from "../shares/stored-shares.ts";
+import type { Account } from "../users/accounts.ts";
+import { fileOwnerName } from "../users/names.ts";
+import type { ServedShare } from "./served.ts";
+import type { SmbSettings } from "./spec.ts";
+
+/** An account with the hash of its password. */
+export interface Login extends Account {
+  readonly hash: string;
+}
+
+export interface SambaHost {
+  /** The gateway's Ceph user, without `client.`. */
+  readonly cephUser: string;
+  readonly cephConf: string;
+  /** The directory for Samba's databases and sockets. */
+  readonly work: string;
+  readonly smbpasswd: string;
+  /** False with the bundled runtime of an earlier version, which lacks the module `shadow_copy2`. */
+  readonly hasShadowCopy: boolean;
+  readonly log: string;
+  /** The pipe to which Samba logs failed sign-ins (see failed_sign_ins.py). */
+  readonly signInPipe: string;
+  readonly maxConnections: number;
+}
+
+/** Samba counts its helpers `notifyd` and `cleanupd` among the processes that it limits. */
+export const helperProcesses = 2;
+
+type Parameters = Readonly<Record<string, string | number>>;
+
+/** Samba expands `%` in most values, and joins a line that ends with a backslash to the next one (smb.conf(5)). */
+function section(name: string, parameters: Parameters): string[] {
+  const unsafe = [name, ...Object.values(parameters)].map(String).find((text) => /[%\\[\]";]/.test(text));
+  if (unsafe !== undefined)
+    throw new MicrocephError("USAGE", `this text is not valid in smb.conf: ${JSON.stringify(unsafe)}`);
+  return [`[${name}]`, ...Object.entries(parameters).map(([key, value]) => `\t${key} = ${value}`.trimEnd())];
+}
+
+/** Renders smb.conf. It names its own directories throughout, so that another Samba on the host is not disturbed. */
+export function sambaConfig(settings: SmbSettings, shares: readonly ServedShare[], host: SambaHost): string {
+  return configText([
+    "# Written by microcephd; changes here are overwritten.",
+    ...section("global", globalParameters(settings, host)),
+    ...shares.flatMap((share) => section(share.name, shareParameters(share, host))),
+  ]);
+}
+
+function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): Parameters {
+  const { work, smbpasswd } = host;
+  return {
+    "server role": "standalone server",
+    "netbios name": serverName,
+    "server string": "MicroCeph Mesh",
+    "smb ports": port,
+    "server min protocol": "SMB2_10",
+    // With several channels, a client would learn the host's own addresses and bypass the virtual IP.
+    "server multi channel support": "no",
+    "disable netbios": "yes",
+    // Only SMB1 uses this character set, and the bundled runtime has no converter for the default.
+    "dos charset": "ASCII",
+    "multicast dns register": "no",
+    "map to guest": "never",
+    "restrict anonymous": 2,
+    "access based share enum": "yes",
+    "passdb backend": `smbpasswd:${smbpasswd}`,
+    // A password that a client changed would be lost at the next update, so every new password is rejected.
+    "check password script": "/bin/false",
+    "load printers": "no",
+    "disable spoolss": "yes",
+    "printcap name": "/dev/null",
+    "usershare max shares": 0,
+    "private dir": `${work}/private`,
+    "lock directory": `${work}/lock`,
+    "state directory": `${work}/state`,
+    "cache directory": `${work}/cache`,
+    "pid directory": `${work}/pid`,
+    "ncalrpc dir": `${work}/rpc`,
+    "winbindd socket directory": `${work}/winbindd`,
+    "log file": host.log,
+    "log level": `0 auth_audit:2@${host.signInPipe}`,
+    // In KiB. Samba rotates its log itself, also while microcephd is stopped.
+    "max log size": 8192,
+    // With Linux's defaults, the connection of a laptop that went to sleep would count for more than two hours.
+    "socket options": "TCP_NODELAY TCP_KEEPIDLE=300 TCP_KEEPINTVL=30 TCP_KEEPCNT=10",
+    "max smbd processes": host.maxConnections + helperProcesses,
+    "enable core files": "no",
+    // macOS would otherwise change the Unix modes of files, and lock other users out.
+    "fruit:nfs_aces": "no",
+  };
+}
+
+/** Every parameter is always written, because a running smbd keeps the previous value of one that is omitted. */
+function shareParameters(share: ServedShare, { cephUser, cephConf, hasShadowCopy }: SambaHost): Parameters {
+  const { writers, readers, timeMachine, quotaBytes } = share;
+  return {
+    path: share.path,
+    // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.
+    // Since Samba 4.24, fruit breaks the module ceph_new: every stat by path fails, so no directory can be deleted.
+    "vfs objects": `fruit streams_xattr ${hasShadowCopy ? "shadow_copy2" : "ceph_snapshots"} ceph`,
+    "shadow:mountpoint": dirname(share.path),
+    "shadow:snapdir": versionsDirectory(share),
+    "ceph:config_file": cephConf,
+    "ceph:filesystem": share.fs,
+    "ceph:user_id": cephUser,
+    "kernel share modes": "no",
+    "posix locking": "no",
+    // Samba cannot recall a client's cache when NFS changes a file.
+    oplocks: share.isWrittenByNfs ? "no" : "yes",
+    "valid users": [...writers, ...readers].join(" "),
+    "read only": "yes",
+    "write list": writers.join(" "),
+    "hosts allow": share.clients.join(" "),
+    // Access is granted for a whole share, so all files have one owner and no permissions of their own.
+    "force user": fileOwnerName,
+    "nt acl support": "no",
+    // Samba derives access rights from the mode, and grants full access to a file only if its owner may execute it.
+    "create mask": "0744",
+    "force create mode": "0700",
+    "acl allow execute always": "yes",
+    "directory mask": "0755",
+    "map archive": "no",
+    "fruit:metadata": "stream",
+    // By default, fruit refuses every name that begins with `._`, and with it the resource forks in subdirectories.
+    "fruit:veto_appledouble": "no",
+    // By default, fruit rewrites such a file when a Mac opens the file that it belongs to.
+    "fruit:convert_adouble": "no",
+    "fruit:time machine": timeMachine ? "yes" : "no",
+    "fruit:time machine max size": (timeMachine && quotaBytes) || 0,
+  };
+}
+
+/** Renders Samba's password file (smbpasswd(5)). The obsolete LAN Manager hash is left unset. */
+export function smbpasswdFile(logins: readonly Login[]): string {
+  const unset = "X".repeat(32);
+  return configText([
+    // `force user` requires an account. This one is disabled and has no password.
+    `${fileOwnerName}:${fileOwnerId}:${unset}:${unset}:[DU         ]:LCT-00000001:`,
+    ...logins.map(({ name, uid, hash, passwordSetAt }) => {
+      const seconds = Math.floor(Date.parse(passwordSetAt) / 1000);
+      return `${name}:${uid}:${unset}:${hash}:[UX         ]:LCT-${seconds.toString(16).padStart(8, "0")}:`;
+    }),
+  ]);
+}
+
+/** The users that Samba sees in place of the host's (passwd(5), nss_wrapper(1)). */
+export function passwdFile(accounts: readonly Account[]): string {
+  const users: readonly (readonly [string, number, number])[] = [
+    ["root", 0, 0],
+    ["nobody", 65_534, 65_534],
+    [fileOwnerName, fileOwnerId, fileOwnerId],
+    ...accounts.map(({ name, uid }) => [name, uid, fileOwnerId] as const),
+  ];
+  return configText(users.map(([name, uid, gid]) => `${name}:x:${uid}:${gid}::/nonexistent:/bin/false`));
+}
+
+/** The groups that Samba sees in place of the host's (group(5)). */
+export const groupFile = configText([
+  "root:x:0:",
+  "nogroup:x:65534:",
+  `${fileOwnerName}-files:x:${fileOwnerId}:`,
+]);

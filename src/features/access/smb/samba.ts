@@ -1,0 +1,251 @@
+import { existsSync } from "node:fs";
+import { mkdir, readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { z } from "zod";
+import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
+import { checkSocketLengths } from "../../../ceph/config/ceph-paths.ts";
+import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
+import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
+import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
+import { readKept } from "../../../ceph/daemons/kept-settings.ts";
+import { removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
+import { childrenOf } from "../../../ceph/runner/processes.ts";
+import type { UnitSpec } from "../../../ceph/runner/runner.ts";
+import { UnitFolder } from "../../../ceph/runner/unit-folder.ts";
+import type { Package } from "../../../control/services/service-kind.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Handle } from "../../../ids/ids.ts";
+import { missingPackages } from "../../../node/services/service-packages.ts";
+import { activeRuntime } from "../../../process/runtime.ts";
+import { account } from "../users/accounts.ts";
+import { connectionLimit } from "./connection-limit.ts";
+import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
+import { servedShare } from "./served.ts";
+import { smbSettings, smbUser } from "./spec.ts";
+
+const programTimeoutMs = 20_000;
+
+const inLibraries = (file: string): string[] =>
+  ["lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu", "lib", "lib64"].map((path) => `${path}/${file}`);
+
+export const sambaPackages: readonly Package[] = [
+  { name: "samba", binary: "smbd" },
+  { name: "samba-vfs-ceph", files: inLibraries("samba/vfs/ceph.so") },
+  { name: "libnss-wrapper", files: inLibraries("libnss_wrapper.so") },
+];
+
+export const ntHashText = z.string().regex(/^[0-9A-F]{32}$/);
+
+/** What the gateway needs to start at boot from the local disk alone. */
+const storedSchema = z.object({
+  settings: smbSettings,
+  shares: z.array(servedShare),
+  logins: z.array(account.extend({ hash: ntHashText })),
+  maxConnections: z.int().positive().default(connectionLimit(0)),
+});
+export type StoredSamba = z.output<typeof storedSchema>;
+
+export type SambaNode = DaemonDeps & { readonly handle: Handle };
+type Located = Pick<SambaNode, "paths" | "handle">;
+
+function files({ paths, handle }: Located) {
+  const home = paths.dataDir("smb", handle);
+  // smbd reads the users while it acts as one of them, so they cannot be in `home`, which only root can enter.
+  const work = join(paths.data, "smb", "samba");
+  return {
+    stored: join(home, "server.json"),
+    keyring: join(home, "keyring"),
+    smbpasswd: join(home, "smbpasswd"),
+    work,
+    signInPipe: join(work, "sign-ins"),
+    signInLog: join(paths.logs, "smb-failed-sign-ins.log"),
+    log: join(paths.logs, "smb.log"),
+    config: join(work, "smb.conf"),
+    passwd: join(work, "passwd"),
+    group: join(work, "group"),
+  };
+}
+
+/** Throws MISSING_PROGRAM in the snap, whose confinement does not let smbd change its user. */
+export function refuseSnap(): void {
+  if (process.env.SNAP_NAME !== "microceph") return;
+  throw new MicrocephError("MISSING_PROGRAM", "the snap cannot run the SMB gateway", {
+    hint: "Use the Debian package on the members, or offer the share only by NFS.",
+  });
+}
+
+/** Throws MISSING_PROGRAM or PATH_TOO_LONG if this node cannot run the gateway. */
+export function checkSamba(node: Located): void {
+  refuseSnap();
+  const missing = missingPackages([{ type: "smb", packages: sambaPackages }]).filter((name) =>
+    sambaPackages.some((one) => one.name === name),
+  );
+  if (missing.length > 0) {
+    throw new MicrocephError(
+      "MISSING_PROGRAM",
+      `${node.handle} cannot run the SMB gateway until Samba is installed. On that member, run: apt-get install ${missing.join(" ")}`,
+    );
+  }
+  checkSocketLengths([join(files(node).work, "private/msg.sock/4194304")]);
+}
+
+/** Null if this node has no gateway. Throws STATE_CORRUPT. */
+export function readStored(node: Located): Promise<StoredSamba | null> {
+  return readKept(files(node).stored, storedSchema);
+}
+
+export async function writeStored(node: Located, stored: StoredSamba): Promise<void> {
+  await writeIfChanged(files(node).stored, `${JSON.stringify(stored)}\n`, 0o600);
+}
+
+/** Writes the files that Samba reads. */
+export async function configureSamba(
+  node: SambaNode,
+  { settings, shares, logins, maxConnections }: StoredSamba,
+): Promise<void> {
+  const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
+  for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
+    await mkdir(join(work, name), { recursive: true, mode: 0o755 });
+  await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
+  const runtime = await sambaRuntime(node);
+  const hasShadowCopy = inLibraries("samba/vfs/shadow_copy2.so").some((file) =>
+    existsSync(join(runtime, file)),
+  );
+  const host = {
+    cephUser: smbUser(node.handle),
+    cephConf: node.paths.cephConf,
+    work,
+    smbpasswd,
+    log,
+    signInPipe,
+    hasShadowCopy,
+    maxConnections,
+  };
+  await writeIfChanged(group, groupFile, 0o644);
+  await writeIfChanged(passwd, passwdFile(logins), 0o644);
+  await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
+  await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
+}
+
+/** The runtime from which the gateway loads its modules. A gateway keeps its runtime until it is stopped. */
+async function sambaRuntime(node: SambaNode): Promise<string> {
+  const folder = new UnitFolder(node.paths.supervisors, unitName("smb", node.handle));
+  return ((await sambaPid(node)) !== null && (await folder.runtime())) || activeRuntime();
+}
+
+/**
+ * Starts the gateway, or adopts the running one. Idempotent.
+ * @returns false if the gateway was adopted, and an earlier version had started it in another way
+ */
+export async function startSamba(node: SambaNode, stored: StoredSamba): Promise<boolean> {
+  // Samba's databases hold nothing that must outlive the gateway, and a damaged one could keep it from serving.
+  if ((await sambaPid(node)) === null) {
+    await stopSamba(node);
+    await removeWorkDirectory(node);
+  }
+  await configureSamba(node, stored);
+  const unit = unitName("smb", node.handle);
+  const { action } = await orDiskFull(unit, () => node.runner.ensure(unit, unitSpec(node)));
+  return action !== "differs";
+}
+
+/** smbd runs as root, because it changes its user for each connection. */
+function unitSpec(node: Located): UnitSpec {
+  const { config, keyring, passwd, group, log, signInPipe, signInLog } = files(node);
+  const launcher = pythonModuleCommand(import.meta.dirname, "smbd_launcher");
+  // Without the last option, smbd would log to the directory of the host's own Samba until it has read smb.conf.
+  const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
+  return {
+    argv: launcher.argv,
+    env: {
+      ...daemonEnvironment(),
+      ...launcher.env,
+      MICROCEPH_SMBD: JSON.stringify({ command, signInPipe, signInLog }),
+      // Samba requires a Unix user for each account. This library provides them without touching the host's users.
+      LD_PRELOAD: "libnss_wrapper.so",
+      NSS_WRAPPER_PASSWD: passwd,
+      NSS_WRAPPER_GROUP: group,
+      // A winbindd of the host's own Samba must not answer for this one.
+      _NO_WINBINDD: "1",
+      CEPH_KEYRING: keyring,
+      // Without the object cache, a write is acknowledged only when the OSDs have stored it.
+      CEPH_ARGS: "--client-oc=false",
+    },
+  };
+}
+
+/** The process ID of the gateway; null if it is not running. */
+export async function sambaPid({
+  runner,
+  handle,
+}: Pick<SambaNode, "runner" | "handle">): Promise<number | null> {
+  return (await runner.status(unitName("smb", handle)))?.pid ?? null;
+}
+
+/** Whether the process that reads the failed sign-ins has died. Every further failure would then hold a connection for ever. */
+export async function lacksSignInLogger(node: SambaNode): Promise<boolean> {
+  const pid = await sambaPid(node);
+  const children = pid === null ? [] : await childrenOf(pid);
+  const names = await Promise.all(
+    children.map((child) => readFile(`/proc/${child.pid}/comm`, "utf8").catch(() => "")),
+  );
+  // The logger starts before Samba's own helpers.
+  return names.includes("smbd-notifyd\n") && !names.includes("smb-sign-in-log\n");
+}
+
+/** The number of connections to the gateway; 0 if it does not answer. */
+export async function sambaConnections(node: SambaNode): Promise<number> {
+  const args = [`--configfile=${files(node).config}`, "--timeout=2", "smbd", "num-children"];
+  const answer = await node.run("smbcontrol", args, { deadlineMs: programTimeoutMs }).catch(() => null);
+  return Number(/^(\d+) children$/m.exec(answer?.stdout ?? "")?.[1] ?? helperProcesses) - helperProcesses;
+}
+
+/** Makes all of the gateway's processes read their configuration again, and closes the connections to some shares. */
+export async function reloadSamba(node: SambaNode, closed: readonly string[]): Promise<void> {
+  const control = (...args: string[]): Promise<unknown> =>
+    node.run("smbcontrol", [`--configfile=${files(node).config}`, ...args], { deadlineMs: programTimeoutMs });
+  await control("all", "reload-config");
+  for (const name of closed) await control("smbd", "close-share", name);
+  // A process keeps the definition of a removed share for as long as its client is connected to that share.
+  if (closed.length > 0) await control("all", "reload-config");
+}
+
+/** The open files, as `smbstatus` reports them. */
+export async function sambaLocks(node: SambaNode): Promise<unknown> {
+  if ((await sambaPid(node)) === null) return {};
+  const args = [`--configfile=${files(node).config}`, "--locks", "--numeric", "--json"];
+  return JSON.parse((await node.run("smbstatus", args, { deadlineMs: programTimeoutMs })).stdout);
+}
+
+export function stopSamba({ runner, handle }: Pick<SambaNode, "runner" | "handle">): Promise<void> {
+  return runner.stop(unitName("smb", handle));
+}
+
+/** Stops the gateway and deletes its files, but not its key in the monitors. Idempotent. */
+export async function removeSamba(node: SambaNode): Promise<void> {
+  // Without this file the gateway does not start at boot, whatever else a crash leaves behind.
+  await rm(files(node).stored, { force: true });
+  await removeKeyedDaemon(node, "smb", node.handle);
+  await removeWorkDirectory(node);
+}
+
+function removeWorkDirectory(node: Located): Promise<void> {
+  return rm(files(node).work, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** The installed version of Samba, and whether the running gateway was started before it; null if none runs. */
+export async function sambaProgram(
+  node: SambaNode,
+): Promise<{ readonly installed: string; readonly replaced: boolean } | null> {
+  const pid = await sambaPid(node);
+  if (pid === null) return null;
+  const [version, maps] = await Promise.all([
+    node.run("smbd", ["--version"], { deadlineMs: programTimeoutMs }).catch(() => null),
+    readFile(`/proc/${pid}/maps`, "utf8").catch(() => null),
+  ]);
+  if (version === null || maps === null) return null;
+  return {
+    installed: `samba ${/\d[\d.]*/.exec(version.stdout)?.[0] ?? ""}`.trim(),
+    replaced: /\/(?:smbd|[^/\n]*-samba\.so[^/\n]*) \(deleted\)$/m.test(maps),
+  };
+}

@@ -1,0 +1,62 @@
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { clientListsOf } from "../shares/client-lists.ts";
+import { type Share, share } from "../shares/share-schema.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
+import { type Account, accountsOf, usableAccounts } from "../users/accounts.ts";
+
+/** A share as the gateway serves it, with every user who has access named in one of the two lists. */
+export const servedShare = share
+  .pick({ name: true, fs: true, path: true, clients: true, quotaBytes: true, timeMachine: true })
+  .extend({ writers: share.shape.users, readers: share.shape.users, isWrittenByNfs: z.boolean() });
+export type ServedShare = z.output<typeof servedShare>;
+
+/** What the document asks of the gateway. */
+export interface Desired {
+  readonly shares: readonly Share[];
+  readonly accounts: readonly Account[];
+}
+
+export function desiredOf(services: DesiredServices): Desired {
+  return {
+    shares: sharesOf(services).filter(({ smb }) => smb),
+    accounts: usableAccounts(accountsOf(services)),
+  };
+}
+
+export function desiredDigest(desired: Desired): string {
+  return createHash("sha256").update(JSON.stringify(desired)).digest("hex");
+}
+
+/** A share to which no account has access is omitted, because Samba reads an empty list of users as everybody. */
+export function servedShares(
+  shares: readonly Share[],
+  accounts: readonly Pick<Account, "name">[],
+): ServedShare[] {
+  return shares.flatMap((one) => {
+    const { name, fs, path, quotaBytes, timeMachine, users, readOnlyUsers } = one;
+    const clients = clientListsOf(one).smb;
+    const admitted = accounts
+      .map((account) => account.name)
+      .filter((user) => one.allUsers || users.includes(user) || readOnlyUsers.includes(user));
+    if (admitted.length === 0) return [];
+    const isWrittenByNfs = one.writer === "nfs";
+    const readers = admitted.filter((user) => isWrittenByNfs || readOnlyUsers.includes(user));
+    const writers = admitted.filter((user) => !readers.includes(user));
+    return { name, fs, path, clients, quotaBytes, timeMachine, writers, readers, isWrittenByNfs };
+  });
+}
+
+/** The shares whose connections must be closed after a change. Samba checks access only when a client connects. */
+export function sharesToClose(before: readonly ServedShare[], after: readonly ServedShare[]): string[] {
+  const isWithin = (some: readonly string[], all: readonly string[]): boolean =>
+    some.every((one) => all.includes(one));
+  const keepsAccess = (old: ServedShare, now: ServedShare): boolean =>
+    old.name === now.name &&
+    old.path === now.path &&
+    isWithin(old.writers, now.writers) &&
+    isWithin(old.readers, [...now.writers, ...now.readers]) &&
+    (now.clients.length === 0 || (old.clients.length > 0 && isWithin(old.clients, now.clients)));
+  return before.filter((old) => !after.some((now) => keepsAccess(old, now))).map(({ name }) => name);
+}

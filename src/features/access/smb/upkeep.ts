@@ -1,0 +1,68 @@
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import { updatePreviousVersions } from "../shares/previous-versions.ts";
+import { connectionLimit } from "./connection-limit.ts";
+import { smbKind } from "./kind.ts";
+import { desiredOf } from "./served.ts";
+
+export const smbUpkeep: Upkeep = (member) => [
+  applyShares(member),
+  restartUnsafeGateway(member),
+  followSnapshots(member),
+];
+
+/** Ceph takes scheduled snapshots by itself, and announces them nowhere. */
+const snapshotPollIntervalMs = 60_000;
+
+/** Keeps the Previous Versions of all SMB shares up to date, if this node has the gateway. */
+function followSnapshots(member: Pick<MemberContext, "deps" | "document" | "cephView">): UpkeepTask {
+  const { deps, document } = member;
+  const gateway = deps.cephNode.daemons.of(smbKind);
+  let last = { paths: "", at: Number.NEGATIVE_INFINITY };
+  return {
+    follows: [],
+    trouble: "could not update the Previous Versions of the shares",
+    run: async (signal) => {
+      if (!gateway.isHere || !member.cephView.answers) return;
+      const { shares } = desiredOf(document.view().services);
+      const now = { paths: shares.map(({ path }) => path).join(), at: deps.steadyNow() };
+      if (now.paths === last.paths && now.at - last.at < snapshotPollIntervalMs) return;
+      last = now;
+      await updatePreviousVersions(deps.cephNode.deps.paths, shares, signal);
+    },
+  };
+}
+
+function restartUnsafeGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask {
+  const gateway = deps.cephNode.daemons.of(smbKind);
+  return {
+    follows: [],
+    trouble: "could not restart the SMB gateway",
+    run: async (signal) => {
+      if (gateway.isHere && deps.cephNode.commands !== null) await gateway.restartIfUnsafe(signal);
+    },
+  };
+}
+
+/** Applies the current shares and accounts to this node's gateway, if there is one. */
+function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | "upkeep">): UpkeepTask {
+  const { deps, document } = member;
+  const gateway = deps.cephNode.daemons.of(smbKind);
+  return {
+    follows: ["document", "journal"],
+    trouble: "could not update the shares and users of the SMB gateway yet",
+    run: async () => {
+      if (!gateway.isHere) return;
+      const { services, nodes } = document.view();
+      const limit = connectionLimit(nodes[member.self]?.memory?.budgetBytes ?? 0);
+      await gateway.update(desiredOf(services), limit).finally(async () => {
+        const { shareUpdateError, reachedShareLimit } = await gateway.faults();
+        const published = document.view().nodes[member.self];
+        // Each publication runs this task again, so a mere change of the error's text waits for the next regular one.
+        const isErrorPublished = Boolean(shareUpdateError) === Boolean(published?.shareUpdateError);
+        if (!isErrorPublished || reachedShareLimit !== published?.reachedShareLimit)
+          await member.upkeep.settleFacts();
+      });
+    },
+  };
+}

@@ -1,0 +1,69 @@
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { byProperty } from "../../../state/document/merge-rule.ts";
+import { userName } from "./names.ts";
+
+/** Neither Debian nor systemd assigns the numbers in this range to a user, and an unprivileged container has them. */
+const userIds = { first: 60_601, count: 500 } as const;
+
+/** An account as the document stores it. The hash of its password is in the monitors' key store. */
+export const account = z.object({
+  name: userName,
+  uid: z
+    .int()
+    .min(userIds.first)
+    .lt(userIds.first + userIds.count),
+  /** When the password was set (RFC 3339). A gateway reads the hash again when this changes. */
+  passwordSetAt: z.iso.datetime(),
+});
+export type Account = z.output<typeof account>;
+
+export const accountEntry = new EntryKind<Account>({
+  key: "user.",
+  schema: account,
+  merge: {
+    ...byProperty<Account>(),
+    explain: (field) => (field === "passwordSetAt" ? "that only the password that was set last works" : null),
+  },
+  title: ({ name }) => `the user ${name}`,
+  idOf: ({ name }) => name,
+});
+
+/** Where the monitors' key store holds the hash of an account's password. */
+export function passwordKey(name: string): string {
+  return `microceph/users/${name}/nt-hash`;
+}
+
+/** The accounts in the document, sorted by name. */
+export function accountsOf(services: DesiredServices): Account[] {
+  return [...accountEntry.all(services).values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/**
+ * The accounts that can sign in. Two accounts that were added on two members at the same time may have the same number.
+ * A server would give each the other's rights, so neither can sign in until one of them gets a new number.
+ */
+export function usableAccounts(accounts: readonly Account[]): Account[] {
+  return accounts.filter((one) => !accounts.some(({ name, uid }) => uid === one.uid && name !== one.name));
+}
+
+/**
+ * The number for an account: the one that it has, unless another account has it too. A new number derives from the name,
+ * so that accounts that two members add at the same time rarely collide. Throws USAGE if all numbers are in use.
+ */
+export function uidFor(name: string, accounts: readonly Account[]): number {
+  const taken = new Set(accounts.flatMap((one) => (one.name === name ? [] : one.uid)));
+  const current = accounts.find((one) => one.name === name)?.uid;
+  if (current !== undefined && !taken.has(current)) return current;
+  const start = createHash("sha256").update(name).digest().readUInt32BE(0);
+  for (let step = 0; step < userIds.count; step += 1) {
+    const uid = userIds.first + ((start + step) % userIds.count);
+    if (!taken.has(uid)) return uid;
+  }
+  throw new MicrocephError("USAGE", `a cluster can have at most ${userIds.count} users`, {
+    hint: "Remove a user with `microceph user remove NAME`.",
+  });
+}

@@ -1,0 +1,47 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { type Shape, time } from "../../../api/contract/shape.ts";
+import { userName } from "./names.ts";
+
+const password = z
+  .string()
+  .min(8, "must be at least 8 characters long")
+  .max(127, "must be at most 127 characters long")
+  .regex(/^[^\p{Cc}\p{Cs}]*$/u, "must not contain control characters");
+
+const userRow = z.object({
+  name: z.string(),
+  uid: z.int().describe("the numeric user ID, which is the same on every host"),
+  password_set_at: time,
+});
+export type UserRow = Shape<typeof userRow>;
+
+const changedUser = userRow.extend({
+  applied: z.boolean().describe("false if the SMB gateway has not confirmed the change yet"),
+});
+export type ChangedUser = Shape<typeof changedUser>;
+
+const userParams = z.strictObject({ name: userName });
+
+export const userEndpoints = {
+  users: {
+    summary: "The users who can sign in to shares",
+    reply: z.array(userRow),
+  },
+  addUser: {
+    summary: "Add a user who can sign in to shares",
+    body: z.strictObject({ name: userName, password }),
+    reply: changedUser,
+  },
+  setUserPassword: {
+    summary: "Change a user's password; existing connections stay open",
+    params: userParams,
+    body: z.strictObject({ password }),
+    reply: changedUser,
+  },
+  removeUser: {
+    summary: "Remove a user from the cluster and from all shares; the user's files are kept",
+    params: userParams,
+    reply: changedUser,
+  },
+} as const satisfies Record<string, Endpoint>;

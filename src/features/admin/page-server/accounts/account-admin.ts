@@ -1,0 +1,108 @@
+import { randomBytes } from "node:crypto";
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { Role } from "../call-rule.ts";
+import type { AccountRow, ChangedAccount } from "../contract.ts";
+import type { Replica } from "../shared/replica.ts";
+import { type Account, nextVersion } from "../shared/state.ts";
+import { hashPassword } from "./password-hash.ts";
+
+export const maxAccounts = 50;
+
+export interface AdminDeps {
+  readonly replica: Pick<Replica, "current" | "change" | "state">;
+  readonly now: () => number;
+}
+
+interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+export async function listAccounts({ replica }: Pick<AdminDeps, "replica">): Promise<AccountRow[]> {
+  const { accounts } = await replica.current();
+  return accounts.map(rowOf).sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Throws NAME_TAKEN, or USAGE if there are too many accounts. */
+export async function addAccount(
+  { name, password, role }: Credentials & { readonly role: Role },
+  { replica, now }: AdminDeps,
+): Promise<ChangedAccount> {
+  const hash = await hashPassword(password);
+  await replica.current();
+  const { accounts } = replica.state;
+  if (accounts.some((one) => one.name === name)) {
+    throw new MicrocephError("NAME_TAKEN", `the account ${name} already exists`, {
+      hint: `To give it a new password, run \`microceph account reset ${name}\`.`,
+    });
+  }
+  if (accounts.length >= maxAccounts) {
+    throw new MicrocephError("USAGE", `a cluster can have at most ${maxAccounts} accounts`, {
+      hint: "Remove an account with `microceph account remove NAME`.",
+    });
+  }
+  const account = newAccount(name, role, hash, now());
+  return { ...rowOf(account), pending_on: await replica.change({ accounts: [account] }) };
+}
+
+/**
+ * Sets a new password and turns two-step sign-in off. The account gets a new ID, so nothing that its previous holder does
+ * on a disconnected member can undo the reset. Throws NOT_FOUND.
+ */
+export async function resetAccount(
+  { name, password }: Credentials,
+  { replica, now }: AdminDeps,
+): Promise<ChangedAccount> {
+  const hash = await hashPassword(password);
+  const previous = await accountNamed(name, replica);
+  const account = newAccount(name, previous.role.value, hash, Math.max(now(), previous.createdAt + 1));
+  const pending = await replica.change({ accounts: [account], removed: [previous.id] });
+  return { ...rowOf(account), pending_on: pending };
+}
+
+/** Throws NOT_FOUND. */
+export async function setAccountRole(
+  { name, role }: { readonly name: string; readonly role: Role },
+  { replica, now }: AdminDeps,
+): Promise<ChangedAccount> {
+  const previous = await accountNamed(name, replica);
+  const account = { ...previous, role: { value: role, version: nextVersion(previous.role, now()) } };
+  return { ...rowOf(account), pending_on: await replica.change({ accounts: [account] }) };
+}
+
+/** Throws NOT_FOUND. */
+export async function removeAccount(name: string, { replica }: AdminDeps): Promise<ChangedAccount> {
+  const account = await accountNamed(name, replica);
+  return { ...rowOf(account), pending_on: await replica.change({ removed: [account.id] }) };
+}
+
+async function accountNamed(name: string, replica: AdminDeps["replica"]): Promise<Account> {
+  const found = (await replica.current()).accounts.find((one) => one.name === name);
+  if (found !== undefined) return found;
+  throw new MicrocephError("NOT_FOUND", `there is no account ${name}`, {
+    hint: `Run \`microceph account list\` to see the accounts, or \`microceph account add ${name}\` to add this one.`,
+  });
+}
+
+export function newAccount(name: string, role: Role, passwordHash: string, now: number): Account {
+  const version = Math.floor(now);
+  return {
+    id: randomBytes(12).toString("base64url"),
+    name,
+    createdAt: version,
+    role: { value: role, version },
+    passwordHash: { value: passwordHash, version },
+    totpSecret: { value: null, version },
+    usedTotpStep: { value: 0, version },
+    signOuts: [],
+  };
+}
+
+function rowOf({ name, role, passwordHash, totpSecret }: Account): AccountRow {
+  return {
+    name,
+    role: role.value,
+    two_step: totpSecret.value !== null,
+    password_set_at: new Date(passwordHash.version).toISOString(),
+  };
+}

@@ -1,0 +1,55 @@
+import { z } from "zod";
+import { nodeReference } from "../../../api/contract/shape.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { routes } from "../../routes.ts";
+import type { CallRule, Role } from "./call-rule.ts";
+import { confirmationOf, type PageCall, pageCalls } from "./page-calls.ts";
+
+const callBody = z.object({
+  name: z.string().refine((name): name is PageCall => Object.hasOwn(pageCalls, name)),
+  input: z.record(z.string(), z.unknown()),
+  target: nodeReference.optional(),
+  confirm: z.string().optional(),
+  id: z.uuid().optional(),
+});
+
+export interface CheckedCall {
+  readonly name: PageCall;
+  readonly input: Readonly<Record<string, unknown>>;
+  /** The member that answers; undefined for the page's own host. */
+  readonly target: string | undefined;
+  /** Identifies the request if the browser sends it twice. */
+  readonly id: string | undefined;
+}
+
+/** Decides whether a browser with this role may make a request. Throws PERMISSION_DENIED or CONFIRMATION_NEEDED. */
+export function checkCall(body: unknown, role: Role): CheckedCall {
+  const request = callBody.safeParse(body).data;
+  if (request === undefined || !fitsRule(request.name, request.input)) {
+    throw new MicrocephError("PERMISSION_DENIED", "this operation is not available from the web page", {
+      hint: "Use the `microceph` command on a member.",
+    });
+  }
+  const { name, input, target, confirm, id } = request;
+  if (role !== "administrator" && pageCalls[name].role !== role) {
+    throw new MicrocephError("PERMISSION_DENIED", "a viewer cannot change the cluster or see its secrets", {
+      hint: "Sign in as an administrator.",
+    });
+  }
+  const phrase = confirmationOf(name, input);
+  if (phrase !== null && confirm?.trim() !== phrase.trim()) {
+    throw new MicrocephError("CONFIRMATION_NEEDED", `type "${phrase}" to confirm this action`, {
+      data: { phrase },
+    });
+  }
+  return { name, input, target, id };
+}
+
+function fitsRule(name: PageCall, input: Readonly<Record<string, unknown>>): boolean {
+  const rule: CallRule = pageCalls[name];
+  // A member that relays a request resolves "." and ".." in its URL, which would lead to another route.
+  const leavesRoute = (field: string): boolean =>
+    routes[name].path.includes(`{${field}}`) && /^\.{0,2}$/.test(String(input[field]));
+  const isAllowed = (field: string): boolean => rule.fields.includes(field) && !leavesRoute(field);
+  return Object.keys(input).every(isAllowed) && (rule.accepts?.(input) ?? true);
+}

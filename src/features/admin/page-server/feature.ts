@@ -1,0 +1,82 @@
+import type { Shape } from "../../../api/contract/shape.ts";
+import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import type { Feature } from "../../../node/feature.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { activeVirtualIp } from "../../../node/services/placed-report.ts";
+import { Announcer } from "../../access/lan-name/announcer.ts";
+import { lanHostName } from "../../access/lan-name/spec.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import { accountHandlers } from "./account-handlers.ts";
+import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
+import { logoutPrefix } from "./ended-sessions.ts";
+import { sharedHostsOf } from "./page-addresses.ts";
+import { PageHost } from "./page-host.ts";
+import { pageEntry } from "./page-spec.ts";
+
+/** The time that another member gets to report its certificate. */
+const requestTimeoutMs = 5_000;
+
+/** The web page of the mesh. */
+export const feature: Feature<typeof uiEndpoints> = {
+  endpoints: uiEndpoints,
+  operationSettings: [logoutPrefix],
+  entries: [pageEntry],
+  resident: PageHost,
+  conditions: (node) => {
+    const { trouble, certificateWarning } = node.resident(PageHost);
+    const text = `this node does not serve the web page: ${trouble}`;
+    if (trouble !== null) return [warning("PAGE_NOT_SERVED", text)];
+    return certificateWarning === null ? [] : [warning("PAGE_CERTIFICATE_EXPIRES", certificateWarning)];
+  },
+  handlers: {
+    ...accountHandlers,
+    openPage: (request, { daemon }) => openPage(daemon, request),
+    closePage: async (_, { daemon }) => {
+      await daemon.settled();
+      await daemon.resident(PageHost).close();
+      return { enabled: false as const };
+    },
+    pageCertificate: async (_, { daemon }) => ({
+      node: daemon.settings.name,
+      sha256: await daemon.resident(PageHost).fingerprint(),
+    }),
+    redeemPageLink: ({ code }, { daemon }) => ({ session: daemon.resident(PageHost).logins.redeem(code) }),
+  },
+};
+
+async function openPage(daemon: NodeContext, request: Shape<typeof openPageRequest>): Promise<PageLinks> {
+  await daemon.settled();
+  const { cluster } = daemon;
+  const host = daemon.resident(PageHost);
+  const given = givenPair(request);
+  const port = await host.open(request.port, given && parseCertificate(given, daemon.now()));
+
+  const virtualIp = cluster && activeVirtualIp(cluster);
+  const holders = virtualIp?.nodes.map(({ node }) => node) ?? [];
+  const name = cluster && lanHostName(cluster);
+  // The name may lead to yet another member, whose fingerprint the user needs as well.
+  const plan = cluster && name ? daemon.resident(Announcer).plan(cluster) : null;
+  if (plan?.isVirtualIp === false) holders.push(plan.announcer.name);
+  const own = host.ownAddress();
+  const answers = await Promise.allSettled(
+    [undefined, ...holders].map((node) =>
+      host.api.withTarget(node).within(requestTimeoutMs).pageCertificate(),
+    ),
+  );
+  const certificates = answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
+  const shared = host.replica.state.certificates.map((one) => one.host);
+  for (const one of cluster === null ? [] : sharedHostsOf(cluster)) {
+    if (shared.includes(one)) certificates.push({ node: one, sha256: await host.fingerprint(one) });
+  }
+
+  const { code, until } = host.logins.issue();
+  return {
+    // Browsers keep the fragment out of requests, and so out of logs and link previews.
+    links: [virtualIp?.address ?? [], own, name ?? []]
+      .flat()
+      .map((address) => `https://${hostPort(address, port)}/#login=${code}`),
+    until: new Date(until).toISOString(),
+    certificates: [...new Map(certificates.map((one) => [one.node, one])).values()],
+  };
+}

@@ -1,0 +1,237 @@
+import type { DraftOf } from "../../../api/contract/endpoint.ts";
+import type { Endpoints, RouteName } from "../../routes.ts";
+import { adminView, type CallRule, change, view } from "./call-rule.ts";
+
+const downgradeFields = ["confirm_crush_downgrade", "prohibit_crush_scaledown"] as const;
+const replacementFields = [
+  "osdid",
+  "path",
+  "wipe",
+  "encrypt",
+  "without_db",
+  "confirm_no_redundancy",
+] as const;
+const shareFields = [
+  "name",
+  "smb",
+  "nfs",
+  "smb_clients",
+  "nfs_clients",
+  "clients",
+  "quota_bytes",
+  "time_machine",
+] as const;
+
+/**
+ * The routes that a browser may call. The daemon runs them as root, so no field in this table may name a file or a
+ * command of the host. Fields that skip a safety check are available only on the control socket.
+ */
+export const pageCalls = {
+  status: view(),
+  ready: view(),
+  incidents: view(),
+  capacity: view("cached"),
+  advice: view(),
+  memory: view(),
+  pools: view(),
+  examine: view(),
+  plan: view(),
+  history: view("of", "limit"),
+  explain: view("subject"),
+  jobs: view(),
+  job: view("id"),
+  waitForJob: view("id", "timeout"),
+  cancelJob: change(["id"]),
+  raiseFullRatio: change(["seconds", "confirmed"], { confirm: () => "use the reserve" }),
+  restoreFullRatio: change([]),
+  repairCopies: change([]),
+  archiveCrashes: change([]),
+
+  mesh: view(),
+  fingerprint: view(),
+  admission: view(),
+  bootstrap: change(["name"]),
+  approve: change(["nodes"]),
+  deny: change(["node"]),
+  setAdmission: change(["mode", "forSeconds"], {
+    confirm: ({ mode }) => (mode === "auto" ? "admit every node" : null),
+  }),
+  maintenance: change(["node", "status", "dry_run", "check_only", "stop_osds"]),
+  planRemoval: view("node", "dead", ...downgradeFields),
+  removeMember: change(["node", "dead", ...downgradeFields], { confirm: ({ node }) => `remove ${node}` }),
+  cancelRemoval: change(["node"]),
+  planShutdown: view(),
+  shutdownStage: view(),
+  shutDownCluster: change(["keep_power"], { confirm: () => "shut down" }),
+  cancelShutdown: change([]),
+  programs: view(),
+  restartService: change(["service"]),
+  planUpgrade: view(),
+  upgrade: change([], { confirm: () => "upgrade" }),
+
+  disks: view(),
+  diskHealth: view(),
+  diskInventory: view(),
+  encryptionSupport: view(),
+  planCapacity: view("add"),
+  addDisks: change(["path", "wipe", "encrypt"], {
+    accepts: ({ path }) => [path].flat().every(isDisk),
+    confirm: ({ path, wipe }) => (wipe ? erasePhrase(path) : null),
+  }),
+  wipeDisk: change(["path", "confirmed"], {
+    accepts: ({ path }) => isDisk(path),
+    confirm: ({ path }) => erasePhrase(path),
+  }),
+  planDiskRemoval: view("osdid", ...downgradeFields),
+  removeDisk: change(["osdid", ...downgradeFields], { confirm: ({ osdid }) => `remove disk ${osdid}` }),
+  cancelDiskRemoval: change(["osdid"]),
+  planDiskReplacement: { ...adminView(...replacementFields), accepts: ({ path }) => isDisk(path) },
+  replaceDisk: change(replacementFields, {
+    accepts: ({ path }) => isDisk(path),
+    confirm: ({ osdid, path, wipe }) => `replace disk ${osdid}${wipe ? ` and ${erasePhrase(path)}` : ""}`,
+  }),
+  vacateDisk: change(["osdid"], { confirm: ({ osdid }) => `replace disk ${osdid}` }),
+  adoptDisks: change(["dry_run"]),
+  restartOsd: change(["osdid"]),
+  startOsd: change(["osdid"]),
+  locateDisk: change(["osdid", "on"]),
+
+  gateways: view(),
+  enableGateway: change(["count", "https"]),
+  ingress: view(),
+  suggestVirtualIp: adminView(),
+  enableIngress: change(["vip"]),
+  s3Users: view(),
+  s3User: adminView("user"),
+  createS3User: change(["name"]),
+  createS3Key: change(["user"]),
+  removeS3Key: change(["user", "access_key"], { confirm: () => "remove key" }),
+  removeS3User: change(["user"], { confirm: ({ user }) => `remove ${user}` }),
+  s3Buckets: view(),
+  s3Bucket: view("bucket"),
+  createS3Bucket: change(["name", "owner"]),
+  configureS3Bucket: change(["bucket", "versioning", "quota_bytes", "quota_objects"]),
+  removeS3Bucket: change(["bucket", "purge_data"], {
+    confirm: ({ bucket, purge_data }) => `delete ${bucket}${purge_data ? " and its objects" : ""}`,
+  }),
+
+  smb: view(),
+  shares: view(),
+  share: view("name"),
+  createShare: change([...shareFields, "writer", "users", "read_only_users", "vip"]),
+  setShare: change([...shareFields, "all_users", "add_users", "add_read_only_users", "remove_users"]),
+  removeShare: change(["name", "delete_files", "confirmed"], {
+    confirm: ({ name, delete_files }) => `${delete_files ? "delete" : "remove"} ${name}`,
+  }),
+  users: view(),
+  addUser: change(["name", "password"]),
+  setUserPassword: change(["name", "password"]),
+  removeUser: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
+
+  fileSystems: view(),
+  createFileSystem: change(["name"]),
+  createFolder: change(["name", "folder"]),
+  nfs: view(),
+  enableNfs: change(["cluster_id", "count", "v4_min_version"]),
+  exports: view(),
+  createExport: change(["pseudo_path", "fs", "path", "clients"], {
+    accepts: ({ path, clients }) => isCreatedFolder(path) && namesClients(clients),
+  }),
+  removeExport: change(["pseudo_path"], { confirm: ({ pseudo_path }) => `remove ${pseudo_path}` }),
+
+  connectedClients: view(),
+  // `mount` is a directory on the client. It appears only in the script that the reply contains.
+  connectClient: change(["kind", "name", "fs", "folder", "mount", "pool", "image", "size", "narrow"]),
+  disconnectClient: change(["name", "dry_run"], {
+    confirm: ({ name, dry_run }) => (dry_run === true ? null : `disconnect ${name}`),
+  }),
+
+  alertChannels: view(),
+  addAlertChannel: change(["name", "kind", "url", "to", "from"]),
+  removeAlertChannel: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
+  testAlertChannels: change(["name"]),
+  silenceAlerts: change(["seconds"]),
+
+  trafficTrend: view("range"),
+  usageTrend: view("range", "scope"),
+  linkFaults: view(),
+
+  activity: view("limit"),
+  accounts: adminView(),
+  addAccount: change(["name", "password", "role"]),
+  resetAccount: change(["name", "password"]),
+  setAccountRole: change(["name", "role"]),
+  removeAccount: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
+  pageAuthority: view(),
+  createPageAuthority: change([]),
+  replacePageAuthority: change([], { confirm: () => "replace authority" }),
+
+  snapshots: view("target"),
+  snapshotFiles: adminView("target", "snapshot", "path"),
+  createSnapshot: change(["target"]),
+  removeSnapshot: change(["target", "name", "confirmed"], { confirm: () => "delete snapshot" }),
+  planSnapshotPurge: view(),
+  purgeSnapshots: change(["targets", "confirmed"], { confirm: () => "delete all snapshots" }),
+  // `path` is relative to the share, and cannot name a file of the host.
+  restoreSnapshot: change(["target", "snapshot", "path", "in_place", "delete"], {
+    confirm: ({ target, path, in_place }) =>
+      in_place ? `replace ${path ? "current version" : `all of ${target}`}` : null,
+  }),
+  snapshotPolicies: view(),
+  setSnapshotPolicy: change(["target", "keep", "confirmed"], {
+    confirm: ({ confirmed }) => (confirmed ? "delete snapshots" : null),
+  }),
+  removeSnapshotPolicy: change(["target"]),
+
+  backupTargets: view(),
+  addBackupTarget: change(["name", "url", "passphrase", "access_key", "secret_key", "region", "ssh_key"], {
+    accepts: ({ url }) => isBackupLocation(url),
+  }),
+  removeBackupTarget: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
+  setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes"], {
+    confirm: ({ keep }) => (keep === undefined ? null : "keep only these"),
+  }),
+  runBackup: change(["name"]),
+  verifyBackup: change(["name"]),
+  backups: adminView("name"),
+  backupContents: adminView("name", "id"),
+  // A restore overwrites nothing. Restoring everything would also bring removed users back, so the source must be named.
+  restoreBackup: change(["name", "id", "sources", "as"], {
+    accepts: ({ sources }) => namesOneSource(sources),
+  }),
+} satisfies { readonly [Name in RouteName]?: CallRule<string & keyof DraftOf<Endpoints[Name]>> };
+
+export type PageCall = keyof typeof pageCalls;
+
+/** The phrase that the user must type before the server accepts this request, or null if it needs none. */
+export function confirmationOf(name: PageCall, input: object): string | null {
+  const rule: CallRule = pageCalls[name];
+  return rule.confirm?.({ ...input }) ?? null;
+}
+
+/** A path below /dev, or the size of a loop file, whose location the daemon chooses. */
+function isDisk(path: unknown): boolean {
+  return typeof path === "string" && /^(?:\/dev(?:\/[^/.][^/]*)+|loop,\w+(?:,\d+)?)$/.test(path);
+}
+
+function erasePhrase(paths: unknown): string {
+  const names = [paths].flat().map((path) => String(path).split("/").at(-1));
+  return `erase ${names.join(" ")}`;
+}
+
+function isCreatedFolder(path: unknown): boolean {
+  return typeof path === "string" && /^\/volumes\/\w[\w.-]*$/.test(path);
+}
+
+function namesClients(clients: unknown): boolean {
+  return Array.isArray(clients) && clients.length > 0 && clients.every((one) => String(one).trim() !== "");
+}
+
+/** A server, or a directory below one of the two places where removable disks are mounted. */
+function isBackupLocation(url: unknown): boolean {
+  return typeof url === "string" && /^(?:(?:s3|sftp):.+|\/(?:mnt|media)(?:\/[^/.][^/]*)+\/?)$/.test(url);
+}
+
+function namesOneSource(sources: unknown): boolean {
+  return Array.isArray(sources) && sources.length === 1 && !String(sources[0]).endsWith("*");
+}

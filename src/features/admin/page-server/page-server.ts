@@ -1,0 +1,110 @@
+import type { AddressInfo, Socket } from "node:net";
+import fastify from "fastify";
+import { codedError, errorReply, syncReply } from "../../../api/envelopes.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { actors } from "./accounts/activity.ts";
+import { type CheckedCall, checkCall } from "./call-check.ts";
+import { ConnectionLimits } from "./connection-limits.ts";
+import { pageCalls } from "./page-calls.ts";
+import { addPageFiles, sendCompressed } from "./page-files.ts";
+import { addSessionRoutes, callerOf, type SessionRouteDeps } from "./session-routes.ts";
+import { type CertificateFor, certificateByAddress, certificateByName } from "./tls/choose-certificate.ts";
+import { withoutFileNames } from "./viewer-jobs.ts";
+
+/** Anybody on the network reaches this server, so all that it holds for a caller is bounded. */
+const limits = { total: 128, perAddress: 24, bodyBytes: 64 * 1024, requestMs: 10_000 };
+
+const headers = {
+  "content-security-policy":
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  "x-content-type-options": "nosniff",
+  "referrer-policy": "no-referrer",
+  "cache-control": "no-store",
+};
+
+export interface PageServerOptions {
+  readonly port: number;
+  /** Where the page's built files are. */
+  readonly folder: string;
+}
+
+export interface PageServerDeps extends SessionRouteDeps {
+  readonly certificateFor: CertificateFor;
+  /** The certificate of the cluster's authority as PEM; null if the cluster has none. */
+  readonly authority: () => string | null;
+  /** `account` is the name under which the history records a change. */
+  readonly call: (call: CheckedCall, account: string) => Promise<unknown>;
+}
+
+export interface PageServer {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+/**
+ * Serves the page over TLS on all addresses of this host, including a virtual IP that it holds. A session comes in a
+ * header, never in a cookie, which browsers would also send to an S3 gateway on the same host. Throws PORT_IN_USE.
+ */
+export async function servePage(
+  { port, folder }: PageServerOptions,
+  deps: PageServerDeps,
+): Promise<PageServer> {
+  const app = fastify({
+    https: { ...certificateByName(deps.certificateFor), handshakeTimeout: limits.requestMs },
+    bodyLimit: limits.bodyBytes,
+    requestTimeout: limits.requestMs,
+    keepAliveTimeout: limits.requestMs,
+  });
+  certificateByAddress(app.server, deps.certificateFor);
+  const connections = new ConnectionLimits(limits);
+  app.server.on("connection", (socket: Socket) => connections.admit(socket));
+  app.addHook("onRequest", async (_request, answer) => void answer.headers(headers));
+  app.setErrorHandler(async (thrown, _request, answer) => {
+    const error = codedError(thrown);
+    return answer.code(error.httpStatus).send(errorReply(error));
+  });
+
+  await addPageFiles(app, folder);
+  addSessionRoutes(app, deps);
+  // The certificate is public, and a new device needs it before anybody signs in there.
+  app.get("/microceph-ca.crt", async (_request, answer) => {
+    const certificate = deps.authority();
+    if (certificate === null)
+      throw new MicrocephError("NOT_FOUND", "the cluster has no certificate authority");
+    return answer.type("application/x-x509-ca-cert").send(certificate);
+  });
+  app.post("/call", async (request, answer) => {
+    const { role, session } = await callerOf(request, deps);
+    const call = checkCall(request.body, role);
+    const account = session?.account.name ?? actors.link;
+    const result = await connections.whileBusy(request.socket, () => deps.call(call, account));
+    const reply = syncReply(role === "viewer" ? withoutFileNames(call.name, result) : result);
+    // The size of a compressed reply can reveal its secrets, so only replies without secrets are compressed.
+    return pageCalls[call.name].role === "viewer" ? sendCompressed(answer, reply) : reply;
+  });
+
+  await app.ready();
+  await new Promise<void>((resolve, reject) => {
+    app.server.on("error", (cause: NodeJS.ErrnoException) => {
+      const message = `another program is listening on port ${port}: choose a different port with \`microceph ui --port PORT\``;
+      reject(
+        cause.code === "EADDRINUSE"
+          ? new MicrocephError("PORT_IN_USE", message, {
+              cause,
+              hint: "`ss -ltnp` shows which process uses the port.",
+            })
+          : cause,
+      );
+    });
+    // Without a host Node takes IPv6 and IPv4, or IPv4 alone where the kernel has no IPv6.
+    app.server.listen(port, resolve);
+  });
+  return {
+    port: (app.server.address() as AddressInfo).port,
+    close: () =>
+      new Promise((resolve) => {
+        app.server.close(() => resolve());
+        connections.destroyAll();
+      }),
+  };
+}

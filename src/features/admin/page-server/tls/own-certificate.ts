@@ -1,0 +1,71 @@
+import { X509Certificate } from "node:crypto";
+import { type CertificatePair, certificatePair } from "../../../../control/services/given-certificate.ts";
+import type { Json } from "../../../../ids/json.ts";
+import { issueServerCertificate, selfSignedName } from "./issue.ts";
+
+export interface CertificateStore {
+  get(key: string): unknown;
+  put(key: string, value: Json): void;
+}
+
+const storeKey = "ui/certificate";
+/** Holds the self-signed certificate while the operator's has expired, which may be due to a wrong clock. */
+const substituteKey = "ui/substitute-certificate";
+const warningMs = 14 * 86_400_000;
+
+export function keepCertificate(store: CertificateStore, { certificate, key }: CertificatePair): void {
+  store.put(storeKey, { certificate, key });
+}
+
+export interface HostNames {
+  /** The names that a new certificate covers. */
+  readonly all: readonly string[];
+  /** A self-signed certificate is replaced if it lacks one of these. */
+  readonly required: readonly string[];
+}
+
+/**
+ * This node's certificate; a self-signed one where it has none that is still valid. A certificate that the operator
+ * has installed is never overwritten.
+ */
+export function certificateOf(
+  store: CertificateStore,
+  addresses: () => readonly string[],
+  now: number,
+  hostNames: HostNames = { all: [], required: [] },
+): CertificatePair {
+  const stored = certificatePair.safeParse(store.get(storeKey)).data;
+  if (stored !== undefined && isUsable(stored, hostNames.required, now)) return stored;
+  const key = stored !== undefined && isInstalled(stored) ? substituteKey : storeKey;
+  const substitute = certificatePair.safeParse(store.get(key)).data;
+  if (substitute !== undefined && isUsable(substitute, hostNames.required, now)) return substitute;
+  const hosts = new Set(["localhost", ...hostNames.all, ...hostNames.required, ...addresses()]);
+  const created = issueServerCertificate([...hosts], null, now);
+  store.put(key, created);
+  return created;
+}
+
+/** A warning shortly before and after the operator's certificate expires; null at other times. */
+export function expiryWarning(store: CertificateStore, now: number): string | null {
+  const stored = certificatePair.safeParse(store.get(storeKey)).data;
+  if (stored === undefined || !isInstalled(stored)) return null;
+  const { validFrom, validTo } = new X509Certificate(stored.certificate);
+  const expiry = Date.parse(validTo);
+  // A short-lived certificate is reported only in the last quarter of its life.
+  const earliest = expiry - Math.min(warningMs, (expiry - Date.parse(validFrom)) / 4);
+  if (now < earliest || now > expiry + warningMs) return null;
+  const problem = `${now < expiry ? "expires" : "expired"} on ${new Date(expiry).toISOString().slice(0, 10)}`;
+  return `the certificate that you installed for the web page of this node ${problem}; to renew it, run: microceph ui --ssl-certificate FILE --ssl-private-key FILE`;
+}
+
+/** True if the certificate comes from the operator, and not from `certificateOf`. */
+export function isInstalled({ certificate }: CertificatePair): boolean {
+  const { subject, issuer } = new X509Certificate(certificate);
+  return subject !== `CN=${selfSignedName}` || issuer !== subject;
+}
+
+function isUsable(pair: CertificatePair, names: readonly string[], now: number): boolean {
+  const certificate = new X509Certificate(pair.certificate);
+  if (Date.parse(certificate.validTo) <= now) return false;
+  return isInstalled(pair) || names.every((name) => certificate.checkHost(name));
+}

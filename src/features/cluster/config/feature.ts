@@ -1,0 +1,53 @@
+import type { Feature, Handler } from "../../../node/feature.ts";
+import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
+import { appliedClientConfig, setClientConfig } from "./client-config.ts";
+import { keepOlderKey, rekeyClient } from "./client-keys.ts";
+import { listLocalClients } from "./connected-clients.ts";
+import { configEndpoints } from "./contract.ts";
+import {
+  encryptionConditions,
+  encryptionJob,
+  pendingSetting,
+  setNetworkEncryption,
+  showEncryption,
+} from "./encryption.ts";
+import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
+import { narrowCapabilities } from "./narrow-capabilities.ts";
+import { reconcileOlderKeys } from "./older-key-upkeep.ts";
+import { followClientOptions, limitLogs, mendSettings } from "./upkeep.ts";
+
+const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
+  await checkConfig(cluster, request, signal);
+  return start(changeConfigJob, request);
+};
+
+/** Options of Ceph and its clients. */
+export const feature: Feature<typeof configEndpoints> = {
+  endpoints: configEndpoints,
+  operationSettings: [pendingSetting],
+  jobs: [changeConfigJob, encryptionJob],
+  conditions: ({ cluster }) => (cluster === null ? [] : encryptionConditions(cluster)),
+  upkeep: (member) => [
+    ...followClientOptions(member),
+    ...limitLogs(member),
+    ...mendSettings(member),
+    ...reconcileOlderKeys(member),
+    ...narrowCapabilities(member),
+  ],
+  handlers: {
+    config: ({ secrets }, { cluster, signal }) => listConfig(cluster, signal, secrets === "true"),
+    configOption: showOption,
+    changeConfig: change,
+    resetConfig: change,
+    networkEncryption: showEncryption,
+    setNetworkEncryption,
+    clientConfig: (_, { cluster }) => appliedClientConfig(cluster),
+    setClientConfig: ({ key, value, host }, { cluster }) => setClientConfig(cluster, key, value, host),
+    resetClientConfig: ({ key, host }, { cluster }) => setClientConfig(cluster, key, null, host),
+    rekeyClient,
+    keepOlderKey,
+    createKernelKey,
+    removeKernelKey,
+    localClients: (_, { cluster, signal }) => listLocalClients(cluster, signal),
+  },
+};

@@ -1,0 +1,82 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { nodeHelp, truth } from "../../../cli/option-values.ts";
+import { outlookText } from "../../../cli/render/outlook.ts";
+import { warningLines } from "../../../cli/render/words.ts";
+import type { Session } from "../../../cli/session.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { MaintenanceReport } from "./contract.ts";
+
+export const commands: CliCommand[] = [
+  command("cluster maintenance", "Take a member out of service temporarily, and bring it back"),
+
+  command(
+    "cluster maintenance enter",
+    "Prepare a member for maintenance: keep its data in place and fail over its active daemons",
+  )
+    .argument("<node>", nodeHelp)
+    .option("--force", "continue even if a safety check fails")
+    .option("--dry-run", "show the steps without executing them")
+    .preset(
+      "--set-noout [bool]",
+      "prevent Ceph from moving this host's data while its OSDs are down",
+      truth,
+      true,
+    )
+    .preset("--stop-osds [bool]", "stop the host's OSDs", truth, false)
+    .option("--check-only", "run only the safety checks")
+    .option("--ignore-check", "skip the safety checks")
+    .run((session, node, options) =>
+      run(session, {
+        node,
+        status: "maintenance",
+        ...flags(options),
+        force: options.force,
+        set_noout: options.setNoout,
+        stop_osds: options.stopOsds,
+      }),
+    ),
+
+  command(
+    "cluster maintenance exit",
+    "Return a member to service and undo the changes of `maintenance enter`",
+  )
+    .argument("<node>", nodeHelp)
+    .option("--dry-run", "show the steps without executing them")
+    .option("--check-only", "run only the safety checks")
+    .option("--ignore-check", "skip the safety checks")
+    .run((session, node, options) => run(session, { node, status: "non-maintenance", ...flags(options) })),
+];
+
+function flags({ dryRun = false, checkOnly = false, ignoreCheck = false }) {
+  return { dry_run: dryRun, check_only: checkOnly, ignore_check: ignoreCheck };
+}
+
+async function run(
+  session: Session,
+  request: Parameters<Session["client"]["maintenance"]>[0],
+): Promise<void> {
+  const { result } = await session.finish(await session.client.maintenance(request));
+  const report = result as unknown as MaintenanceReport;
+  session.tell(report.warnings, warningLines);
+  await session.print(
+    report,
+    (clean) => stepsText(clean, request.dry_run ?? false) + outlookText(clean.outlook),
+  );
+  const failed = report.steps.find(({ error }) => error !== "");
+  if (request.dry_run && report.done)
+    session.tell("This was a dry run. Nothing was changed.", (text) => `${text}\n`);
+  if (!report.done && failed !== undefined) {
+    throw new MicrocephError("MAINTENANCE_FAILED", `${report.node}: ${failed.error}`, {
+      data: { node: report.node, step: failed.name },
+    });
+  }
+}
+
+/** As MicroCeph prints them. */
+function stepsText({ steps }: MaintenanceReport, dryRun: boolean): string {
+  return steps
+    .map(({ name, error }) =>
+      error === "" ? `${name}${dryRun ? "" : " (succeeded)"}\n` : `${name} (failed: ${error})\n`,
+    )
+    .join("");
+}

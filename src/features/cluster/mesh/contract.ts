@@ -1,0 +1,101 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { admission, admissionMode, meshStatus, selfStatus } from "../../../api/contract/mesh-status.ts";
+import { name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
+
+const approveRequest = z
+  .strictObject({ nodes: z.array(nodeReference).max(1000).default([]), all: z.boolean().default(false) })
+  .refine((request) => request.all !== request.nodes.length > 0, {
+    error: "specify either `nodes` or `all`",
+  });
+/** Nodes whose approval or refusal was recorded. */
+const namedNodes = z.array(z.object({ id: z.string(), name, fingerprint: z.string() }));
+export type NamedNodes = Shape<typeof namedNodes>;
+
+const tenYears = 10 * 366 * 86_400;
+/** `auto` ends after `forSeconds` (default 24 h), or never with `forever`; the other modes have no end. */
+const admissionRequest = z
+  .strictObject({
+    mode: admissionMode,
+    forSeconds: z.int().min(1).max(tenYears).optional(),
+    forever: z.boolean().optional(),
+  })
+  .refine((request) => !(request.forSeconds !== undefined && request.forever), {
+    error: "forSeconds and forever cannot be used together",
+  })
+  .refine((request) => request.mode === "auto" || (request.forSeconds === undefined && !request.forever), {
+    error: "forSeconds and forever require mode auto",
+  });
+
+/** The words of this node with each cluster that could claim it, or with its own. */
+const fingerprintReport = z.object({
+  id: z.string(),
+  name,
+  fingerprints: z.array(z.object({ cluster: z.object({ id: z.string(), name }), words: z.string() })),
+});
+export type FingerprintReport = Shape<typeof fingerprintReport>;
+
+/** Open the window; `cluster` (id, or name if unique) says whose claim to take. */
+const joinRequest = z.strictObject({ cluster: name.optional() });
+/** A lobby that is greeted by unicast, where no multicast goes. */
+const staticPeer = z.object({ address: z.string(), port: z.int() });
+export type StaticPeerReply = Shape<typeof staticPeer>;
+const staticPeerRequest = z.strictObject({
+  address: z.string().min(2).max(80).describe("ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT"),
+});
+
+export const meshEndpoints = {
+  mesh: {
+    summary:
+      "The state of the cluster and of this node, with the leader, the members, the pending nodes and any conflicts",
+    reply: meshStatus,
+  },
+  staticPeers: {
+    summary: "Addresses that this node contacts by unicast for discovery",
+    reply: z.array(staticPeer),
+  },
+  addStaticPeer: {
+    summary: "Add an address for unicast discovery, for networks without multicast",
+    body: staticPeerRequest,
+    reply: z.array(staticPeer),
+  },
+  removeStaticPeer: {
+    summary: "Remove an address from unicast discovery",
+    body: staticPeerRequest,
+    reply: z.array(staticPeer),
+  },
+  approve: {
+    summary: "Approve pending nodes",
+    body: approveRequest,
+    reply: namedNodes,
+  },
+  deny: {
+    summary:
+      "Reject a pending node; if another member approves the node at the same time, the rejection takes precedence",
+    body: z.strictObject({ node: nodeReference }),
+    reply: namedNodes,
+  },
+  admission: {
+    summary: "How the cluster admits new nodes",
+    reply: admission,
+  },
+  setAdmission: {
+    summary: "Set how the cluster admits new nodes",
+    body: admissionRequest,
+    reply: admission,
+  },
+  fingerprint: {
+    summary: "The fingerprint words that both the node and the cluster display",
+    reply: fingerprintReport,
+  },
+  join: {
+    summary: "Allow any cluster, or one named cluster, to admit this node (open its join window)",
+    body: joinRequest,
+    reply: selfStatus,
+  },
+  release: {
+    summary: "Abandon this node's unfinished attempt to join a cluster",
+    body: z.strictObject({}),
+    reply: selfStatus,
+  },
+} as const satisfies Record<string, Endpoint>;

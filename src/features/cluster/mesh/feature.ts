@@ -1,0 +1,92 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { admissionOf } from "../../../node/member/cluster-report.ts";
+import { meshStatusOf } from "../../../node/mesh-status.ts";
+import { openWindow } from "../../../node/node-reset.ts";
+import { candidate, inSight } from "../../../node/nodes-in-sight.ts";
+import { parsePeer } from "../../../node/static-peers.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import { admissionPeriodPlanner } from "./admission-period.ts";
+import { meshEndpoints, type NamedNodes } from "./contract.ts";
+import { settingsConditions } from "./settings-conditions.ts";
+
+const dayMs = 86_400_000;
+
+/** Who is there, who may join, and where other nodes are. */
+export const feature: Feature<typeof meshEndpoints> = {
+  endpoints: meshEndpoints,
+  conditions: ({ settings }, { conflicts }) => [
+    ...conflicts.map(({ kind, detail }) => warning(kind.toUpperCase().replaceAll("-", "_"), detail)),
+    ...settingsConditions(settings),
+  ],
+  decisions: (member) => ({ planners: { admissionPeriod: admissionPeriodPlanner(member) } }),
+  handlers: {
+    mesh: (_, { daemon }) => meshStatusOf(daemon),
+    approve: ({ nodes, all }, { cluster }) => {
+      const chosen = all
+        ? inSight(cluster).filter(({ stage }) => stage !== "denied")
+        : nodes.map((text) => candidate(cluster, text));
+      for (const { id } of chosen) cluster.document.approve(id);
+      cluster.wake("approval");
+      return named(chosen);
+    },
+    deny: ({ node }, { cluster }) => {
+      const chosen = candidate(cluster, node);
+      cluster.document.deny(chosen.id);
+      cluster.wake("denial");
+      return named([chosen]);
+    },
+    admission: (_, { cluster }) => admissionOf(cluster),
+    setAdmission: ({ mode, forSeconds, forever }, { cluster, daemon }) => {
+      const lasts = mode !== "auto" || forever === true;
+      const ms = forSeconds === undefined ? dayMs : forSeconds * 1000;
+      cluster.document.setAdmission(mode, lasts ? null : new Date(daemon.now() + ms).toISOString());
+      cluster.wake("admission");
+      return admissionOf(cluster);
+    },
+    staticPeers: (_, { daemon }) => daemon.staticPeers.list(),
+    addStaticPeer: ({ address }, { daemon }) => {
+      daemon.staticPeers.add(parsePeer(address, daemon.settings.lobbyPort));
+      daemon.membership.refreshStaticPeers();
+      return daemon.staticPeers.list();
+    },
+    removeStaticPeer: ({ address }, { daemon }) => {
+      const peer = parsePeer(address, daemon.settings.lobbyPort);
+      if (!daemon.staticPeers.remove(peer)) {
+        throw new MicrocephError("NOT_FOUND", `${address} was not added by \`microceph mesh add\``, {
+          hint: "Run `microceph mesh peers` to see the added addresses.",
+        });
+      }
+      daemon.membership.refreshStaticPeers();
+      return daemon.staticPeers.list();
+    },
+    fingerprint: (_, { daemon }) => {
+      const status = daemon.membership.status();
+      const id = daemon.identity.peerId;
+      const own = status.cluster;
+      const clusters = own === null ? status.clusters : [own];
+      return {
+        id,
+        name: daemon.settings.name,
+        fingerprints: clusters.map((cluster) => ({
+          cluster: { id: cluster.id, name: cluster.name },
+          words: fingerprintWords(cluster.publicKey, id),
+        })),
+      };
+    },
+    join: async ({ cluster }, { daemon }) => {
+      daemon.membership.join(cluster);
+      await openWindow(daemon.settings.stateDir);
+      return meshStatusOf(daemon).self;
+    },
+    release: (_, { daemon }) => {
+      daemon.membership.release();
+      return meshStatusOf(daemon).self;
+    },
+  },
+};
+
+function named(peers: readonly { id: string; name: string; fingerprint: string }[]): NamedNodes {
+  return peers.map(({ id, name, fingerprint }) => ({ id, name, fingerprint }));
+}

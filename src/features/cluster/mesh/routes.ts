@@ -1,0 +1,16 @@
+import type { Routes } from "../../../api/route.ts";
+import type { meshEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof meshEndpoints> = {
+  mesh: { method: "GET", path: "/1.0/mesh" },
+  staticPeers: { method: "GET", path: "/1.0/mesh/peers" },
+  addStaticPeer: { method: "POST", path: "/1.0/mesh/peers" },
+  removeStaticPeer: { method: "DELETE", path: "/1.0/mesh/peers" },
+  approve: { method: "POST", path: "/1.0/mesh/approve" },
+  deny: { method: "POST", path: "/1.0/mesh/deny" },
+  admission: { method: "GET", path: "/1.0/mesh/admission" },
+  setAdmission: { method: "PUT", path: "/1.0/mesh/admission" },
+  fingerprint: { method: "GET", path: "/1.0/mesh/fingerprint" },
+  join: { method: "POST", path: "/1.0/mesh/join" },
+  release: { method: "POST", path: "/1.0/mesh/release" },
+};

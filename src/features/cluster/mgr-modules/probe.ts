@@ -1,0 +1,28 @@
+import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
+import { type Panel, panelPorts } from "../../../ceph/plan/panels.ts";
+import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
+import { probeHttp } from "../../../control/services/probes.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { ReadsDocument } from "../../../node/member/member-roles.ts";
+
+/** Probes the dashboard or the Prometheus endpoint, if it is enabled and this node runs the active manager. */
+export async function probePanel(
+  panel: Panel,
+  { deps, document, handle }: ReadsDocument & Pick<MemberContext, "deps" | "handle">,
+  signal: AbortSignal,
+): Promise<ProbeFailure | null> {
+  const { access, deps: node } = deps.cephNode;
+  const port = panelPorts(document.view().services)[panel];
+  if (port === undefined || access === null) return null;
+  // Only the active manager has this command.
+  const isActive = await askAdminSocket(
+    node.paths.adminSocket("mgr", handle),
+    { prefix: "mgr_status" },
+    { signal },
+  ).then(
+    () => true,
+    () => false,
+  );
+  const host = isActive ? node.addressIn(access.publicNetwork) : null;
+  return host === null ? null : probeHttp({ host, port, tls: panel === "dashboard" }, signal);
+}

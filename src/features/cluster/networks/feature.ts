@@ -1,0 +1,30 @@
+import { kinds } from "../../../control/decisions.ts";
+import { networksExecutor } from "../../../control/monitors/networks.ts";
+import { unlessGuest } from "../../../control/monitors/origin.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";
+import { networkConditions } from "./conditions.ts";
+import { networkEndpoints } from "./contract.ts";
+import { followMove } from "./follow-move.ts";
+import { moveKey, networksPlanner, specKey } from "./planner.ts";
+import { followClusterNetwork } from "./publish-cluster-network.ts";
+
+/** Ceph's networks. */
+export const feature: Feature<typeof networkEndpoints> = {
+  endpoints: networkEndpoints,
+  operationSettings: [specKey, moveKey],
+  jobs: [networksJob],
+  conditions: networkConditions,
+  upkeep: (member) => [...followMove(member), ...followClusterNetwork(member)],
+  decisions: (member) => ({
+    planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },
+    executors: (deps) => ({ [kinds.networks]: networksExecutor(deps) }),
+  }),
+  handlers: {
+    networks: (_, { cluster }) => showNetworks(cluster),
+    changeNetworks: (request, { cluster, start }) => {
+      checkNetworksChange(cluster, request);
+      return start(networksJob, request);
+    },
+  },
+};

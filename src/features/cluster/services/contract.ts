@@ -1,0 +1,38 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { placedReport } from "../../../api/contract/services.ts";
+import { nodeReference } from "../../../api/contract/shape.ts";
+
+const countedParams = z.strictObject({ daemon: z.enum(["mon", "mgr", "mds"]) });
+export const countedRequest = z.strictObject({
+  targets: z
+    .array(nodeReference)
+    .max(1000)
+    .default([])
+    .describe("the members to change; an empty list means this node"),
+});
+
+const countedReport = placedReport.extend({
+  addresses: z.array(z.string()).optional().describe("monitors only: their IP addresses in the monitor map"),
+});
+
+export const serviceEndpoints = {
+  counted: {
+    summary:
+      "Where monitors, managers or metadata servers run, and the members on which an operator enabled them",
+    params: countedParams,
+    reply: countedReport,
+  },
+  enableCounted: {
+    summary:
+      "Run a monitor, manager or metadata server on these members, and wait until it runs. The cluster places any further daemons automatically. The job's result is a PlacedReport object",
+    params: countedParams,
+    body: countedRequest,
+  },
+  disableCounted: {
+    summary:
+      "Disable the monitor, manager or metadata server on these members, and wait until it is removed. The job's result is a PlacedReport object",
+    params: countedParams,
+    body: countedRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

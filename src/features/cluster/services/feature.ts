@@ -1,0 +1,38 @@
+import { daemonExecutors } from "../../../control/services/executors.ts";
+import { servicePlanner } from "../../../control/services/planner.ts";
+import type { Feature } from "../../../node/feature.ts";
+import {
+  configureCounted,
+  countedReport,
+  disableCounted,
+  monitorIps,
+} from "../../../node/services/counted-services.ts";
+import { serviceJob } from "../../../node/services/service-job.ts";
+import { serviceEndpoints } from "./contract.ts";
+import { probeConditions, probeServices } from "./probes.ts";
+import { removeDaemons } from "./upkeep.ts";
+
+/** Places the services that other features register, and pins monitors, managers and metadata servers to members. */
+export const feature: Feature<typeof serviceEndpoints> = {
+  endpoints: serviceEndpoints,
+  jobs: [serviceJob],
+  upkeep: (member) => [...removeDaemons(member), ...probeServices(member)],
+  conditions: ({ kinds, cluster }, { members }) =>
+    probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
+  decisions: (_, holder) => ({
+    planners: Object.fromEntries(
+      holder.kinds.services.map((kind) => [kind.type, servicePlanner(kind, holder)]),
+    ),
+    executors: daemonExecutors(holder.kinds),
+  }),
+  handlers: {
+    counted: ({ daemon: type }, { cluster }) => ({
+      ...countedReport(cluster, type),
+      ...(type === "mon" ? { addresses: monitorIps(cluster) } : {}),
+    }),
+    enableCounted: ({ daemon: type, targets }, { cluster, start }) =>
+      start(serviceJob, configureCounted(cluster, type, targets)),
+    disableCounted: ({ daemon: type, targets }, { cluster, start }) =>
+      start(serviceJob, disableCounted(cluster, type, targets)),
+  },
+};

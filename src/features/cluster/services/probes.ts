@@ -1,0 +1,143 @@
+import type { Condition } from "../../../api/contract/health.ts";
+import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import { lastComplaint } from "../../../ceph/daemons/complaint.ts";
+import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
+import { panels } from "../../../ceph/plan/panels.ts";
+import { placedDaemons } from "../../../control/services/placed-daemons.ts";
+import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import { isMaintained } from "../../../node/member/maintained.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import { probePanel } from "../mgr-modules/probe.ts";
+import { type Observation, ServiceWatch } from "./service-watch.ts";
+
+type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "cephView" | "upkeep">;
+
+/** While Ceph has one of these health checks, a gateway may be waiting for storage, and a restart would only add an outage. */
+const storageTrouble =
+  /^(?:PG_AVAILABILITY|OSD_FULL|POOL_FULL|OSDMAP_FLAGS|SLOW_OPS|OBJECT_UNFOUND|MDS_(?!INSUFFICIENT)|FS_)/;
+
+/** A mirror or a manager module serves no user data, so it is probed only at every third run while it answers. */
+const backgroundRestMs = 25_000;
+
+const notExpected: Observation = { pid: null, failure: null, mayRestart: false, mayStartSlowly: true };
+
+/** Probes this node's services every ten seconds, publishes those that do not answer, and restarts one that hangs. */
+export const probeServices: Upkeep = (member) => {
+  const { cephNode } = member.deps;
+  return [
+    ...cephNode.kinds.services.map((kind) =>
+      watchTask(member, {
+        service: kind.type,
+        daemon: kind.type,
+        restMs: kind.url === undefined ? backgroundRestMs : 0,
+        observe: (signal) => observeService(member, kind, signal),
+      }),
+    ),
+    ...panels.map((panel) =>
+      watchTask(member, {
+        service: panel,
+        daemon: "mgr",
+        restMs: backgroundRestMs,
+        // A manager loads its modules again without a new pid, and a restart would fail over the whole manager.
+        observe: async (signal) => ({ ...notExpected, failure: await probePanel(panel, member, signal) }),
+      }),
+    ),
+  ];
+};
+
+interface Watched {
+  readonly service: string;
+  /** The type of the daemon that provides the service. */
+  readonly daemon: string;
+  /** The shortest time between a probe without a failure and the next probe. */
+  readonly restMs: number;
+  readonly observe: (signal: AbortSignal) => Promise<Observation>;
+}
+
+function watchTask(member: Member, { service, daemon, restMs, observe }: Watched): UpkeepTask {
+  const { cephNode, steadyNow, log } = member.deps;
+  const watch = new ServiceWatch();
+  let nextProbeAt = Number.NEGATIVE_INFINITY;
+  return {
+    follows: [],
+    trouble: `could not probe the ${service} service`,
+    run: async (signal) => {
+      const probedAt = steadyNow();
+      if (probedAt < nextProbeAt) return;
+      const observation = isMaintained(member, member.handle) ? notExpected : await observe(signal);
+      if (signal.aborted) return;
+      if (observation !== notExpected && observation.failure === null) nextProbeAt = steadyNow() + restMs;
+      const before = watch.problem;
+      const restart = watch.observe(observation, steadyNow(), probedAt);
+      const { problem } = watch;
+      if (problem !== before) {
+        log[problem === null ? "info" : "warn"](
+          { service, problem },
+          problem === null ? "a service is answering again" : "a service does not answer",
+        );
+        const lastError =
+          problem === null ? null : await currentError(cephNode.deps, unitName(daemon, member.handle));
+        member.upkeep.reportProbe(service, problem === null ? null : { problem, lastError });
+      }
+      if (!restart) return;
+      log.warn({ service, problem }, "restarting a service that does not answer");
+      await cephNode.daemons.of(cephNode.kinds.daemon(daemon)).restart({ report: () => undefined, signal });
+    },
+  };
+}
+
+/** The error of an earlier process does not explain why the running one fails, and would lead to the wrong remedy. */
+async function currentError(
+  deps: Pick<DaemonDeps, "paths" | "runner">,
+  unit: string,
+): Promise<string | null> {
+  const status = await deps.runner.status(unit);
+  return lastComplaint(deps, unit, status?.state === "running" ? status.since : 0);
+}
+
+async function observeService(member: Member, kind: ServiceKind, signal: AbortSignal): Promise<Observation> {
+  const { cephNode } = member.deps;
+  const isDeployed = placedDaemons(member.journal.entries()).some(
+    ({ type, handle, open }) => type === kind.type && handle === member.handle && !open,
+  );
+  if (!isDeployed) return notExpected;
+  const { answers, health } = member.cephView;
+  const isStorageWell = answers && health?.checks.every(({ code }) => !storageTrouble.test(code)) === true;
+  const mayStartSlowly = kind.url === undefined || !isStorageWell;
+  const status = await cephNode.deps.runner.status(unitName(kind.type, member.handle));
+  if (status?.state !== "running") {
+    // The supervisor restarts a daemon that has exited, and nothing starts one that the operator has stopped.
+    return { pid: null, failure: { problem: "is not running" }, mayRestart: false, mayStartSlowly };
+  }
+  const failure = (await cephNode.daemons.of(kind).probe?.(signal)) ?? null;
+  return {
+    pid: status.pid,
+    // If Ceph reports why storage is unavailable, that health check is the cause, and the service is not at fault.
+    failure: failure?.lacksStorage && !isStorageWell ? null : failure,
+    mayRestart: kind.cephx === null || isStorageWell,
+    mayStartSlowly,
+  };
+}
+
+/** The services that online members report as not answering. */
+export function probeConditions(
+  kinds: readonly Pick<ServiceKind, "type" | "title">[],
+  members: readonly Pick<MemberStatus, "id" | "name" | "presence">[],
+  nodes: Readonly<Record<string, Pick<NodeFacts, "notAnswering">>>,
+): Condition[] {
+  return members
+    .filter(({ presence }) => presence === "alive")
+    .flatMap(({ id, name }) =>
+      (nodes[id]?.notAnswering ?? []).map(({ service, problem, lastError }): Condition => {
+        const title = kinds.find(({ type }) => type === service)?.title ?? `${service} module`;
+        const error = lastError === null ? "" : `; its last error was: ${lastError}`;
+        return {
+          ...warning("SERVICE_NOT_ANSWERING", `the ${title} on ${name} ${problem}${error}`),
+          subject: { node: name, service },
+        };
+      }),
+    );
+}

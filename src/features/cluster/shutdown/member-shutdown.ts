@@ -1,0 +1,196 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import { isOffline } from "../../../mesh/presence/presence-member.ts";
+import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
+import { readFrom } from "../../../node/member-job.ts";
+import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import { type Stage, shutdownStage, stages } from "./contract.ts";
+import { MemberReturn } from "./member-return.ts";
+import { enterShutdown } from "./records.ts";
+
+/** Managers stop with the gateways because they mount file systems, too. */
+const stageOfType: Readonly<Record<string, Stage>> = {
+  mds: "metadata-servers",
+  osd: "osds",
+  mon: "monitors",
+};
+
+/** Each stage begins when all members have finished the one before it, or when the wait for them has timed out. */
+const sequence: readonly { readonly after: Stage; readonly timeoutMs: number; readonly stage: Stage }[] = [
+  // Hosts may be shutting down virtual machines, for which libvirt allows five minutes.
+  { after: "clients", timeoutMs: 330_000, stage: "gateways" },
+  { after: "gateways", timeoutMs: 30_000, stage: "metadata-servers" },
+  { after: "metadata-servers", timeoutMs: 30_000, stage: "osds" },
+  { after: "osds", timeoutMs: 70_000, stage: "monitors" },
+];
+
+/** A stage also stops the units of earlier stages, because the leader may have deployed one since then. */
+export function isStoppedBy(stage: Stage, unit: string): boolean {
+  return stages.indexOf(stageOfType[unit.replace(/\..*/, "")] ?? "gateways") <= stages.indexOf(stage);
+}
+
+interface Participation {
+  readonly abort: AbortController;
+  stage: Stage;
+  stopping?: Promise<void>;
+}
+
+/** Asks a member how far it has come. Throws NOT_FOUND if it runs an earlier version, which lacks the route. */
+export async function stageOf(
+  cluster: CallsMembers,
+  peer: PeerId,
+  signal: AbortSignal,
+): Promise<Stage | null> {
+  const reply = await readFrom(cluster, peer, "/1.0/cluster/shutdown/stage", { deadlineMs: 5_000, signal });
+  return shutdownStage.parse(reply).stage;
+}
+
+/** A member that takes no part, or that has failed or already powered off, is not waited for. */
+export async function isBehind(
+  cluster: KnowsMembers & CallsMembers,
+  peer: PeerId,
+  wanted: Stage,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (isOffline(presenceOf(cluster, peer))) return false;
+  try {
+    const stage = await stageOf(cluster, peer, signal);
+    return stage !== null && stages.indexOf(stage) < stages.indexOf(wanted);
+  } catch (error) {
+    return !isMicrocephError(error, "NOT_FOUND");
+  }
+}
+
+/**
+ * This member's part in a shutdown of the cluster. Whether it takes part is deliberately held in memory only: after a
+ * power cut or a restart of microcephd, a member always starts Ceph, and never continues an earlier shutdown.
+ */
+export class MemberShutdown implements Resident {
+  readonly #node: NodeContext;
+  readonly #return = new MemberReturn();
+  readonly #closed = new AbortController();
+  #current: Participation | null = null;
+
+  constructor(node: NodeContext) {
+    this.#node = node;
+  }
+
+  get stage(): Stage | null {
+    return this.#current?.stage ?? null;
+  }
+
+  async follow(): Promise<void> {
+    const { cluster, log } = this.#node;
+    if (cluster === null || this.#current !== null) return;
+    await this.#return
+      .reconcile(cluster, this.#closed.signal)
+      .catch((error: unknown) =>
+        log.warn(
+          { error: messageOf(error) },
+          "could not return the cluster to normal operation after its shutdown",
+        ),
+      );
+  }
+
+  async stop(): Promise<void> {
+    this.#closed.abort();
+    await this.#interrupt();
+  }
+
+  async #interrupt(): Promise<void> {
+    this.#current?.abort.abort();
+    await this.#current?.stopping?.catch(() => undefined);
+  }
+
+  /** Take part in a shutdown. This stops nothing yet. Idempotent. */
+  prepare(): void {
+    if (this.#current !== null) return;
+    const { document, handle } = runtimeOf(this.#node);
+    this.#return.reset();
+    // This comes first, because a change of the document calls `follow`.
+    this.#current = { abort: new AbortController(), stage: "prepared" };
+    enterShutdown(document, handle, new Date(this.#node.now()).toISOString());
+  }
+
+  /**
+   * Have systemd power the host off. systemd first stops the host's own clients, and then microcephd-shutdown.service
+   * calls `stopDaemons`.
+   * @returns false if this installation cannot power the host off
+   */
+  async powerOff(): Promise<boolean> {
+    if (this.#current === null || this.#node.settings.runner !== "systemd") return false;
+    try {
+      await runProgram("systemctl", ["poweroff", "--no-block", "--check-inhibitors=no"], {
+        deadlineMs: 20_000,
+      });
+      return true;
+    } catch (error) {
+      this.#node.log.warn({ error: messageOf(error) }, "could not power the host off");
+      return false;
+    }
+  }
+
+  /** Stop this member's daemons in step with the other members. Does nothing unless `prepare` was called. */
+  async stopDaemons(): Promise<void> {
+    const current = this.#current;
+    if (current === null) return;
+    current.stopping ??= this.#stopInOrder(runtimeOf(this.#node), current).catch((error: unknown) => {
+      delete current.stopping;
+      throw error;
+    });
+    await current.stopping;
+  }
+
+  /** Start the stopped daemons again. Idempotent. */
+  async cancel(): Promise<void> {
+    await this.#interrupt();
+    this.#current = null;
+    await runtimeOf(this.#node).deps.cephNode.deps.runner.resume();
+  }
+
+  async #stopInOrder(
+    cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
+    current: Participation,
+  ): Promise<void> {
+    const { runner } = cluster.deps.cephNode.deps;
+    const { signal } = current.abort;
+    current.stage = "clients";
+    for (const { after, timeoutMs, stage } of sequence) {
+      await this.#waitForMembers(cluster, after, timeoutMs, signal);
+      const units = (await runner.list()).filter(({ unit }) => isStoppedBy(stage, unit));
+      await Promise.all(units.map(({ unit }) => runner.suspend(unit)));
+      current.stage = stage;
+      this.#node.log.info({ stage }, "stopped daemons for the shutdown of the cluster");
+    }
+  }
+
+  async #waitForMembers(
+    cluster: KnowsMembers & CallsMembers,
+    stage: Stage,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const end = this.#node.steadyNow() + timeoutMs;
+    let behind = namedMembers(cluster).filter(({ id }) => id !== cluster.self);
+    for (;;) {
+      const answers = await Promise.all(behind.map(({ id }) => isBehind(cluster, id, stage, signal)));
+      signal.throwIfAborted();
+      behind = behind.filter((_, index) => answers[index]);
+      if (behind.length === 0) return;
+      if (this.#node.steadyNow() > end) {
+        const members = behind.map(({ name }) => name);
+        this.#node.log.warn(
+          { members, stage },
+          "some members did not finish a stage of the shutdown in time; continuing without them",
+        );
+        return;
+      }
+      await delay(250, undefined, { signal });
+    }
+  }
+}

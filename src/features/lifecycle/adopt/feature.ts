@@ -1,0 +1,42 @@
+import { isGuest } from "../../../control/monitors/origin.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { olderMembers } from "../../../node/member/older-members.ts";
+import { info, warning } from "../../monitoring/status/condition.ts";
+import { checkFresh } from "../members/bootstrap.ts";
+import { adminKeyIn, adoptJob } from "./adoption.ts";
+import { adoptEndpoints } from "./contract.ts";
+import { guestGuards } from "./guards.ts";
+import { planTakeOver, takeOverJob } from "./take-over.ts";
+
+const guestText =
+  "MicroCeph Mesh has adopted this Ceph cluster, but does not control it yet and so makes no automatic repairs; to see what taking control would change, run: microceph cluster take-over --dry-run";
+
+/** A Ceph that somebody else made. The cluster is its guest, and does only what it is told, until the take-over. */
+export const feature: Feature<typeof adoptEndpoints> = {
+  endpoints: adoptEndpoints,
+  jobs: [adoptJob, takeOverJob],
+  guards: guestGuards,
+  conditions: ({ cluster }) => {
+    if (cluster === null) return [];
+    const { nodes } = cluster.document.view();
+    // A newcomer without facts is not known to be old.
+    const older = olderMembers(cluster).flatMap((peer) => nodes[peer]?.name ?? []);
+    const text = `upgrade microceph on ${older.join(", ")}: a member with an older release cannot become a voter, and might create a second Ceph cluster by mistake`;
+    return [
+      ...(isGuest(cluster.journal.entries()) ? [info("CEPH_ADOPTED", guestText)] : []),
+      ...(older.length > 0 ? [warning("MEMBER_TOO_OLD", text)] : []),
+    ];
+  },
+  handlers: {
+    adoptCluster: (request, { daemon, start }) => {
+      checkFresh(daemon);
+      return start(adoptJob, {
+        ...request,
+        fsid: request.fsid.toLowerCase(),
+        adminKey: adminKeyIn(request.adminKey),
+      });
+    },
+    planTakeOver: (_, { cluster, signal }) => planTakeOver(cluster, signal),
+    takeOver: (_, { start }) => start(takeOverJob, {}),
+  },
+};

@@ -1,0 +1,82 @@
+import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
+import { nodeHelp } from "../../../cli/option-values.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { MigrationReply } from "./contract.ts";
+import { initCommand } from "./init-command.ts";
+import { clusterTable } from "./member-table.ts";
+import { removalCommands } from "./removal-commands.ts";
+import { sqlCommand } from "./sql-command.ts";
+import { tokenCommands } from "./token-commands.ts";
+
+export const commands: CliCommand[] = [
+  command("cluster", "Create, configure, upgrade and recover the cluster, and manage its members"),
+
+  command("cluster bootstrap", "Create a new cluster on this node, without waiting for other nodes")
+    .option("--name <name>", "name of the cluster")
+    .option("--microceph-ip <address>", "address of this node, also used for the first Ceph monitor")
+    .option("--mon-ip <address>", "address for the first Ceph monitor, if it differs from --microceph-ip")
+    .option(
+      "--public-network <cidr>",
+      "subnet that Ceph clients use; this node must have an address in it; separate several subnets with commas",
+    )
+    .option(
+      "--cluster-network <cidr>",
+      "subnet for replication traffic between OSDs; this node must have an address in it",
+    )
+    .option(
+      "--availability-zone <zone>",
+      "availability zone of this node; voters and monitors are spread across zones",
+    )
+    .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
+    .option(
+      "--defer-ceph",
+      "create the cluster without Ceph; start Ceph later with `microceph cluster bootstrap-ceph`",
+    )
+    .run(({ client, printResult }, options) => {
+      for (const [field, value] of Object.entries(options)) {
+        if (value === "") throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
+      }
+      return printResult<{ fsid?: string; members?: string[] } | null>(client.bootstrap(options), (done) => {
+        if (options.deferCeph) return "Created the cluster. Next: microceph cluster bootstrap-ceph\n";
+        const fsid = done?.fsid === undefined ? "" : ` (Ceph ${done.fsid})`;
+        const outcome =
+          done?.members === undefined
+            ? `Created the cluster${fsid}`
+            : `${done.members.join(", ")} had already formed an empty cluster${fsid}, and your options were applied to that cluster`;
+        return `${outcome}. Next, add disks with \`microceph disk add\` and check \`microceph status\`.\n`;
+      });
+    }),
+
+  command("cluster list", "List the members")
+    .with(shortFormat)
+    .list(({ client, print }) => print(client.members(), clusterTable)),
+
+  command("cluster rename", "Rename a member; its daemons and its host entry in Ceph keep the old name")
+    .argument("<node>", nodeHelp)
+    .argument("<name>", "new name: letters, digits, '.', '_' and '-'")
+    .run(({ client, print }, node, name) =>
+      print(client.renameMember({ node, name }), (clean) => `Renamed ${node} to ${clean.name}.\n`),
+    ),
+
+  command(
+    "cluster migrate",
+    "Move the voter, monitor, manager and metadata server roles from one member to another",
+  )
+    .argument("<source>", nodeHelp)
+    .argument("<destination>", nodeHelp)
+    .run(({ client, printResult }, source, destination) =>
+      printResult<MigrationReply>(
+        client.migrate({ source, destination }),
+        (done) => `${done.moved.join(", ")} moved from ${done.source} to ${done.destination}.\n`,
+      ),
+    ),
+
+  initCommand,
+  ...tokenCommands,
+  ...removalCommands,
+  sqlCommand,
+];
+
+function kebab(field: string): string {
+  return field.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}

@@ -1,0 +1,195 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { presence } from "../../../api/contract/mesh-status.ts";
+import { outlook } from "../../../api/contract/outlook.ts";
+import { flag, name, nodeReference, refusal, type Shape, text, time } from "../../../api/contract/shape.ts";
+import { ipAddress } from "../../../ids/address.ts";
+import { label, plainName } from "../../../ids/label.ts";
+import { disconnectClients } from "../../cluster/config/contract.ts";
+
+const networks = z
+  .string()
+  .min(1)
+  .max(1024)
+  .describe("a subnet of this node in CIDR notation; add the subnets of other members, separated by commas");
+
+/** Found a cluster on this node; every field has a default. The job's result: {cluster, fsid}. */
+export const bootstrapRequest = z.strictObject({
+  name: name.optional(),
+  microcephIp: ipAddress.optional(),
+  monIp: ipAddress.optional(),
+  publicNetwork: networks.optional(),
+  clusterNetwork: networks.optional(),
+  availabilityZone: plainName(63).optional(),
+  v2Only: z.boolean().optional().describe("use only version 2 of Ceph's messenger protocol (port 3300)"),
+  deferCeph: z
+    .boolean()
+    .optional()
+    .describe("create the cluster without Ceph; start Ceph with PUT /1.0/ceph/bootstrap"),
+});
+
+/** One row of `microceph cluster list`. */
+const clusterMember = z.object({
+  name,
+  address: z.string().describe("host:port"),
+  role: z.enum(["voter", "stand-by", "spare", "PENDING"]),
+  fingerprint: z.string(),
+  status: z.enum(["ONLINE", "UNREACHABLE", "NOT FOUND", "UPGRADING", "NEEDS UPGRADE"]),
+  presence,
+  maintenance: z.boolean().optional().describe("true if the member is in maintenance mode"),
+  leaving: z
+    .boolean()
+    .optional()
+    .describe("true if the member is being removed and its data and roles are moving to other members"),
+  last_heartbeat: time.nullable(),
+});
+export type ClusterMember = Shape<typeof clusterMember>;
+
+/** Three hours, as in MicroCeph. */
+export const defaultTokenSeconds = 10_800;
+
+export const tokenRequest = z.strictObject({
+  name: label.describe("name for the new member"),
+  expire_after: z
+    .int()
+    .min(10)
+    .max(30 * 86_400)
+    .default(defaultTokenSeconds)
+    .describe("seconds"),
+});
+
+/** A token as operators see it afterwards: without its secret. */
+const shownToken = z.object({
+  name,
+  expires_at: time,
+  /** PeerId of the node that joined, or joins, by it; null while nobody has used it. */
+  used_by: z.string().nullable(),
+});
+export type ShownTokenReply = Shape<typeof shownToken>;
+
+const tokenParams = z.strictObject({ name: z.string().min(1).max(63) });
+export const tokenJoinRequest = z.strictObject({
+  token: z.string().min(16).max(2048),
+  microcephIp: ipAddress.optional().describe("an address that is assigned to this node"),
+  availabilityZone: plainName(63).optional(),
+});
+
+const removalRequest = z.strictObject({
+  node: nodeReference.describe(
+    "the member's name, its name in Ceph (handle), or at least the first six characters of its ID (PeerId)",
+  ),
+  dead: flag("the member has failed permanently; remove it without contacting it"),
+  force: flag(
+    "has the same effect as `dead` if the member has failed; for a member without disks, it also accepts a loss of protection",
+  ),
+  revoke: flag("treat the member as compromised, and replace the keys that it knew"),
+  disconnect_clients: disconnectClients,
+  confirm_crush_downgrade: flag("allow replicas to share a host or rack if too few hosts or racks remain"),
+  prohibit_crush_scaledown: flag(
+    "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",
+  ),
+});
+
+/** What the removal of a member does, in its order; nothing has been changed. */
+const removalPlan = z.object({
+  name,
+  handle: name,
+  dead: z.boolean(),
+  osds: z.array(z.int()),
+  steps: z.array(z.string()),
+  left: z.string().describe("the failures that the cluster tolerates afterwards"),
+  outlook: outlook
+    .optional()
+    .describe(
+      "the effect on the pools; omitted if the member has no disks and no protection is lost, or if Ceph does not answer immediately",
+    ),
+  refused: refusal,
+});
+export type RemovalPlan = Shape<typeof removalPlan>;
+
+const removalReply = z.object({
+  name,
+  id: nodeReference,
+  left: z.array(text).optional().describe("keys that could not be replaced, with the reason"),
+  client_keys: z
+    .array(text)
+    .optional()
+    .describe(
+      "the clients whose keys the revoked member had access to; you must replace these keys yourself",
+    ),
+  warning: z
+    .string()
+    .optional()
+    .describe(
+      "explains an optional step that failed. The optional steps are lowering the failure domain, and deleting the Ceph key of the member's kernel client",
+    ),
+});
+export type RemovalReply = Shape<typeof removalReply>;
+
+export const migrationRequest = z.strictObject({
+  source: nodeReference.describe("member that gives up its roles"),
+  destination: nodeReference.describe("member that takes over the roles"),
+});
+
+/** Result of the job. */
+const migrationReply = z.object({
+  source: name,
+  destination: name,
+  moved: z.array(z.enum(["voter", "mon", "mgr", "mds"])),
+});
+export type MigrationReply = Shape<typeof migrationReply>;
+
+export const clusterEndpoints = {
+  bootstrap: {
+    summary: "Create a cluster on this node",
+    body: bootstrapRequest,
+  },
+  members: {
+    summary: "The members, in the format of Canonical's MicroCeph",
+    reply: z.array(clusterMember),
+  },
+  issueToken: {
+    summary: "Create a join token for one node. The token's secret is shown only in this reply",
+    body: tokenRequest,
+    reply: z.object({ name, token: z.string(), expires_at: time }),
+  },
+  tokens: {
+    summary: "List the join tokens, without their secrets",
+    reply: z.array(shownToken),
+  },
+  revokeToken: {
+    summary: "Revoke an unused join token",
+    params: tokenParams,
+    reply: tokenParams,
+  },
+  joinByToken: {
+    summary: "Join a cluster with a join token. The job's result is {cluster, name}",
+    body: tokenJoinRequest,
+  },
+  planRemoval: {
+    summary: "Preview the removal of a member without changing anything",
+    body: removalRequest,
+    reply: removalPlan,
+  },
+  removeMember: {
+    summary:
+      "Move a member's data and roles to other members, then remove the member. The job's result is {name, id}",
+    body: removalRequest,
+  },
+  cancelRemoval: {
+    summary: "Cancel a removal; roles that have already moved are not moved back",
+    body: z.strictObject({ node: nodeReference }),
+    reply: removalReply,
+  },
+  renameMember: {
+    summary: "Rename a member; the member's name in Ceph (its handle) does not change",
+    params: z.strictObject({ node: nodeReference }),
+    body: z.strictObject({ name }),
+    reply: removalReply,
+  },
+  migrate: {
+    summary:
+      "Move the voter, monitor, manager and metadata server roles from one member to another. The job's result is a MigrationReply object",
+    body: migrationRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,82 @@
+import { notInitialized } from "../../../api/not-initialized.ts";
+import { renewSetting, revokePrefix } from "../../../control/monitors/rekey.ts";
+import { refuse } from "../../../errors/microceph-error.ts";
+import { hostPort } from "../../../ids/host-port.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { memberFingerprint } from "../../../node/member/cluster-report.ts";
+import { meshStatusOf } from "../../../node/mesh-status.ts";
+import { spareConsent } from "../../storage/disks/spare-consent.ts";
+import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
+import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
+import { memberConditions } from "./conditions.ts";
+import { type ClusterMember, clusterEndpoints } from "./contract.ts";
+import { memberDecisions } from "./decisions.ts";
+import { requestKey } from "./formed-cluster.ts";
+import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
+import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
+import { checkMigration, migrateJob } from "./migration.ts";
+import { renameMember } from "./rename-member.ts";
+import { followStandbyMonitors } from "./standby-monitors.ts";
+import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
+import { unrotatedPrefix } from "./unrotated-keys.ts";
+
+/** How a cluster is founded, and how members come, move and go. */
+export const feature: Feature<typeof clusterEndpoints> = {
+  endpoints: clusterEndpoints,
+  operationSettings: [requestKey, unrotatedPrefix, revokePrefix, renewSetting],
+  jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob],
+  conditions: memberConditions,
+  decisions: memberDecisions,
+  upkeep: followStandbyMonitors,
+  handlers: {
+    bootstrap: (request, { daemon, start, join }) => {
+      if (meetsCluster(daemon)) return join(bootstrapFormedJob, request);
+      checkBootstrap(daemon, request);
+      return start(bootstrapJob, request);
+    },
+    members: (_, { daemon }) => {
+      const { members } = meshStatusOf(daemon);
+      const { cluster } = daemon;
+      if (members.length === 0 || cluster === null) throw notInitialized(daemon.membership.lifecycle.state);
+      return members.map(
+        (member): ClusterMember => ({
+          name: member.name,
+          address: hostPort(member.addresses[0] ?? "", daemon.settings.meshPort),
+          role: member.voter ? "voter" : "stand-by",
+          fingerprint: memberFingerprint(cluster, member.id as PeerId),
+          status: member.presence === "alive" ? "ONLINE" : "UNREACHABLE",
+          last_heartbeat: member.lastSeen,
+          presence: member.presence,
+          maintenance: member.maintenance ?? false,
+          leaving: member.leaving ?? false,
+        }),
+      );
+    },
+    issueToken: ({ name, expire_after }, { cluster, daemon }) =>
+      issueToken(cluster, { name, seconds: expire_after, now: daemon.now() }),
+    tokens: (_, { cluster }) => listTokens(cluster.document),
+    revokeToken: ({ name }, { cluster, daemon }) => {
+      revokeToken(cluster, name, daemon.now());
+      return { name };
+    },
+    joinByToken: (request, { daemon, start }) => {
+      checkTokenJoin(daemon, request);
+      return start(tokenJoinJob, request);
+    },
+    planRemoval: (request, { daemon, signal }) =>
+      planRemoval(daemon, { ...request, ...spareConsent(request) }, signal),
+    removeMember: async (request, { daemon, signal, start }) => {
+      const { node, dead, force, revoke, disconnect_clients } = request;
+      const asked = { node, dead, force, revoke, disconnect_clients, ...spareConsent(request) };
+      refuse((await planRemoval(daemon, asked, signal)).refused);
+      return start(removeMemberJob, asked);
+    },
+    cancelRemoval: ({ node }, { cluster, signal }) => cancelRemoval(cluster, node, signal),
+    renameMember,
+    migrate: (request, { cluster, start }) => {
+      checkMigration(cluster, request);
+      return start(migrateJob, request);
+    },
+  },
+};

@@ -1,0 +1,81 @@
+import type { ApiClient } from "../../../api/client.ts";
+
+export type SqlValue = string | number | null;
+
+/** A table of MicroCeph's database, as the API fills it. */
+export interface SqlTable {
+  readonly columns: readonly string[];
+  /** The command that changes what it shows. */
+  readonly changedBy: string;
+  /** `idOf`: a member's `id` by its name; null for `*`. */
+  readonly rows: (client: ApiClient, idOf: (name: string) => number | null) => Promise<SqlValue[][]>;
+}
+
+const numbered = (rows: readonly SqlValue[][]): SqlValue[][] => rows.map((row, index) => [index + 1, ...row]);
+
+/** With MicroCeph's names, and without its secrets. */
+export const sqlTables: Readonly<Record<string, SqlTable>> = {
+  core_cluster_members: {
+    columns: ["id", "name", "address", "heartbeat", "role"],
+    changedBy: "microceph cluster remove NAME",
+    rows: async (client, idOf) =>
+      (await client.members()).map((one) => [
+        idOf(one.name),
+        one.name,
+        one.address,
+        one.last_heartbeat,
+        one.role,
+      ]),
+  },
+  core_token_records: {
+    columns: ["id", "name", "expiry_date"],
+    changedBy: "microceph cluster token revoke NAME",
+    rows: async (client) =>
+      numbered(
+        (await client.tokens())
+          .filter((one) => one.used_by === null)
+          .map((one) => [one.name, one.expires_at]),
+      ),
+  },
+  disks: {
+    columns: ["id", "member_id", "path"],
+    changedBy: "microceph disk remove OSD",
+    rows: async (client, idOf) =>
+      (await client.disks()).map((one) => [one.osd, idOf(one.location), one.path]),
+  },
+  services: {
+    columns: ["id", "member_id", "service"],
+    changedBy: "microceph disable SERVICE --target NAME, or microceph cluster remove NAME --dead",
+    rows: async (client, idOf) =>
+      numbered((await client.services()).map((one) => [idOf(one.location), one.service])),
+  },
+  config: {
+    columns: ["id", "key", "value"],
+    changedBy: "microceph cluster config set KEY VALUE",
+    rows: async (client) => numbered((await client.config()).map((one) => [one.key, one.value])),
+  },
+  client_config: {
+    columns: ["id", "member_id", "key", "value"],
+    changedBy: "microceph client config set KEY VALUE",
+    rows: async (client, idOf) =>
+      numbered((await client.clientConfig()).map((one) => [idOf(one.host), one.key, one.value])),
+  },
+  remote: {
+    columns: ["id", "name", "local_name"],
+    changedBy: "microceph remote remove NAME",
+    rows: async (client) =>
+      numbered(
+        (await client.remotes()).filter((one) => one.imported).map((one) => [one.name, one.local_name]),
+      ),
+  },
+  host_tags: {
+    columns: ["id", "member_id", "key", "value"],
+    changedBy: "microceph cluster zone set NAME ZONE",
+    rows: async (client, idOf) =>
+      numbered(
+        (await client.mesh()).members
+          .filter((one) => one.zone !== null)
+          .map((one) => [idOf(one.name), "availability-zone", one.zone]),
+      ),
+  },
+};

@@ -1,0 +1,66 @@
+import { command } from "../../../cli/command.ts";
+import { parseDuration } from "../../../cli/duration.ts";
+import type { Table } from "../../../cli/render/table.ts";
+import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { freshSelf } from "../recovery/fresh-self.ts";
+import type { ShownTokenReply } from "./contract.ts";
+
+export const tokenCommands = [
+  command("cluster add", "Create a join token for one node, which then needs neither multicast nor approval")
+    .argument("<name>", "name for the new member")
+    .preset(
+      "-t, --timeout <duration>",
+      "how long the token is valid, such as 90s, 30m, 12h or 7d",
+      parseDuration,
+      10_800,
+    )
+    .run(async ({ client, print, tell }, name, options) => {
+      const { mode } = await client.admission();
+      const issued = await client.issueToken({ name, expire_after: options.timeout });
+      await print(issued, ({ token }) => `${token}\n`);
+      if (mode !== "closed") return;
+      tell(
+        name,
+        (clean) => `Admission is closed. Before ${clean} can join, run: microceph mesh admission approve\n`,
+      );
+    }),
+
+  command("cluster join", "Join a cluster with a token")
+    .argument("<token>", "the token that `microceph cluster add` printed on a member")
+    .option(
+      "--microceph-ip <address>",
+      "address of this node; Ceph also uses this address if it is in the public network",
+    )
+    .option(
+      "--availability-zone <zone>",
+      "availability zone of this node; voters and monitors are spread across zones",
+    )
+    .option("--defer-ceph", "has no effect; the cluster decides which daemons run on this node")
+    .run(async (session, token, { microcephIp, availabilityZone }) => {
+      const request = { token, microcephIp, availabilityZone };
+      const job = await session.client.joinByToken(request).catch(async (error: unknown) => {
+        if (!isMicrocephError(error, "ALREADY_INITIALIZED") || error.data.state !== "removed") throw error;
+        // Its key is barred for good. The reset is refused while the node has an OSD.
+        await freshSelf(session, (await session.client.reset({ keep_disks: false })).id);
+        return session.client.joinByToken(request);
+      });
+      await session.printResult(job, () => "");
+    }),
+
+  command("cluster token", "Manage join tokens"),
+
+  command("cluster token list", "List the tokens, without their secrets").list(({ client, print }) =>
+    print(client.tokens(), tokenTable),
+  ),
+
+  command("cluster token revoke", "Revoke an unused token")
+    .argument("<name>", "node name that the token was created for")
+    .run(({ client, print }, name) => print(client.revokeToken({ name }), () => "")),
+];
+
+function tokenTable(tokens: readonly ShownTokenReply[]): Table {
+  return {
+    header: ["NAME", "EXPIRES AT", "USED BY"],
+    rows: tokens.map(({ name, expires_at, used_by }) => [name, expires_at, used_by ?? ""]),
+  };
+}

@@ -1,0 +1,124 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { collect } from "../../../cli/option-values.ts";
+import { borderedTable } from "../../../cli/render/table.ts";
+import type { Session } from "../../../cli/session.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { recoverFromRollback } from "../host-rollback/recover-command.ts";
+import type { RebuildPlan, RebuildReply, RecoveryPlan, RecoveryReply } from "./contract.ts";
+import { freshSelf } from "./fresh-self.ts";
+
+interface RecoverOptions {
+  readonly lost: readonly string[];
+  readonly dryRun?: true;
+  readonly monitorsFromOsds?: true;
+  readonly yesIReallyMeanIt?: true;
+}
+
+export const commands: CliCommand[] = [
+  command(
+    "cluster reset",
+    "Erase this node's cluster state and give the node a new identity; refused while a cluster depends on the node",
+  )
+    .option("--keep-disks", "forget this node's OSDs, but leave the data on their disks untouched")
+    .run(async (session, options) => {
+      const { id } = await session.client.reset({ keep_disks: options.keepDisks });
+      const self = await freshSelf(session, id);
+      await session.print(self, ({ name, window }) =>
+        window.open
+          ? `${name} is now a fresh node, which belongs to no cluster.\n`
+          : `${name} is now a fresh node. To let a cluster admit it, run \`microceph mesh join\` on this node.\n`,
+      );
+    }),
+
+  command(
+    "cluster recover",
+    "Recover after a majority of the voters is permanently lost; run this command on a surviving voter",
+  )
+    .preset("--lost <node>", "a voter that is permanently lost; repeat for each one", collect, [])
+    .option(
+      "--dry-run",
+      "show each member's last known state and the recovery steps, without changing anything",
+    )
+    .option("--monitors-from-osds", "rebuild a monitor from the OSDs after all Ceph monitors are lost")
+    .option(
+      "--rolled-back",
+      "recover a cluster with a single monitor, after the monitor's host was rolled back to a snapshot",
+    )
+    .option("--yes-i-really-mean-it", "confirm --monitors-from-osds or --rolled-back")
+    .run(async (session, options) => {
+      if (options.rolledBack && options.monitorsFromOsds) {
+        throw new MicrocephError("USAGE", "--rolled-back cannot be combined with --monitors-from-osds");
+      }
+      if (options.rolledBack) return recoverFromRollback(session, options);
+      if (options.monitorsFromOsds) return rebuild(session, options);
+      const plan = await session.client.planRecovery();
+      if (options.dryRun) await session.print(plan, planText);
+      if (plan.refused !== null) throw new MicrocephError("RECOVERY_REFUSED", plan.refused);
+      if (options.dryRun) return;
+      session.tell(plan, planText);
+      if (options.lost.length === 0) {
+        const flags = plan.lost.map((name) => `--lost ${name}`).join(" ");
+        throw new MicrocephError(
+          "RECOVERY_UNCONFIRMED",
+          `first make sure that ${plan.lost.join(", ")} will stay powered off permanently, then run: microceph cluster recover ${flags}`,
+        );
+      }
+      const job = await session.client.recover({ lost: [...options.lost] });
+      await session.printResult(job, replyText);
+    }),
+];
+
+/** The guided rebuilding of the monitors: the plan first, then with consent, and every lost host of OSDs named. */
+async function rebuild(session: Session, options: RecoverOptions): Promise<void> {
+  const { client } = session;
+  const plan = await client.planMonitorRebuild();
+  if (options.dryRun) await session.print(plan, rebuildText);
+  if (plan.refused !== null) throw new MicrocephError("RECOVERY_REFUSED", plan.refused);
+  if (options.dryRun) return;
+  session.tell(plan, rebuildText);
+  const unnamed = plan.lost.filter((name) => !options.lost.includes(name));
+  if (unnamed.length > 0 || options.yesIReallyMeanIt !== true) {
+    const flags = [...plan.lost.map((name) => `--lost ${name}`), "--yes-i-really-mean-it"].join(" ");
+    const first =
+      unnamed.length > 0 ? `continue only if you have permanently lost ${unnamed.join(", ")}; ` : "";
+    throw new MicrocephError(
+      "RECOVERY_UNCONFIRMED",
+      `${first}to confirm, run: microceph cluster recover --monitors-from-osds ${flags}`,
+    );
+  }
+  await session.printResult(client.rebuildMonitors({ lost: [...options.lost] }), rebuiltText);
+}
+
+function rebuildText({ refused, hosts, steps }: RebuildPlan): string {
+  const rows = hosts.map(({ name, presence, osds }) => [name, presence, String(osds)]);
+  const known = borderedTable(["MEMBER", "PRESENCE", "OSDS"], rows);
+  if (refused !== null) return `${known}Refused: ${refused}.\n`;
+  return `${known}${steps.map((step) => `  - ${step}`).join("\n")}\n`;
+}
+
+function rebuiltText({ monitor, hosts, file_systems: fileSystems }: RebuildReply): string {
+  const lines = hosts.flatMap(({ host, osds, left }) => [
+    `${host}: read cluster maps from ${osds.length === 0 ? "no OSD" : osds.map((osd) => `osd.${osd}`).join(", ")}`,
+    ...left.map((why) => `${host}: skipped ${why}`),
+  ]);
+  const known = fileSystems.length === 0 ? [] : [`Recovered file systems: ${fileSystems.join(", ")}.`];
+  return `${[`Rebuilt the monitor ${monitor}.`, ...lines, ...known].join("\n")}\n`;
+}
+
+function planText({ survivor, refused, members, steps }: RecoveryPlan): string {
+  const rows = members.map(({ name, voter, monitor, presence, last }) => [
+    name,
+    voter ? "yes" : "no",
+    monitor ? "yes" : "no",
+    presence,
+    last === null ? "not known" : `${last.generation}.${last.revision}`,
+  ]);
+  const known = borderedTable(["MEMBER", "VOTER", "MONITOR", "PRESENCE", "LAST DECISION"], rows);
+  if (refused !== null) return `${known}Refused: ${refused}.\n`;
+  return `${known}${[`On ${survivor}:`, ...steps.map((step) => `  - ${step}`)].join("\n")}\n`;
+}
+
+function replyText({ survivor, ceph }: RecoveryReply): string {
+  const monitors = ceph ? "Ceph's monitors answer." : "Ceph's monitors do not answer yet.";
+  return `${survivor} is now the only voter. ${monitors}\nBring other members back, or remove the lost ones with: microceph cluster remove NODE --dead\n`;
+}

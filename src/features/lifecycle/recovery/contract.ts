@@ -1,0 +1,135 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { flag, name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
+
+const recoveryRequest = z.strictObject({
+  lost: z
+    .array(nodeReference)
+    .min(1)
+    .max(100)
+    .describe("every unreachable voter, by name or PeerId; list only those that are permanently lost"),
+});
+
+/** What a member last knew of the journal. */
+const knownNumber = z.object({ generation: z.int(), revision: z.int() }).nullable();
+
+/** What a recovery on this node would do; nothing has been changed. */
+const recoveryPlan = z.object({
+  /** The one that would decide alone: this node. */
+  survivor: name,
+  /** Why it is refused now; null when it can be done. */
+  refused: z.string().nullable(),
+  /** The new generation of decisions. */
+  generation: z.int(),
+  /** Voters that do not answer: all of them must be declared lost. */
+  lost: z.array(name),
+  members: z.array(
+    z.object({
+      name,
+      voter: z.boolean(),
+      monitor: z.boolean(),
+      presence: z.string(),
+      /** Its last decision; null: it could not be asked. */
+      last: knownNumber,
+    }),
+  ),
+  steps: z.array(z.string()),
+});
+export type RecoveryPlan = Shape<typeof recoveryPlan>;
+
+/** Result of the job. */
+const recoveryReply = z.object({
+  survivor: name,
+  generation: z.int(),
+  /** Whether Ceph's monitors answer. */
+  ceph: z.boolean(),
+});
+export type RecoveryReply = Shape<typeof recoveryReply>;
+
+const resetRequest = z.strictObject({
+  keep_disks: flag("forget this node's OSDs, but leave the data on their disks untouched"),
+});
+
+/** The identity that is given up. */
+const resetReply = z.object({ id: nodeReference });
+
+const rebuildRequest = z.strictObject({
+  lost: z
+    .array(nodeReference)
+    .max(100)
+    .describe("unreachable OSD hosts, by name or PeerId; list only those that are permanently lost"),
+});
+
+/** What rebuilding the monitors would do; nothing has been changed. */
+const rebuildPlan = z.object({
+  /** Why it is refused now; null when it can be done. */
+  refused: z.string().nullable(),
+  hosts: z.array(
+    z.object({
+      name,
+      presence: z.string(),
+      /** OSDs that it says it has. */
+      osds: z.int(),
+    }),
+  ),
+  /** Hosts of OSDs that do not answer: each must be declared lost. */
+  lost: z.array(name),
+  steps: z.array(z.string()),
+});
+export type RebuildPlan = Shape<typeof rebuildPlan>;
+
+/** Result of the job. */
+export const rebuildReply = z.object({
+  /** The host of the only monitor there is now. */
+  monitor: z.string(),
+  hosts: z.array(
+    z.object({
+      host: z.string(),
+      /** OSDs that gave their maps. */
+      osds: z.array(z.int()),
+      /** Those that did not, each with the reason. */
+      left: z.array(z.string()),
+    }),
+  ),
+  /** File systems that are known again. */
+  file_systems: z.array(z.string()),
+});
+export type RebuildReply = Shape<typeof rebuildReply>;
+
+export const diskKeysReply = z.object({
+  lost: z.array(z.int()).describe("encrypted OSDs that no known key can unlock"),
+  unchecked: z.array(z.int()).describe("OSDs whose disk or key could not be read"),
+});
+export type DiskKeysReply = Shape<typeof diskKeysReply>;
+
+export const recoveryEndpoints = {
+  planRecovery: {
+    summary: "Preview a recovery on this node, with each member's last known state",
+    reply: recoveryPlan,
+  },
+  recover: {
+    summary:
+      "Make this node the only voter after a majority of the voters is lost. The job's result is a RecoveryReply object",
+    body: recoveryRequest,
+  },
+  reset: {
+    summary:
+      "Reset this node and give it a new identity, provided that no cluster depends on it. The daemon restarts",
+    body: resetRequest,
+    reply: resetReply,
+  },
+  planMonitorRebuild: {
+    summary: "Preview rebuilding a monitor from the OSDs",
+    reply: rebuildPlan,
+  },
+  rebuildMonitors: {
+    summary:
+      "Rebuild a monitor from the OSDs after all monitors are lost. The job's result is a RebuildReply object",
+    body: rebuildRequest,
+  },
+  checkDiskKeys: {
+    summary:
+      "Check that the encryption keys on the monitors unlock this node's OSDs, and restore any key that the monitors have lost",
+    reply: diskKeysReply,
+  },
+} as const satisfies Record<string, Endpoint>;

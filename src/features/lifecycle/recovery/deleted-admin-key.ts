@@ -1,0 +1,94 @@
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import type { Condition } from "../../../api/contract/health.ts";
+import { isRefusal } from "../../../ceph/command/words.ts";
+import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.ts";
+import { monState } from "../../../ceph/daemons/mon.ts";
+import { isGuest } from "../../../control/monitors/origin.ts";
+import { authKey } from "../../../control/renew-key.ts";
+import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { policyDelayMs } from "../../../process/policy-delays.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+
+const entity = "client.admin";
+const callTimeoutMs = 15_000;
+/** The exit statuses of `ceph` for ENOENT and EEXIST. */
+const noSuchEntity = 2;
+const hasAnotherKey = 17;
+/** This setting holds the fingerprint of the last admin key that was deleted and restored. */
+export const restoredSetting = "recovery.restored-admin-key";
+
+const fingerprintOf = (key: string): string => createHash("sha256").update(key).digest("hex").slice(0, 16);
+
+/**
+ * Without `client.admin` no command works, so after `ceph auth rm` a monitor's host restores it with the monitors' own
+ * key. The secret stays the same: a new one would restart all monitors, and would not protect the other keys, which
+ * the holder of the old one could read. A warning asks for a rotation of all keys instead.
+ */
+export const restoreAdminKey: Upkeep = (member) => {
+  const { cephNode, log, steadyNow } = member.deps;
+  const { deps, handle } = cephNode;
+  let checkedAt = steadyNow();
+  /** A session with a monitor outlives the deletion of its key, so an answer from Ceph does not prove that the key exists. */
+  const mayBeDeleted = async (signal: AbortSignal): Promise<boolean> => {
+    if (member.cephView.misses >= 2) return true;
+    if (cephNode.commands === null || steadyNow() - checkedAt < policyDelayMs("adminKeyCheck")) return false;
+    checkedAt = steadyNow();
+    const call = { deadlineMs: callTimeoutMs, signal };
+    return authKey(cephNode.commands, entity, call).then(
+      () => false,
+      (error: unknown) => isRefusal(error, "ENOENT"),
+    );
+  };
+  return [
+    {
+      follows: [],
+      trouble: "could not check whether the monitors have the admin key",
+      level: "debug",
+      run: async (signal) => {
+        const key = cephNode.access?.adminKey;
+        if (key === undefined || isGuest(member.journal.entries())) return;
+        if (cephNode.monAddress() === null || !(await mayBeDeleted(signal))) return;
+        if (!(await monState(deps, handle))?.quorum.includes(handle)) return;
+        const keyring = join(deps.paths.dataDir("mon", handle), "keyring");
+        const auth = ["-c", deps.paths.cephConf, "-n", "mon.", "--keyring", keyring, "auth"];
+        const options = { deadlineMs: callTimeoutMs, signal, secrets: [key] };
+        const found = await deps.run("ceph", [...auth, "get", entity], {
+          ...options,
+          okCodes: [0, noSuchEntity],
+        });
+        if (found.exitCode === 0) return;
+        // The record comes first, so that a crash never leaves the secret valid without the warning.
+        member.document.setSetting(restoredSetting, fingerprintOf(key));
+        // Unlike `auth import`, `auth add` never replaces a key that was created in the meantime.
+        const added = await deps.run("ceph", [...auth, "add", entity, "-i", "-"], {
+          ...options,
+          input: renderKeyring([{ entity, key, capabilities: adminCapabilities }]),
+          okCodes: [0, hasAnotherKey],
+        });
+        if (added.exitCode === hasAnotherKey) {
+          member.document.setSetting(restoredSetting, null);
+          return;
+        }
+        log.warn("restored the deleted key of client.admin");
+        cephNode.commands?.reconnect();
+        member.cephView.refresh();
+      },
+    },
+  ];
+};
+
+/** The warning lasts for as long as the cluster uses the secret that was deleted. */
+export function adminKeyConditions({ cluster }: Pick<NodeContext, "cluster">): Condition[] {
+  const restored = cluster?.document.view().settings[restoredSetting];
+  if (restored === undefined) return [];
+  const key = cluster?.deps.cephNode.access?.adminKey;
+  if (key === undefined || fingerprintOf(key) !== restored) return [];
+  return [
+    warning(
+      "ADMIN_KEY_RESTORED",
+      "The key of client.admin was deleted from Ceph. The cluster needs this key and has restored it, so every copy of the key is valid again. To replace the key, run: microceph cluster rotate-keys",
+    ),
+  ];
+}

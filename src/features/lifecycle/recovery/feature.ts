@@ -1,0 +1,54 @@
+import { kinds } from "../../../control/decisions.ts";
+import { unlessGuest } from "../../../control/monitors/origin.ts";
+import { rebuildExecutor } from "../../../control/monitors/rebuild.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { monitorReportOf } from "../../../node/member/monitor-report.ts";
+import { restartBlocklisted } from "./blocklisted.ts";
+import { recoveryEndpoints } from "./contract.ts";
+import { adminKeyConditions, restoreAdminKey, restoredSetting } from "./deleted-admin-key.ts";
+import { repairDaemonKeys } from "./deleted-keys.ts";
+import { DiskKeyWatch, diskKeyConditions, lostKeyPrefix } from "./lost-disk-keys.ts";
+import { monitorRebuildPlanner, specKey } from "./monitor-rebuild.ts";
+import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
+import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
+import { watchOsds } from "./osd-watch.ts";
+import { planRecovery, recover, recoverJob } from "./recovery.ts";
+import { tellKeys } from "./tell-keys.ts";
+
+/** When most of what decides is lost, or all monitors; and a node that starts afresh. */
+export const feature: Feature<typeof recoveryEndpoints> = {
+  endpoints: recoveryEndpoints,
+  operationSettings: [lostKeyPrefix, specKey, restoredSetting],
+  jobs: [recoverJob, rebuildJob],
+  resident: DiskKeyWatch,
+  conditions: (node) => [...adminKeyConditions(node), ...diskKeyConditions(node)],
+  upkeep: (member) =>
+    [tellKeys, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap((upkeep) =>
+      upkeep(member),
+    ),
+  decisions: (member, holder) => ({
+    planners: {
+      monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)),
+      monitorSurvivor: unlessGuest(
+        member.journal,
+        monitorSurvivorPlanner({
+          ...holder,
+          isCephSilent: () => member.cephView.silent,
+          report: (peer, signal) => monitorReportOf(member, peer, signal),
+        }),
+      ),
+    },
+    executors: (deps) => ({ [kinds.rebuild]: rebuildExecutor(deps) }),
+  }),
+  handlers: {
+    reset: async ({ keep_disks }, { daemon }) => {
+      await daemon.reset({ keepDisks: keep_disks });
+      return { id: daemon.identity.peerId };
+    },
+    planRecovery,
+    recover,
+    planMonitorRebuild,
+    rebuildMonitors,
+    checkDiskKeys: (_, { cluster, daemon }) => daemon.resident(DiskKeyWatch).checkOf(cluster).run("final"),
+  },
+};

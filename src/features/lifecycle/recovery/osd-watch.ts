@@ -1,0 +1,192 @@
+import { z } from "zod";
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
+import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "../../../ceph/daemons/osd.ts";
+import { letRun } from "../../../ceph/daemons/osd-control.ts";
+import {
+  isStoppedAsFailing,
+  lastStall,
+  readNotice,
+  setNotice,
+  stopFailingOsd,
+} from "../../../ceph/daemons/osd-notice.ts";
+import { canHealWithout } from "../../../ceph/placement/healing.ts";
+import { readSnapshot } from "../../../ceph/placement/read-snapshot.ts";
+import {
+  failureLimit,
+  isDataUnavailable,
+  type OsdHistory,
+  recordSample,
+} from "../../../ceph/plan/osd-failures.ts";
+import { purgedOsds } from "../../../control/purged-osds.ts";
+import type { OsdId } from "../../../ids/ids.ts";
+import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+
+const callTimeoutMs = 15_000;
+/** How long data must be unavailable before a failing OSD is started again. Peering after a host failure ends sooner. */
+const unavailableMs = 20_000;
+
+const osdMapSchema = z.object({
+  osds: z.array(z.object({ osd: z.int(), uuid: z.string().max(64), up: z.int(), up_from: z.int() })),
+});
+type MappedOsd = z.infer<typeof osdMapSchema>["osds"][number];
+
+const failing = `it crashed or stalled ${failureLimit} times within an hour`;
+const unmapped = "it is not in Ceph's OSD map, probably because of `ceph osd purge`";
+
+export interface OsdWatchDeps {
+  readonly daemons: DaemonDeps;
+  /** Whether the cluster itself is removing, or has removed, the OSD with this uuid. */
+  readonly isBeingRemoved: (uuid: string) => boolean;
+  /** Whether the last step of that removal has been decided. */
+  readonly isPurged: (uuid: string) => boolean;
+  readonly canHealWithout: (osd: OsdId, call: CallOptions) => Promise<boolean>;
+  /** Called when an OSD was stopped or started, or its notice changed. */
+  readonly onChange: () => void;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** Compares this node's OSDs with the OSD map. It stops those that keep failing, and reports those that Ceph lacks. */
+export class OsdWatch {
+  readonly #deps: OsdWatchDeps;
+  readonly #histories = new Map<string, OsdHistory>();
+  #unavailableSince: number | null = null;
+
+  constructor(deps: OsdWatchDeps) {
+    this.#deps = deps;
+  }
+
+  /** @returns whether every OSD is in order, so that no check is needed until Ceph's maps change */
+  async check(ceph: CephCommands, call: CallOptions): Promise<boolean> {
+    const { daemons, isBeingRemoved, isPurged } = this.#deps;
+    const locals = (await listLocalOsds(daemons)).filter(({ uuid }) => !isPurged(uuid));
+    if (locals.length === 0) return true;
+    const { osds } = parseAnswer("osd dump", osdMapSchema, await ceph.run(["osd", "dump"], call));
+    const held: OsdId[] = [];
+    let isInOrder = true;
+    for (const local of locals) {
+      const mapped = osds.find(({ uuid }) => uuid === local.uuid);
+      if (isBeingRemoved(local.uuid)) {
+        // A removal can wait for long, and the data may need this OSD again in the meantime.
+        if (mapped !== undefined && (await isStoppedAsFailing(daemons, local.osd))) held.push(local.osd);
+        continue;
+      }
+      if (mapped === undefined) await this.#reportUnmapped(local, osds);
+      else if (await isStoppedAsFailing(daemons, local.osd)) held.push(local.osd);
+      else if (await this.#isFailing(local, mapped)) await this.#stopIfSpare(local.osd, ceph, call);
+      else await this.#clearNotice(local);
+      isInOrder &&= (await readNotice(daemons, local.osd)) === null;
+    }
+    await this.#startIfNeeded(held, ceph, call);
+    return isInOrder && held.length === 0;
+  }
+
+  async #isFailing({ osd, uuid, stopped }: LocalOsd, mapped: MappedOsd): Promise<boolean> {
+    const { daemons, now } = this.#deps;
+    const status = await daemons.runner.status(unitName("osd", osd));
+    if (status === undefined || stopped) return false;
+    const before = this.#histories.get(uuid);
+    const hasReturned = before !== undefined && before.last.upFrom !== mapped.up_from;
+    const history = recordSample(before, {
+      at: now(),
+      supervisorPid: status.supervisorPid,
+      restarts: status.restarts,
+      lastExit: status.lastExit,
+      upFrom: mapped.up_from,
+      stalledAt: hasReturned ? await lastStall(daemons, osd) : null,
+    });
+    this.#histories.set(uuid, history);
+    return history.failures.length >= failureLimit;
+  }
+
+  async #stopIfSpare(osd: OsdId, ceph: CephCommands, call: CallOptions): Promise<void> {
+    const { daemons, canHealWithout } = this.#deps;
+    const isSpare =
+      (await canHealWithout(osd, call).catch(() => false)) &&
+      !isDataUnavailable((await ceph.status(call)).pgs) &&
+      (await ceph.okToStop([osd], call)) === true;
+    if (!isSpare) {
+      const advice = `add another disk, then run: microceph disk remove ${osd}`;
+      await this.#report(
+        osd,
+        `${failing}, and is restarted anyway because some data is unavailable without it; ${advice}`,
+      );
+      return;
+    }
+    daemons.log.error({ osd }, "the OSD keeps crashing or stalling, so it is stopped; check its disk");
+    const advice = `replace its disk (microceph disk replace ${osd} PATH) or try again (microceph disk start ${osd})`;
+    await setNotice(daemons, osd, `${failing}, so it was stopped; ${advice}`);
+    await stopFailingOsd(daemons, osd);
+    this.#deps.onChange();
+  }
+
+  /** A failing OSD is better than none: it may hold the only reachable replica. */
+  async #startIfNeeded(held: readonly OsdId[], ceph: CephCommands, call: CallOptions): Promise<void> {
+    const { daemons, now, onChange } = this.#deps;
+    const isUnavailable = held.length > 0 && isDataUnavailable((await ceph.status(call)).pgs);
+    this.#unavailableSince = isUnavailable ? (this.#unavailableSince ?? now()) : null;
+    const isNeeded = this.#unavailableSince !== null && now() - this.#unavailableSince >= unavailableMs;
+    for (const osd of held) {
+      if (!(await isStoppedAsFailing(daemons, osd))) continue;
+      if (isNeeded) {
+        daemons.log.warn({ osd }, "some data is unavailable, so the failing OSD is started again");
+        await letRun(daemons, osd);
+        onChange();
+      } else if ((await daemons.runner.status(unitName("osd", osd)))?.supervisorPid != null) {
+        // The daemon was killed between marking the OSD and stopping it.
+        await stopOsd(daemons, osd);
+      }
+    }
+  }
+
+  /** Nothing is erased: the monitors may have been restored to an earlier state. */
+  async #reportUnmapped({ osd }: LocalOsd, osds: readonly MappedOsd[]): Promise<void> {
+    const { daemons } = this.#deps;
+    const isNumberTaken = osds.some((other) => other.osd === osd);
+    const advice = isNumberTaken
+      ? `its OSD number has been given to another OSD; to release the old disk, delete ${daemons.paths.dataDir("osd", osd)}`
+      : `to erase its disk, run: microceph disk remove ${osd}`;
+    await this.#report(osd, `${unmapped}; ${advice}`);
+    if ((await daemons.runner.status(unitName("osd", osd)))?.state === "waiting") await stopOsd(daemons, osd);
+  }
+
+  async #clearNotice({ osd, stopped }: LocalOsd): Promise<void> {
+    const { daemons } = this.#deps;
+    if (!stopped && (await readNotice(daemons, osd))?.startsWith(unmapped)) await startOsd(daemons, osd);
+    await this.#report(osd, null);
+  }
+
+  async #report(osd: OsdId, notice: string | null): Promise<void> {
+    if (await setNotice(this.#deps.daemons, osd, notice)) this.#deps.onChange();
+  }
+}
+
+export const watchOsds: Upkeep = (member) => {
+  const { cephNode, now } = member.deps;
+  const watch = new OsdWatch({
+    daemons: cephNode.deps,
+    isBeingRemoved: (uuid) => member.document.view().removals[uuid] !== undefined,
+    isPurged: (uuid) => purgedOsds(member.journal.entries()).has(uuid),
+    canHealWithout: async (osd, call) =>
+      canHealWithout(cephNode.placement, await readSnapshot(commandsOf(member), call), osd, call.signal),
+    onChange: () => member.upkeep.publishFacts(),
+    now,
+  });
+  let checkedChanges: number | null = null;
+  return [
+    {
+      follows: [],
+      trouble: "could not compare this node's OSDs with the OSD map",
+      level: "debug",
+      run: async (signal) => {
+        const changes = member.cephChanges;
+        if (cephNode.commands === null || !member.cephView.answers || changes === checkedChanges) return;
+        const isInOrder = await watch.check(cephNode.commands, { deadlineMs: callTimeoutMs, signal });
+        checkedChanges = isInOrder ? changes : null;
+      },
+    },
+  ];
+};

@@ -1,0 +1,214 @@
+import { z } from "zod";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import { isOffline, type PresenceState } from "../../../mesh/presence/presence-member.ts";
+import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import type { Handler } from "../../../node/feature.ts";
+import { fsidOf, recoveryOf } from "../../../node/member/cluster-facts.ts";
+import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { methods } from "../../../node/member/member-rpc.ts";
+import {
+  dropRecoveryRequest,
+  putRecoveryRequest,
+  type RecoveryRequest,
+  recoveryRequest,
+} from "../../../node/member/recovery.ts";
+import { resolveNode } from "../../../node/resolve-node.ts";
+import type { DecisionNumber } from "../../../state/journal/types.ts";
+import type { RecoveryReply } from "./contract.ts";
+
+const askMs = 1_500;
+/** Milliseconds in which a daemon that has just started learns who does not answer. */
+const presenceMs = 30_000;
+/** Milliseconds that the job waits for Ceph's monitors once the cluster decides again. */
+const cephMs = 240_000;
+
+const headReply = z.object({
+  head: z.object({ generation: z.int().min(0), revision: z.int().min(0) }).nullable(),
+});
+
+interface Known extends NamedMember {
+  readonly voter: boolean;
+  readonly presence: PresenceState;
+  readonly last: DecisionNumber | null;
+}
+
+interface Survey {
+  readonly members: readonly Known[];
+  readonly refused: string | null;
+  readonly generation: number;
+}
+
+/** What every member that can be reached last knew, and whether this node may decide alone. */
+async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Survey> {
+  const { self, mesh, journal, quorum } = cluster;
+  const voters = cluster.voters();
+  const headOf = async (peer: PeerId): Promise<DecisionNumber | null> => {
+    const body = { after: 0, hash: "", limit: 0 };
+    return headReply.parse(await mesh.request(peer, methods.journalPull, body, { deadlineMs: askMs, signal }))
+      .head;
+  };
+  const members = await Promise.all(
+    namedMembers(cluster).map(async (member): Promise<Known> => {
+      const state = presenceOf(cluster, member.id);
+      const asked = state === "failed" ? null : await headOf(member.id).catch(() => null);
+      const last = member.id === self ? journal.head() : asked;
+      return { ...member, voter: voters.includes(member.id), presence: state, last };
+    }),
+  );
+  members.sort((a, b) => (a.name < b.name ? -1 : 1));
+  const voting = members.filter(({ voter }) => voter);
+  // Who answers is there; presence takes a while to tell, after this daemon's own start too.
+  const there = voting.filter(({ id, last }) => id === self || last !== null);
+  const own = journal.head()?.revision ?? 0;
+  const ahead = there.find(({ id, last }) => id !== self && (last?.revision ?? 0) > own);
+  const names = there.map(({ name }) => name).join(", ");
+  const refused = ((): string | null => {
+    if (quorum.report().ok || there.length * 2 > voting.length) {
+      const majority = `a majority of the voters is reachable (${names || "another side"})`;
+      return cluster.cephView.silent && fsidOf(journal.entries()) !== null
+        ? `${majority}, but Ceph's monitors do not answer; to see how the cluster will repair the monitors, run: microceph plan`
+        : `${majority}, so no recovery is needed`;
+    }
+    if (!cluster.voter.votes) {
+      return `this node is not a voter, so it has no state to recover from; run the command on ${names || "a voter"}`;
+    }
+    if (ahead !== undefined)
+      return `${ahead.name} has a more recent copy of the cluster's state than this node; run the command on ${ahead.name}`;
+    return null;
+  })();
+  const generations = members.map(({ last }) => last?.generation ?? 0);
+  return { members, refused, generation: Math.max(1, ...generations) + 1 };
+}
+
+/** What a recovery would do, with what each member last knew. */
+export const planRecovery: Handler<"planRecovery"> = async (_, { cluster, daemon, signal }) => {
+  const { members, refused, generation } = await survey(cluster, signal);
+  const { nodes } = cluster.document.view();
+  const monitors = new Set(cluster.deps.cephNode.access?.monitors.map(({ name }) => name));
+  const lost = members.filter(({ voter, presence }) => voter && isOffline(presence));
+  const lostMonitors = lost.filter(({ handle }) => monitors.has(handle ?? ""));
+  const names = lost.map(({ name }) => name).join(", ");
+  return {
+    survivor: daemon.settings.name,
+    refused,
+    generation,
+    lost: lost.map(({ name }) => name),
+    members: members.map(({ id, handle, name, voter, presence, last }) => ({
+      ...{ name, voter, presence, last: last && { ...last } },
+      monitor: monitors.has(handle ?? "") || (nodes[id]?.services.includes("mon") ?? false),
+    })),
+    steps: [
+      `this node becomes the only voter (generation ${generation}); any cluster changes that were recorded only on ${names || "the lost voters"} are lost`,
+      ...(lostMonitors.length > 0 && lostMonitors.length * 2 >= monitors.size
+        ? [
+            `the monitors ${lostMonitors.map(({ handle }) => handle).join(", ")} are removed from the monitor map`,
+          ]
+        : []),
+      "if a lost member comes back, it runs without its voter and monitor roles until the cluster assigns those roles again",
+    ],
+  };
+};
+
+function calledLost(cluster: KnowsMembers, names: readonly string[]): PeerId[] {
+  return names.map((name) => resolveNode(name, namedMembers(cluster), "dead").id);
+}
+
+/** The members that an operator declares lost. Throws RECOVERY_REFUSED. */
+function declared(cluster: KnowsMembers, { members, refused }: Survey, names: readonly string[]): PeerId[] {
+  if (refused !== null) throw new MicrocephError("RECOVERY_REFUSED", refused);
+  const chosen = calledLost(cluster, names);
+  const state = new Map(members.map((member) => [member.id, member]));
+  const alive = chosen.find((id) => !isOffline(state.get(id)?.presence));
+  if (alive !== undefined) {
+    throw new MicrocephError(
+      "RECOVERY_REFUSED",
+      `${state.get(alive)?.name} cannot be declared lost, because it is still online or has only just stopped responding`,
+    );
+  }
+  const missing = members.find(
+    ({ id, voter, presence }) => voter && isOffline(presence) && !chosen.includes(id),
+  );
+  if (missing !== undefined) {
+    throw new MicrocephError(
+      "RECOVERY_REFUSED",
+      `the voter ${missing.name} is unreachable too; if it is permanently lost, also specify it with --lost`,
+    );
+  }
+  return chosen;
+}
+
+/**
+ * A survey that is certain about those who are declared lost: a daemon that was started again in the middle of this
+ * holds them for alive or suspect at first, although they do not answer.
+ */
+async function surveyOnceCertain(names: readonly string[], tools: MemberWork): Promise<Survey> {
+  const { cluster, daemon } = tools;
+  const end = performance.now() + presenceMs;
+  for (;;) {
+    const found = await survey(cluster, tools.signal);
+    const chosen = calledLost(cluster, names);
+    const unsure = found.members.filter(
+      ({ id, presence, last }) => chosen.includes(id) && !isOffline(presence) && last === null,
+    );
+    if (found.refused !== null || unsure.length === 0 || performance.now() >= end) return found;
+    tools.report(5, `confirming that ${unsure.map(({ name }) => name).join(", ")} cannot be reached`);
+    await daemon.events.next(tools.signal, 500);
+  }
+}
+
+/** Refuse at once what could not be recovered. */
+export const recover: Handler<"recover"> = async ({ lost }, { cluster, signal, start }) => {
+  declared(cluster, await survey(cluster, signal), lost);
+  return start(recoverJob, { lost });
+};
+
+/**
+ * The job of `cluster recover`: what was declared goes to disk; then this voter's etcd becomes a cluster of its
+ * own, the journal says so under a new generation, and the monitors that are left get a map of them alone. Taken up
+ * again after a crash at any step it completes.
+ */
+export const recoverJob = defineJob({
+  kind: "cluster.recover",
+  request: z.object({ lost: z.array(z.string()) }),
+  needs: "member",
+  run: async ({ lost }, tools): Promise<RecoveryReply> => {
+    const { cluster, daemon } = tools;
+    let request: RecoveryRequest | undefined = recoveryRequest.safeParse(tools.memory).data;
+    if (request === undefined) {
+      const known = await surveyOnceCertain(lost, tools);
+      request = recoveryRequest.parse({ generation: known.generation, lost: declared(cluster, known, lost) });
+      tools.remember({ ...request });
+    }
+    const { generation } = request;
+    const isSaid = (): boolean => (recoveryOf(cluster.journal.entries())?.generation ?? 1) >= generation;
+    if (!isSaid()) {
+      putRecoveryRequest(cluster.deps.store, request);
+      if (cluster.voter.generation < generation) {
+        // Until here nothing has changed, and after a crash the others may be back.
+        const { refused } = await survey(cluster, tools.signal);
+        if (refused !== null) {
+          dropRecoveryRequest(cluster.deps.store);
+          throw new MicrocephError("RECOVERY_REFUSED", refused);
+        }
+        tools.report(20, "restarting this voter's etcd as a single-member cluster");
+        await cluster.voter.recover(generation);
+      }
+      while (!isSaid()) {
+        tools.report(40, "becoming the leader and recording the surviving members");
+        cluster.wake("recovery");
+        await daemon.events.next(tools.signal, 500);
+      }
+    }
+    const end = performance.now() + cephMs;
+    const hasCeph = fsidOf(cluster.journal.entries()) !== null;
+    while (hasCeph && !cluster.cephView.answers && performance.now() < end) {
+      tools.report(60, "waiting for Ceph's monitors");
+      cluster.cephView.refresh();
+      await daemon.events.next(tools.signal, 1_000);
+    }
+    return { survivor: daemon.settings.name, generation, ceph: hasCeph && cluster.cephView.answers };
+  },
+});

@@ -1,0 +1,11 @@
+import type { Routes } from "../../../api/route.ts";
+import type { recoveryEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof recoveryEndpoints> = {
+  reset: { method: "POST", path: "/1.0/cluster/reset", deadline: "minutes" },
+  planRecovery: { method: "GET", path: "/1.0/cluster/recovery" },
+  recover: { method: "POST", path: "/1.0/cluster/recovery" },
+  planMonitorRebuild: { method: "GET", path: "/1.0/cluster/recovery/monitors" },
+  rebuildMonitors: { method: "POST", path: "/1.0/cluster/recovery/monitors" },
+  checkDiskKeys: { method: "POST", path: "/1.0/cluster/recovery/disk-keys", deadline: "ceph" },
+};

@@ -1,0 +1,32 @@
+import { kinds } from "../../../control/decisions.ts";
+import { importOwnKeys } from "../../../control/own-keys.ts";
+import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Entry } from "../../../state/journal/types.ts";
+import type { LocalStore } from "../../../state/store/local-store.ts";
+
+/** The last rebuilding of the monitors after which this node has told them its keys. */
+const rebuiltKey = "ceph/rebuilt";
+
+/** Whether the monitors lack this node's keys because of a rebuild, and not because somebody deleted the keys. */
+export function owesKeysToMonitors(entries: readonly Entry[], store: Pick<LocalStore, "get">): boolean {
+  const last = entries.findLast(({ kind, state }) => kind === kinds.rebuild && state !== "abandoned");
+  return last !== undefined && store.get(rebuiltKey) !== last.id;
+}
+
+/** Monitors that were made anew know of no daemon but OSDs: each node tells them the keys of its own, once. */
+export const tellKeys: Upkeep = ({ journal, deps }) => [
+  {
+    follows: ["journal"],
+    trouble: "could not register this node's daemons with the rebuilt monitors yet",
+    run: async () => {
+      const { cephNode, store, log } = deps;
+      const last = journal
+        .entries()
+        .findLast(({ kind, state }) => kind === kinds.rebuild && state === "done");
+      if (last === undefined || cephNode.commands === null || store.get(rebuiltKey) === last.id) return;
+      const daemons = await importOwnKeys(cephNode, cephNode.commands);
+      store.put(rebuiltKey, last.id);
+      log.info({ daemons }, "registered this node's daemons with the rebuilt monitors");
+    },
+  },
+];

@@ -1,0 +1,22 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+
+export const commands: CliCommand[] = [
+  command("cluster bootstrap-ceph", "Start Ceph in a cluster that was created with --defer-ceph")
+    .option("--target <node>", "member that runs the first monitor (default: this node)")
+    .option("--mon-ip <address>", "address of that member for the first monitor")
+    .option("--public-network <cidr>", "subnet that Ceph clients use; separate several subnets with commas")
+    .option("--cluster-network <cidr>", "subnet for replication traffic between OSDs")
+    .option("--availability-zone <zone>", "availability zone of that member")
+    .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
+    .option("--force", "has no effect; an interrupted bootstrap resumes automatically")
+    .run(async ({ client, printResult }, options) => {
+      const job = await client.bootstrapCeph({
+        mon_ip: options.monIp,
+        public_network: options.publicNetwork,
+        cluster_network: options.clusterNetwork,
+        availability_zone: options.availabilityZone,
+        v2_only: options.v2Only,
+      });
+      await printResult(job, () => "Ceph is bootstrapped. Next: microceph disk add …, microceph status\n");
+    }),
+];

@@ -1,0 +1,161 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { flag, name, type Shape, text } from "../../../api/contract/shape.ts";
+import { disconnectClients } from "../../cluster/config/contract.ts";
+import { osdParams } from "../../storage/disks/contract.ts";
+
+/** The daemons that connect to Ceph. */
+const cephDaemon = z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs", "smb"]);
+export const restartParams = z.strictObject({ service: z.enum([...cephDaemon.options, "ingress"]) });
+/** All monitors share one key, which `cluster rotate-keys` replaces. */
+const rekeyParams = z.strictObject({ service: cephDaemon.exclude(["mon"]) });
+export const restartInTurnRequest = z.strictObject({ service: z.enum([...cephDaemon.options, "osd"]) });
+const restartRequest = z.strictObject({});
+
+const ownProgram = z
+  .object({
+    installed: text,
+    replaced: z
+      .boolean()
+      .describe(
+        "true if the gateway was started before its package was upgraded, and so still runs the previous version",
+      ),
+  })
+  .nullable()
+  .default(null);
+/** The programs of the services that Ceph's maps do not list, by type; null if the service does not run on the node. */
+export const ownPrograms = z.object({ nfs: ownProgram, smb: ownProgram });
+
+/** The versions that are installed on a node. Its running daemons may be older. */
+export const installedPrograms = z.object({
+  /** The first line of `ceph-mon --version`; empty if Ceph is not installed. */
+  ceph: text,
+  pending_ceph: text
+    .default("")
+    .describe(
+      "version of a newer Ceph release that is installed but is not used until `cluster upgrade run`; empty if there is none",
+    ),
+  outdated_units: z
+    .array(z.string())
+    .default([])
+    .describe("running daemons, such as `osd.3`, whose binaries are from an earlier package"),
+  etcd: z.string(),
+  product: z.string(),
+  ...ownPrograms.shape,
+  missing_packages: z
+    .array(z.string())
+    .default([])
+    .describe("Debian packages that optional services need and that are not installed"),
+});
+export type InstalledPrograms = Shape<typeof installedPrograms>;
+
+export const upgradeRequest = z.strictObject({
+  all: flag("restart every daemon, even those that already run the installed version"),
+  force: flag("continue even if data is degraded or becomes unavailable (default: wait, then fail)"),
+  shut_out: flag(
+    "also replace client keys of the older type (aes), except keys that you chose to keep or that are in use. The previous keys stop working",
+  ),
+  disconnect_clients: disconnectClients,
+});
+
+const upgradeStep = z.object({
+  daemon: z.string().describe("`mon.n1`, `osd.3`"),
+  node: name,
+  running: text.describe("the running version"),
+  installed: text.describe("the version installed on the daemon's node"),
+});
+export const upgradePlan = z.object({
+  /** The steps in restart order. */
+  steps: z.array(upgradeStep),
+  nodes: z.array(
+    z.object({
+      node: name,
+      ceph: text,
+      product: z.string(),
+      /** Why the node is skipped; empty if it is not. */
+      problem: text,
+    }),
+  ),
+  /** The release that all OSDs will run, after which older OSDs can no longer join; null if that does not change. */
+  release: z.string().nullable(),
+  /** The number of the cluster's own keys that are replaced with the newer type. Their daemons restart for that. */
+  older_keys: z.int().default(0),
+  /** The external clients with a key of the older type. Those keys keep working until `shut_out` replaces them. */
+  older_clients: z.array(text).default([]),
+  warnings: z.array(text),
+  blocked: text.nullable().optional().describe("why the upgrade would be refused"),
+  interruption: text
+    .nullable()
+    .optional()
+    .describe("why I/O would block during a restart; the upgrade then requires `force`"),
+});
+export type UpgradePlan = Shape<typeof upgradePlan>;
+
+/** The result of the upgrade job. */
+const upgradeReply = z.object({
+  restarted: z.array(z.string()),
+  release: z.string().nullable(),
+  /** The Ceph users that got a key of the newer type. */
+  renewed: z.array(text).default([]),
+  /** The external clients that still have a key of the older type. */
+  older_clients: z.array(text).default([]),
+  warnings: z.array(text),
+});
+export type UpgradeReply = Shape<typeof upgradeReply>;
+
+export const rotationRequest = upgradeRequest.pick({ force: true, disconnect_clients: true });
+/** The result of the key rotation job. */
+export interface RotationReply {
+  readonly renewed: readonly string[];
+  /** The Ceph users that keep their keys: external clients, and daemons that `force` skipped. */
+  readonly left: readonly string[];
+  /** The daemons among `left`, whose hosts were unreachable. A member of an earlier version sends no list. */
+  readonly skipped?: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export const upgradeEndpoints = {
+  programs: {
+    summary: "Show the versions installed on this node. Its daemons may still run earlier versions",
+    reply: installedPrograms,
+  },
+  planUpgrade: {
+    summary: "List the Ceph daemons that do not run the installed version, in restart order",
+    query: z.strictObject({
+      all: z.stringbool().default(false).describe("plan a restart of every daemon"),
+    }),
+    reply: upgradePlan,
+  },
+  upgrade: {
+    summary:
+      "Restart outdated daemons one at a time while all data stays available. The job's result is an UpgradeReply object",
+    body: upgradeRequest,
+  },
+  restartInTurn: {
+    summary: "Restart all daemons of a service one at a time while all data stays available",
+    body: restartInTurnRequest,
+  },
+  rotateKeys: {
+    summary:
+      "Replace the keys of all daemons one at a time, then those of client.admin and the monitors. The job's result is {renewed, left, warnings}",
+    body: rotationRequest,
+  },
+  rekeyOsdLive: {
+    summary:
+      "Replace the CephX key of an OSD on this node without a restart. The job's result is {replaced}, which is false if the OSD does not support that",
+    params: osdParams,
+    body: restartRequest,
+  },
+  rekeyService: {
+    summary:
+      "Replace the key of a daemon on this node and restart the daemon. The job ends when the daemon is serving",
+    params: rekeyParams,
+    body: restartRequest,
+  },
+  restartService: {
+    summary:
+      "Restart this node's monitor, manager, metadata server, gateway, mirror or ingress. The job ends when the daemon is serving and, for NFS, when clients have reclaimed their locks",
+    params: restartParams,
+    body: restartRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,85 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { osdsOf } from "../../../node/member/cluster-report.ts";
+import { cephBuild, etcdVersion } from "../../../node/program-versions.ts";
+import { missingPackages } from "../../../node/services/service-packages.ts";
+import { productVersion } from "../../../version/version.ts";
+import { checkUnused, connectedClients } from "../../cluster/config/connected-clients.ts";
+import { upgradeConditions } from "./conditions.ts";
+import { ownPrograms, upgradeEndpoints } from "./contract.ts";
+import { rotationJob } from "./key-rotation.ts";
+import { liveOsdKeyJob } from "./live-osd-key.ts";
+import { publishedPrograms } from "./member-programs.ts";
+import { checkReleaseFits } from "./mixed-releases.ts";
+import { checkUpgrade } from "./restart-turn.ts";
+import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
+import { restartServiceJob, startRestart } from "./service-restart.ts";
+import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
+
+/**
+ * Restarts daemons so that they run the installed version, and replaces their keys with the type that this version
+ * prefers.
+ */
+export const feature: Feature<typeof upgradeEndpoints> = {
+  endpoints: upgradeEndpoints,
+  jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob],
+  resident: RuntimeSwitch,
+  conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
+  guards: {
+    addDisks: (_, { cluster }) => {
+      const members = publishedPrograms(cluster);
+      const monitors = cluster.deps.cephNode.access?.monitors.map(({ name }) => name) ?? [];
+      const self = members.find(({ handle }) => handle === cluster.handle);
+      const monitorHosts = members.filter(({ handle }) => monitors.includes(handle));
+      if (self !== undefined) checkReleaseFits(self, monitorHosts);
+    },
+  },
+  handlers: {
+    programs: async (_, { daemon }) => {
+      const node = daemon.cluster?.deps.cephNode;
+      const { pending } = daemon.cephRuntime;
+      const [ceph, etcd, own, pending_ceph, outdated_units] = await Promise.all([
+        cephBuild(),
+        etcdVersion(),
+        Promise.all(
+          (node?.daemons.all() ?? []).map(async ({ kind, daemon: local }) => [
+            kind.type,
+            await local.program?.(),
+          ]),
+        ),
+        pending === null ? "" : cephBuild(pending.runtime),
+        node === undefined ? [] : outdatedUnits(node.deps, pending?.runtime),
+      ]);
+      const missing_packages = missingPackages(daemon.kinds.services);
+      return {
+        ceph,
+        pending_ceph,
+        outdated_units,
+        etcd,
+        product: productVersion,
+        ...ownPrograms.parse(Object.fromEntries(own)),
+        missing_packages,
+      };
+    },
+    planUpgrade,
+    upgrade: async (request, call) => {
+      await checkUpgrade(call);
+      return call.start(upgradeJob, request);
+    },
+    restartInTurn: (request, { start }) => start(restartInTurnJob, request),
+    rotateKeys: async (request, call) => {
+      await checkUpgrade(call);
+      if (!request.disconnect_clients)
+        checkUnused(await connectedClients(call.cluster, call.signal), "client.admin");
+      return call.start(rotationJob, request);
+    },
+    rekeyOsdLive: ({ osdid }, { cluster, join }) => {
+      if (!osdsOf(cluster, cluster.self).some(({ osd }) => osd === osdid)) {
+        throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });
+      }
+      return join(liveOsdKeyJob, { osd: osdid });
+    },
+    rekeyService: ({ service }, call) => startRestart(service, true, call),
+    restartService: ({ service }, call) => startRestart(service, false, call),
+  },
+};

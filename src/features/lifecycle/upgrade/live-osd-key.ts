@@ -1,0 +1,71 @@
+import { z } from "zod";
+import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
+import { unitName } from "../../../ceph/daemons/deps.ts";
+import { controlOsd } from "../../../ceph/daemons/osd-control.ts";
+import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
+import { authKey, renewKey } from "../../../control/renew-key.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import { osdId } from "../../../ids/ids.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+
+const callMs = 30_000;
+const deliveryMs = 120_000;
+/** From Ceph 18 on, this command replaces the key that a running daemon holds in memory. */
+const liveCommand = "rotate-key";
+
+/** `replaced` is false if the OSD runs but cannot take a new key. Nothing has changed in that case. */
+export const liveKeyResult = z.object({ replaced: z.boolean() });
+
+/**
+ * Replaces the key of an OSD on this node without restarting the OSD. No replica becomes unavailable, so this is safe
+ * while data is degraded. A resumed job replaces the key again.
+ */
+export const liveOsdKeyJob = defineJob({
+  kind: "disk.rekey-live",
+  request: z.object({ osd: z.int().min(0) }),
+  needs: "member",
+  run: async (request, tools): Promise<z.infer<typeof liveKeyResult>> => {
+    const { cluster, signal } = tools;
+    const { cephNode } = cluster.deps;
+    const { deps } = cephNode;
+    const osd = osdId(request.osd);
+    const entity = `osd.${osd}`;
+    const isRunning = async (): Promise<boolean> =>
+      (await deps.runner.status(unitName("osd", osd)))?.pid != null;
+
+    if (tools.memory === null && (await isRunning())) {
+      const socket = deps.paths.adminSocket("osd", osd);
+      const help = await askAdminSocket(socket, { prefix: "help" }, { deadlineMs: callMs, signal }).catch(
+        () => null,
+      );
+      signal.throwIfAborted();
+      if (!z.object({ [liveCommand]: z.string() }).safeParse(help).success) return { replaced: false };
+    }
+    tools.remember({ begun: true });
+    tools.report(10, `replacing the key of ${entity}`);
+    await renewKey(cephNode, osd, signal);
+
+    const deliver = async (): Promise<true | undefined> => {
+      // A stopped OSD reads the key from its directory when it starts.
+      if (!(await isRunning())) return true;
+      const ceph = commandsOf(cluster);
+      const call = { deadlineMs: callMs, signal };
+      try {
+        await ceph.runWithInput(["tell", entity, liveCommand], await authKey(ceph, entity, call), call);
+        return true;
+      } catch (error) {
+        signal.throwIfAborted();
+        deps.log.warn({ osd, error: messageOf(error) }, "could not give a running OSD its new key yet");
+        return undefined;
+      }
+    };
+    const wait = { deadlineMs: deliveryMs, intervalMs: 2_000, signal };
+    await waitUntil(`${entity} to accept its new key`, deliver, wait).catch(async () => {
+      signal.throwIfAborted();
+      // With its former key, the OSD would drop out of the cluster when its tickets expire.
+      await controlOsd(deps, osd, "restart", { signal, onProgress: (text) => tools.report(50, text) });
+    });
+    return { replaced: true };
+  },
+});

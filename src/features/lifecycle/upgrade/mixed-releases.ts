@@ -1,0 +1,42 @@
+import type { Condition } from "../../../api/contract/health.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { longestLeap, majorOf } from "../../../version/runtime-choice.ts";
+import { warning } from "../../monitoring/status/condition.ts";
+import type { MemberPrograms } from "./version-conditions.ts";
+
+/** Warn if members start their daemons from different Ceph releases, which Ceph supports only during an upgrade. */
+export function mixedReleaseConditions(members: readonly MemberPrograms[]): Condition[] {
+  const byRelease = Map.groupBy(
+    members.filter(({ ceph }) => ceph !== ""),
+    ({ ceph }) => majorOf(ceph),
+  );
+  if (byRelease.size < 2) return [];
+  const releases = [...byRelease.keys()].sort((a, b) => a - b);
+  const list = releases
+    .map(
+      (release) =>
+        `Ceph ${release} on ${byRelease
+          .get(release)
+          ?.map(({ name }) => name)
+          .sort()
+          .join(", ")}`,
+    )
+    .join("; ");
+  const advice =
+    Math.max(...releases) - Math.min(...releases) > longestLeap
+      ? "Releases this far apart cannot work together, so daemons on the newer members will not start. On the older members, upgrade Ceph by at most two releases at a time, or install the older release on all members."
+      : "Install the same package on every member, then run: microceph cluster upgrade run";
+  return [warning("CEPH_RELEASES_DIFFER", `Members have different Ceph releases: ${list}. ${advice}`)];
+}
+
+/** Throws CEPH_RELEASES_DIFFER if an OSD on this member could not boot, because a monitor's release is too far from its own. */
+export function checkReleaseFits(member: MemberPrograms, monitors: readonly MemberPrograms[]): void {
+  const isTooFar = ({ ceph }: MemberPrograms): boolean =>
+    Math.abs(majorOf(ceph) - majorOf(member.ceph)) > longestLeap;
+  const distant = monitors.find(isTooFar);
+  if (distant === undefined) return;
+  throw new MicrocephError(
+    "CEPH_RELEASES_DIFFER",
+    `${member.name} has Ceph ${majorOf(member.ceph)}, but the monitor on ${distant.name} has Ceph ${majorOf(distant.ceph)}. Releases this far apart cannot work together, so no disk was changed`,
+  );
+}

@@ -1,0 +1,42 @@
+import type { RollingStep } from "../../../ceph/plan/rolling.ts";
+import type { KindRegistry } from "../../../control/services/registry.ts";
+import type { MemberWork } from "../../../node/define-job.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { finishOn } from "../../../node/member-job.ts";
+import type { MemberInstallation } from "./member-programs.ts";
+
+const restartTimeoutMs = 120_000;
+
+/** The daemons that do not connect to Ceph and run binaries of an earlier package. Ceph's maps do not list them. */
+export function outdatedOtherServices(
+  kinds: KindRegistry,
+  members: readonly MemberInstallation[],
+): RollingStep[] {
+  return kinds.services
+    .filter(({ cephx }) => cephx === null)
+    .flatMap(({ type }) =>
+      members
+        .filter(({ programs }) => programs?.outdated_units.some((unit) => kinds.typeOfUnit(unit) === type))
+        .map(({ handle }) => ({ type, id: handle, host: handle, running: "earlier", installed: "current" })),
+    );
+}
+
+/** Restarts those daemons one at a time, and returns their names. */
+export async function restartOtherServices(
+  members: readonly MemberInstallation[],
+  { cluster, signal, report }: MemberWork,
+): Promise<string[]> {
+  const { kinds } = cluster.deps.cephNode;
+  const restarted: string[] = [];
+  for (const { type, host } of outdatedOtherServices(kinds, members)) {
+    const member = namedMembers(cluster).find(({ handle }) => handle === host);
+    if (member === undefined) continue;
+    report(90, `restarting the ${kinds.service(type).title} on ${member.name}`);
+    await finishOn(cluster, member.id, `/1.0/services/${type}/restart`, {
+      deadlineMs: restartTimeoutMs,
+      signal,
+    });
+    restarted.push(`${type}.${host}`);
+  }
+  return restarted;
+}

@@ -1,0 +1,38 @@
+import type { CallOptions } from "../../../ceph/command/commands.ts";
+import type { PoolForecast } from "../../../ceph/placement/forecast.ts";
+import { summarize } from "../../../ceph/placement/obstacles.ts";
+import type { Placement } from "../../../ceph/placement/placement-model.ts";
+import type { RollingStep } from "../../../ceph/plan/rolling.ts";
+import { isMicrocephError } from "../../../errors/microceph-error.ts";
+
+/**
+ * Why restarting these OSDs one at a time would block I/O even with every OSD up and all data clean; null if it would
+ * not. Waiting cannot help in that case, so it is reported before the first daemon restarts.
+ */
+export async function restartObstacle(
+  placement: Placement,
+  steps: readonly Pick<RollingStep, "type" | "id">[],
+  call: CallOptions,
+  advice = "Use --force to accept the interruption",
+): Promise<string | null> {
+  const osds = steps.filter(({ type }) => type === "osd").map(({ id }) => Number(id));
+  if (osds.length === 0) return null;
+  const pools = await cleanPools(placement, call).catch((error: unknown) => {
+    // This is only an early warning: each OSD is checked again when its turn comes.
+    if (isMicrocephError(error) && !call.signal?.aborted) return [];
+    throw error;
+  });
+  const causes = pools.flatMap(({ name, tolerates }) => {
+    const osd = tolerates.criticalOsds.find((id) => osds.includes(id));
+    return osd === undefined
+      ? []
+      : [`some data would be unavailable while osd.${osd} restarts: pool ${name} has no replica to spare`];
+  });
+  return causes.length === 0 ? null : `${summarize(causes)}. ${advice}`;
+}
+
+async function cleanPools(placement: Placement, call: CallOptions): Promise<readonly PoolForecast[]> {
+  const snapshot = await placement.read({ ...call, brief: true });
+  const allUp = { ...snapshot, osds: snapshot.osds.map((osd) => ({ ...osd, up: true })) };
+  return (await placement.predict(allUp, [], call.signal)).pools;
+}

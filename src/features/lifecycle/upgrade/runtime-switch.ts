@@ -1,0 +1,97 @@
+import { readlink } from "node:fs/promises";
+import type { Condition } from "../../../api/contract/health.ts";
+import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
+import { UnitFolder } from "../../../ceph/runner/unit-folder.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { removeUnusedRuntimes } from "../../../node/unused-runtimes.ts";
+import { activeRuntime, runtimeOfExecutable } from "../../../process/runtime.ts";
+import { majorOf } from "../../../version/runtime-choice.ts";
+import { info } from "../../monitoring/status/condition.ts";
+
+/** The setting that holds the newest Ceph release, such as `20`, that `cluster upgrade run` has approved. */
+export const approvedReleaseSetting = "upgrade.approved-release";
+
+/** Activates this node's pending runtime once the cluster has approved its release, even if the node was offline then. */
+export class RuntimeSwitch implements Resident {
+  readonly #node: NodeContext;
+  /** Null until the daemons have been checked. */
+  #outdated: readonly string[] | null = null;
+  #work: Promise<void> = Promise.resolve();
+
+  constructor(node: NodeContext) {
+    this.#node = node;
+  }
+
+  follow(): Promise<void> {
+    this.#work = this.#work
+      .then(() => this.#reconcile())
+      .catch((error: unknown) =>
+        this.#node.log.warn(
+          { error: messageOf(error) },
+          "could not check which installed version of Ceph this node should run",
+        ),
+      );
+    return this.#work;
+  }
+
+  stop(): Promise<void> {
+    return this.#work;
+  }
+
+  conditions(): Condition[] {
+    const { cephRuntime, versions, settings } = this.#node;
+    const next = "Install the same package on every member, then run: microceph cluster upgrade run";
+    if (cephRuntime.pending !== null) {
+      const text = `Ceph ${cephRuntime.pending.ceph} is installed on ${settings.name}, which keeps running Ceph ${versions.ceph} until you upgrade the cluster. ${next}`;
+      return [info("UPGRADE_PENDING", text)];
+    }
+    if (this.#outdated === null || this.#outdated.length === 0) return [];
+    const text = `These daemons on ${settings.name} still run the binaries of an earlier package: ${this.#outdated.join(", ")}. ${next}`;
+    return [info("UPGRADE_PENDING", text)];
+  }
+
+  async #reconcile(): Promise<void> {
+    const { cluster, cephRuntime } = this.#node;
+    if (cluster === null) return;
+    const approved = Number(cluster.document.view().settings[approvedReleaseSetting] ?? 0);
+    if (cephRuntime.pending !== null && majorOf(cephRuntime.pending.ceph) <= approved) {
+      await cephRuntime.activatePending();
+      this.#outdated = null;
+      cluster.upkeep.publishFacts();
+    }
+    // No daemon can become outdated unless the active runtime changes.
+    if (this.#outdated?.length === 0) return;
+    const { deps } = cluster.deps.cephNode;
+    const before = this.#outdated;
+    this.#outdated = await outdatedUnits(deps);
+    // A runtime can only have become unused if a daemon has left it.
+    if (before?.join() === this.#outdated.join()) return;
+    for (const runtime of await removeUnusedRuntimes(deps.paths.supervisors)) {
+      this.#node.log.info({ runtime }, "deleted a Ceph runtime that is no longer used");
+    }
+  }
+}
+
+/** The daemons of this node, such as `osd.3`, that run from another runtime or that their supervisor would restart from one. */
+export async function outdatedUnits(
+  { runner, paths }: Pick<DaemonDeps, "runner" | "paths">,
+  runtime: string = activeRuntime(),
+): Promise<string[]> {
+  const outdated: string[] = [];
+  for (const { unit, pid, state } of await runner.list()) {
+    if (state === "stopped") continue;
+    const used = (await runtimeOfProcess(pid)) ?? (await new UnitFolder(paths.supervisors, unit).runtime());
+    if (used !== undefined && used !== runtime) outdated.push(unit);
+  }
+  return outdated;
+}
+
+/** Undefined if the process has ended or has not started its daemon yet. */
+async function runtimeOfProcess(pid: number | null): Promise<string | undefined> {
+  const executable = pid === null ? null : await readlink(`/proc/${pid}/exe`).catch(() => null);
+  // For a moment after its start, a daemon's process still runs the shell or a tool that prepares the start.
+  if (executable === null || /\/(?:(?:ba|da)?sh|env|coreutils|setpriv|unshare)$/.test(executable))
+    return undefined;
+  return runtimeOfExecutable(executable);
+}

@@ -1,0 +1,51 @@
+import { z } from "zod";
+import type { Job } from "../../../api/contract/jobs.ts";
+import { unitName } from "../../../ceph/daemons/deps.ts";
+import { waitMonInQuorum } from "../../../ceph/daemons/mon.ts";
+import { renewKey } from "../../../control/renew-key.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Call } from "../../../node/call.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import { restartParams } from "./contract.ts";
+
+const quorumTimeoutMs = 120_000;
+
+/** Throws NOT_FOUND if this node has no such daemon. */
+export async function startRestart(
+  service: z.infer<typeof restartParams>["service"],
+  rekey: boolean,
+  call: Call,
+): Promise<Job> {
+  const { cephNode } = call.cluster.deps;
+  const unit = unitName(service, cephNode.handle);
+  if ((await cephNode.deps.runner.status(unit)) === undefined) {
+    throw new MicrocephError("NOT_FOUND", `${unit} is not on this node`, { data: { service } });
+  }
+  return call.start(restartServiceJob, { service, rekey });
+}
+
+/** Restarts one of this node's daemons with the installed binaries, and waits until the daemon serves. */
+export const restartServiceJob = defineJob({
+  kind: "service.restart",
+  request: restartParams.extend({ rekey: z.boolean().default(false) }),
+  needs: "member",
+  run: async ({ service, rekey }, tools) => {
+    const { cluster, signal } = tools;
+    const { cephNode } = cluster.deps;
+    const { handle, deps } = cephNode;
+    tools.report(10, `restarting ${unitName(service, handle)}`);
+    if (service === "mon") {
+      await cephNode.inOrder(async () => {
+        await deps.runner.restart(unitName(service, handle));
+        await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
+      });
+    } else {
+      // The former key is invalid from here on. If the job is killed now, its next run replaces the key again.
+      if (rekey) await renewKey(cephNode, service, signal);
+      const daemon = cephNode.daemons.of(cephNode.kinds.daemon(service));
+      await daemon.restart({ report: (text) => tools.report(50, text), signal });
+    }
+    await cluster.upkeep.settleFacts();
+    return { service };
+  },
+});

@@ -1,0 +1,198 @@
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import type { Condition } from "../../../api/contract/health.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import { info, warning } from "../status/condition.ts";
+import { type Channel, channelSetting, channelsIn, silencedUntil, silenceSetting } from "./channels.ts";
+import {
+  type AlertStatus,
+  type ChannelStatus,
+  type Destination,
+  maxChannels,
+  type SenderState,
+  type TestResult,
+} from "./contract.ts";
+import { checkDestination, publicTarget } from "./destination.ts";
+import type { DestinationStore } from "./destination-store.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import { undelivered } from "./ledger.ts";
+
+/** A channel that fails for this long becomes a condition, which the other channels report. */
+const failingMs = 600_000;
+/** A member normally receives a channel's destination within seconds. */
+const missingMs = 120_000;
+/** A read does not wait longer than this for the other members. */
+const readTimeoutMs = 1_500;
+
+export interface ChannelAdminDeps {
+  readonly document: {
+    view(): { readonly settings: Readonly<Record<string, string>> };
+    setSetting(name: string, value: string | null): void;
+  };
+  readonly dispatcher: Pick<Dispatcher, "ledger" | "synchronise" | "test">;
+  readonly destinations: DestinationStore;
+  readonly self: PeerId;
+  readonly isSender: () => boolean;
+  readonly nameOf: (peer: PeerId) => string;
+  readonly now: () => number;
+  readonly steadyNow: () => number;
+}
+
+/** What the `alert` commands do. None of it needs a quorum. */
+export class ChannelAdmin {
+  readonly #deps: ChannelAdminDeps;
+  /** By channel, the steady time since which this sender has lacked the destination. */
+  #missingSince = new Map<string, number>();
+
+  constructor(deps: ChannelAdminDeps) {
+    this.#deps = deps;
+  }
+
+  async status(): Promise<AlertStatus> {
+    const { dispatcher, document, now } = this.#deps;
+    const exchange =
+      this.#channels().length === 0
+        ? null
+        : await Promise.race([dispatcher.synchronise(), delay(readTimeoutMs, null, { ref: false })]);
+    return {
+      silencedUntil: silencedUntil(document.view().settings, now()),
+      channels: this.#channels().map((channel) => this.#statusOf(channel, exchange?.replies ?? new Map())),
+    };
+  }
+
+  /** Resolves when the other senders have been given the destination. Throws USAGE or NAME_TAKEN. */
+  async add(name: string, destination: Destination): Promise<ChannelStatus> {
+    checkDestination(destination);
+    const channel = this.#existing(name, destination) ?? this.#create(name, destination);
+    return this.#statusOf(channel, (await this.#deps.dispatcher.synchronise()).replies);
+  }
+
+  /** Throws NOT_FOUND. */
+  remove(name: string): void {
+    const { document, destinations } = this.#deps;
+    // A channel of a kind that only a later version knows can be removed too.
+    if (document.view().settings[channelSetting(name)] === undefined) throw unknownChannel(name);
+    document.setSetting(channelSetting(name), null);
+    destinations.retain(this.#channels().map(({ id }) => id));
+  }
+
+  /** Tests every channel if `name` is undefined. Throws NOT_FOUND. */
+  async test(name: string | undefined): Promise<TestResult[]> {
+    const { destinations, dispatcher } = this.#deps;
+    const channels = this.#channels().filter((channel) => name === undefined || channel.name === name);
+    if (channels.length === 0) throw unknownChannel(name);
+    const results = await Promise.all(
+      channels.map(async (channel): Promise<TestResult> => {
+        const destination = destinations.get(channel.id);
+        if (destination === undefined) {
+          const error = "this member does not have the channel's URL; test it on a voter with --target NODE";
+          return { name: channel.name, error };
+        }
+        const delivery = await dispatcher.test(channel, destination);
+        return { name: channel.name, error: delivery.outcome === "delivered" ? null : delivery.error };
+      }),
+    );
+    await dispatcher.synchronise();
+    return results;
+  }
+
+  /** Returns the end of the silence. Zero seconds end it now. */
+  silence(seconds: number): string | null {
+    const { document, now } = this.#deps;
+    const until = seconds === 0 ? null : new Date(now() + seconds * 1000).toISOString();
+    document.setSetting(silenceSetting, until);
+    return until;
+  }
+
+  conditions(): Condition[] {
+    const { dispatcher, document, now, steadyNow } = this.#deps;
+    const channels = this.#channels();
+    const missing = channels.filter((channel) => this.#lacks(channel));
+    this.#missingSince = new Map(missing.map(({ id }) => [id, this.#missingSince.get(id) ?? steadyNow()]));
+    const until = silencedUntil(document.view().settings, now());
+    const conditions = channels.flatMap(({ id, name }): Condition[] => {
+      if (steadyNow() - (this.#missingSince.get(id) ?? Infinity) > missingMs) {
+        const text = `a member has not received the URL of the alert channel ${name}; run \`microceph alert remove ${name}\` and add the channel again`;
+        return [warning("ALERT_URL_MISSING", text)];
+      }
+      const { failingSince = null, error } = dispatcher.ledger.attempts[id] ?? {};
+      if (failingSince === null || now() - Date.parse(failingSince) < failingMs) return [];
+      const text = `alerts do not reach the channel ${name}: ${error}; after fixing that, run: microceph alert test ${name}`;
+      return [warning("ALERT_CHANNEL_FAILING", text)];
+    });
+    if (until === null) return conditions;
+    const text = `alerts are silenced until ${until}; to end that, run: microceph alert silence off`;
+    return [...conditions, info("ALERTS_SILENCED", text)];
+  }
+
+  #channels(): Channel[] {
+    return channelsIn(this.#deps.document.view().settings);
+  }
+
+  #lacks({ id }: Channel): boolean {
+    return this.#deps.destinations.get(id) === undefined && this.#deps.isSender();
+  }
+
+  /** Repeating a command that was interrupted finds its channel here. */
+  #existing(name: string, destination: Destination): Channel | undefined {
+    const channel = this.#channels().find((one) => one.name === name);
+    if (channel === undefined || isDeepStrictEqual(this.#deps.destinations.get(channel.id), destination)) {
+      return channel;
+    }
+    throw new MicrocephError(
+      "NAME_TAKEN",
+      `the alert channel ${name} exists already; to change it, first run: microceph alert remove ${name}`,
+    );
+  }
+
+  #create(name: string, destination: Destination): Channel {
+    const { document, destinations } = this.#deps;
+    if (this.#channels().length >= maxChannels) {
+      throw new MicrocephError(
+        "USAGE",
+        `a cluster can have at most ${maxChannels} alert channels; remove one first`,
+      );
+    }
+    const record = {
+      id: randomUUID(),
+      kind: destination.kind,
+      target: publicTarget(destination).slice(0, 600),
+    };
+    // The destination comes first, so that a crash never leaves a channel without one.
+    destinations.put(record.id, destination);
+    document.setSetting(channelSetting(name), JSON.stringify(record));
+    destinations.retain(this.#channels().map(({ id }) => id));
+    return { ...record, name };
+  }
+
+  #statusOf(channel: Channel, others: ReadonlyMap<PeerId, SenderState>): ChannelStatus {
+    const { dispatcher, nameOf, self, now } = this.#deps;
+    const { id, name, kind, target } = channel;
+    const attempt = dispatcher.ledger.attempts[id];
+    const lacking = [...others].flatMap(([peer, { destinations }]) =>
+      destinations.includes(id) ? [] : [peer],
+    );
+    return {
+      name,
+      kind,
+      target,
+      lastAttempt:
+        attempt === undefined
+          ? null
+          : { at: attempt.at, node: attempt.node, error: attempt.error, failingSince: attempt.failingSince },
+      waiting: kind === "heartbeat" ? 0 : undelivered(dispatcher.ledger, id, now()).length,
+      missingOn: [...(this.#lacks(channel) ? [self] : []), ...lacking].map(nameOf).sort(),
+    };
+  }
+}
+
+function unknownChannel(name: string | undefined): MicrocephError {
+  return new MicrocephError(
+    "NOT_FOUND",
+    name === undefined
+      ? "there is no alert channel yet; see: microceph alert add --help"
+      : `there is no alert channel ${name}; see: microceph alert list`,
+  );
+}

@@ -1,0 +1,194 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { notInitialized } from "../../../api/not-initialized.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import type { Json } from "../../../ids/json.ts";
+import type { Jobs } from "../../../node/jobs.ts";
+import { fsidOf } from "../../../node/member/cluster-facts.ts";
+import {
+  memberStatuses,
+  type NamedMember,
+  namedMembers,
+  presenceOf,
+} from "../../../node/member/cluster-report.ts";
+import { expelledBy } from "../../../node/member/expulsions.ts";
+import { isMaintained } from "../../../node/member/maintained.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { askMember } from "../../../node/member-job.ts";
+import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { shutdownRecords } from "../../cluster/shutdown/records.ts";
+import { isRollingRestart } from "../../lifecycle/upgrade/restart-turn.ts";
+import type { Incident } from "../incidents/contract.ts";
+import { currentIncidents } from "../incidents/current.ts";
+import { ChannelAdmin } from "./channel-admin.ts";
+import { channelsIn, silencedUntil } from "./channels.ts";
+import { senderState } from "./contract.ts";
+import { DestinationStore } from "./destination-store.ts";
+import { Dispatcher, tickMs } from "./dispatcher.ts";
+import type { Observation } from "./incident-tracker.ts";
+import { hiddenNodes, isExpectedOutage, sendersAmong } from "./member-view.ts";
+import { routes } from "./routes.ts";
+import { send } from "./send.ts";
+
+const peerTimeoutMs = 3_000;
+/** A stopping daemon gives a delivery this long to finish, because an interrupted one has to be repeated. */
+const finishMs = 3_000;
+
+/** Runs the alerts of this node while it is a member. */
+export class Alerts implements Resident {
+  readonly #node: NodeContext;
+  #current: MemberAlerts | null = null;
+
+  constructor(node: NodeContext) {
+    this.#node = node;
+  }
+
+  /** Null on a node that is not a member. */
+  get current(): MemberAlerts | null {
+    const { cluster } = this.#node;
+    if ((this.#current?.cluster ?? null) !== cluster) {
+      void this.#current?.stop();
+      this.#current =
+        cluster && new MemberAlerts(cluster, this.#node.jobs, () => currentIncidents(this.#node));
+    }
+    return this.#current;
+  }
+
+  /** Throws NOT_INITIALIZED on a node that is not a member. */
+  get member(): MemberAlerts {
+    const { current } = this;
+    if (current === null) throw notInitialized();
+    return current;
+  }
+
+  async follow(): Promise<void> {
+    try {
+      this.current?.start(() => this.current);
+    } catch (error) {
+      this.#node.log.warn({ error: messageOf(error) }, "could not start alerts");
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#current?.stop();
+  }
+}
+
+/** Connects the dispatcher to one membership: its document, its mesh and its view of Ceph. */
+class MemberAlerts {
+  readonly cluster: MemberContext;
+  readonly dispatcher: Dispatcher;
+  readonly destinations: DestinationStore;
+  readonly admin: ChannelAdmin;
+  readonly #stop = new AbortController();
+  readonly #startedAt: number;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(cluster: MemberContext, jobs: Pick<Jobs, "list">, incidents: () => readonly Incident[]) {
+    const { document, self } = cluster;
+    const { store, now, steadyNow, log } = cluster.deps;
+    const { signal } = this.#stop;
+    const post = (peer: PeerId, path: string, body: object): Promise<Json> =>
+      askMember(
+        cluster,
+        peer,
+        { method: "POST", path, body: body as Json },
+        { deadlineMs: peerTimeoutMs, signal },
+      );
+    const nameOf = (peer: PeerId): string =>
+      namedMembers(cluster).find(({ id }) => id === peer)?.name ?? peer;
+    this.cluster = cluster;
+    this.#startedAt = steadyNow();
+    this.destinations = new DestinationStore(store, steadyNow);
+    this.dispatcher = new Dispatcher({
+      store,
+      destinations: this.destinations,
+      channels: () => channelsIn(document.view().settings),
+      origin: () => ({ cluster: cluster.options.cluster.name, node: nameOf(self) }),
+      observe: () => (this.#isSender() ? this.#observe(incidents()) : null),
+      isQuiet: () => this.#isQuiet(),
+      hasQuorum: () => cluster.quorum.report().ok,
+      isRestarting: () => jobs.list().some(isRollingRestart),
+      peers: () => this.#peers(),
+      exchange: async (peer, state) =>
+        senderState.parse(await post(peer, routes.exchangeAlertState.path, state)),
+      shareDestination: async (peer, id, destination) => {
+        await post(peer, routes.storeAlertDestination.path, { id, destination });
+      },
+      send: (destination, message) => send(destination, message, signal),
+      backOff: () => delay(100 + Math.random() * 900, undefined, { ref: false }),
+      now,
+      steadyNow,
+      log,
+    });
+    this.admin = new ChannelAdmin({
+      document,
+      dispatcher: this.dispatcher,
+      destinations: this.destinations,
+      self,
+      isSender: () => this.#isSender(),
+      nameOf,
+      now,
+      steadyNow,
+    });
+  }
+
+  /** `current` returns the alerts of the node's present membership. It stops this object once the node has left. */
+  start(current: () => MemberAlerts | null): void {
+    if (this.#stop.signal.aborted) return;
+    this.#timer ??= setInterval(() => void (current() === this && this.dispatcher.tick()), tickMs).unref();
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.race([this.dispatcher.idle(), delay(finishMs, undefined, { ref: false })]);
+    this.#stop.abort();
+    await this.dispatcher.idle();
+  }
+
+  /** A member that is being revoked gets no secrets, and the others refuse its requests. */
+  #senders(): NamedMember[] {
+    const { cluster } = this;
+    const expelled = expelledBy(cluster.journal.entries());
+    return sendersAmong(
+      namedMembers(cluster).filter(({ id }) => !expelled.has(id)),
+      cluster.voters(),
+    );
+  }
+
+  #isSender(): boolean {
+    return this.#senders().some(({ id }) => id === this.cluster.self);
+  }
+
+  #peers(): PeerId[] {
+    const { cluster } = this;
+    const isOnline = (id: PeerId): boolean =>
+      presenceOf(cluster, id) !== "failed" || cluster.mesh.reaches(id);
+    return this.#senders().flatMap(({ id }) => (id !== cluster.self && isOnline(id) ? [id] : []));
+  }
+
+  #observe(incidents: readonly Incident[]): Observation {
+    const { cluster } = this;
+    const { health } = cluster.cephView;
+    const isCephKnown =
+      fsidOf(cluster.journal.entries()) === null || (health !== null && health.answers !== false);
+    return {
+      incidents,
+      isComplete: cluster.quorum.report().ok && isCephKnown,
+      hiddenNodes: hiddenNodes({ members: memberStatuses(cluster) }),
+    };
+  }
+
+  #isQuiet(): boolean {
+    const { document, deps, handle, quorum } = this.cluster;
+    if (silencedUntil(document.view().settings, deps.now()) !== null) return true;
+    return isExpectedOutage({
+      handle,
+      uptimeMs: deps.steadyNow() - this.#startedAt,
+      hasQuorum: quorum.report().ok,
+      isInMaintenance: isMaintained(this.cluster, handle),
+      reachesOthers: this.#peers().length > 0,
+      shutdown: shutdownRecords(document),
+    });
+  }
+}

@@ -1,0 +1,43 @@
+import type { MemberStatus, MeshStatus } from "../../../api/contract/mesh-status.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import type { ShutdownRecord } from "../../cluster/shutdown/records.ts";
+
+/** Senders exchange ledgers with each other, so their number is limited in a large cluster. */
+const maxSenders = 9;
+/** After a power cut, hosts need different times to start. */
+const startupMs = 60_000;
+/** After a planned shutdown, somebody switches the hosts on one by one. */
+const startupAfterShutdownMs = 600_000;
+
+/** The members that watch for incidents and deliver alerts: the voters, and then others in the order of their handles. */
+export function sendersAmong<Member extends { readonly id: PeerId; readonly handle: string }>(
+  members: readonly Member[],
+  voters: readonly PeerId[],
+): Member[] {
+  const rank = ({ id }: Member): number => Number(!voters.includes(id));
+  return members.toSorted((a, b) => rank(a) - rank(b) || (a.handle < b.handle ? -1 : 1)).slice(0, maxSenders);
+}
+
+export function hiddenNodes({ members }: Pick<MeshStatus, "members">): string[] {
+  const isHidden = ({ presence, maintenance }: MemberStatus): boolean =>
+    presence !== "alive" || maintenance === true;
+  return members.filter(isHidden).map(({ name }) => name);
+}
+
+export interface OwnSituation {
+  readonly handle: string;
+  readonly uptimeMs: number;
+  readonly hasQuorum: boolean;
+  readonly isInMaintenance: boolean;
+  readonly reachesOthers: boolean;
+  readonly shutdown: ReadonlyMap<string, ShutdownRecord>;
+}
+
+/** True if what this member sees follows from a planned operation, or from its own start. */
+export function isExpectedOutage(own: OwnSituation): boolean {
+  if (own.shutdown.get(own.handle)?.returned === false) return true;
+  if (own.shutdown.size > 0 && own.uptimeMs < startupAfterShutdownMs) return true;
+  // A member in maintenance that reaches nobody has most likely been unplugged on purpose.
+  if (own.isInMaintenance && !own.reachesOthers) return true;
+  return !own.hasQuorum && own.uptimeMs < startupMs;
+}

@@ -1,0 +1,47 @@
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+import { listLocalOsds, readyMarker } from "../../../ceph/daemons/osd.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { killConditions } from "./conditions.ts";
+import { crashEndpoints } from "./contract.ts";
+import { CrashReporter } from "./crash-reporter.ts";
+
+/** Posts the crash dumps of this member's daemons to Ceph, deletes old dumps, and reports killed daemons. */
+export const feature: Feature<typeof crashEndpoints> = {
+  endpoints: crashEndpoints,
+  handlers: {
+    archiveCrashes: async (_, { cluster, signal }) => {
+      await commandsOf(cluster).run(["crash", "archive-all"], { signal });
+      return {};
+    },
+  },
+  conditions: (node, { members }) => {
+    const nodes = node.cluster?.document.view().nodes ?? {};
+    return members.flatMap(({ id, name, presence }) =>
+      presence === "failed" ? [] : killConditions(name, nodes[id as PeerId]?.killed ?? []),
+    );
+  },
+  upkeep: (member) => {
+    const { cephNode, store, now, log } = member.deps;
+    const reporter = new CrashReporter({
+      directory: () => cephNode.deps.paths.crash,
+      ceph: () => (member.cephView.answers ? cephNode.commands : null),
+      osds: async () =>
+        Promise.all(
+          (await listLocalOsds(cephNode.deps)).map(async ({ osd, uuid }) => {
+            const { mtimeMs } = await stat(join(cephNode.deps.paths.dataDir("osd", osd), readyMarker));
+            return { osd, uuid, createdAt: mtimeMs };
+          }),
+        ),
+      decisions: () => member.journal.entries(),
+      store,
+      now,
+      log,
+    });
+    return [
+      { follows: [], trouble: "could not report crash dumps to Ceph", run: (signal) => reporter.run(signal) },
+    ];
+  },
+};

@@ -1,0 +1,71 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { type Shape, text } from "../../../api/contract/shape.ts";
+import { headroom } from "../../storage/capacity/contract.ts";
+import { incidentList } from "../incidents/contract.ts";
+
+const finding = z.object({
+  code: z.string(),
+  severity: z.enum(["info", "warning", "error"]),
+  text,
+  remedy: text.nullable().describe("what to do; null if `text` already says so"),
+});
+export type Finding = Shape<typeof finding>;
+
+const examination = z.object({
+  examined: z.array(z.string()).describe("names of the nodes that were examined"),
+  silent: z.array(z.string()).describe("members that did not answer"),
+  findings: z.array(finding).describe("the problems found, most severe first"),
+  incidents: incidentList.optional(),
+  headroom: headroom
+    .optional()
+    .describe(
+      "which failures the cluster survives and how much it can still store; omitted if the cluster has no disks",
+    ),
+});
+export type Examination = Shape<typeof examination>;
+
+const place = z.object({ what: z.string(), address: z.string() });
+
+/** What one node sees of itself and of the others. */
+export const nodeExamination = z.object({
+  room: z.object({ path: z.string(), freeBytes: z.number(), totalBytes: z.number() }),
+  mtu: z.int().nullable().describe("MTU of the interface in Ceph's public network"),
+  unreached: z.array(place).describe("running daemons on other members that this node cannot connect to"),
+  truncated: z.array(z.string()).describe("addresses that small packets reach but full-size packets do not"),
+  cluster_network: z
+    .object({ mtu: z.int().nullable(), truncated: z.array(z.string()) })
+    .optional()
+    .describe(
+      "the results of the network checks for Ceph's cluster network; omitted unless an OSD of this node uses that network",
+    ),
+  unheard: z
+    .array(z.string())
+    .describe("PeerIds of members on the same subnet from which no mDNS packets arrive"),
+  failing: z.array(z.string()).optional().describe("disks that SMART reports as failing"),
+  as_root: z
+    .array(
+      z.object({
+        unit: z.string(),
+        reason: text
+          .nullable()
+          .describe(
+            "why the daemon runs as root; null if the daemon will run unprivileged after its next restart",
+          ),
+      }),
+    )
+    .optional()
+    .describe("daemons that run as root although they should run unprivileged"),
+});
+export type NodeExamination = Shape<typeof nodeExamination>;
+
+export const doctorEndpoints = {
+  examine: {
+    summary: "Check all members and their network for problems, with a remedy for each",
+    reply: examination,
+  },
+  examineNode: {
+    summary: "Check only this node; the cluster-wide check calls this on every member",
+    reply: nodeExamination,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,54 @@
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
+import { readFrom } from "../../../node/member-job.ts";
+import { type ClusterPlan, clusterPlan } from "./contract.ts";
+
+const askMs = 8_000;
+
+/** What is being done and planned, as the holder of the lease knows it. Throws PEER_UNREACHABLE. */
+export async function planOf(
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "journal" | "voter">,
+  holder: PeerId | null,
+  signal: AbortSignal,
+): Promise<ClusterPlan> {
+  if (holder === null || holder === cluster.self) return ownPlan(cluster, holder);
+  try {
+    return clusterPlan
+      .omit({ incidents: true })
+      .parse(await readFrom(cluster, holder, "/1.0/plan", { deadlineMs: askMs, signal }));
+  } catch (error) {
+    // One of the release before knows its plan by subject only.
+    if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+    const name = nameOf(cluster, holder);
+    throw new MicrocephError(
+      "NOT_READY",
+      `the leader ${name} runs an older version that cannot report its plan`,
+      { hint: "Upgrade microcephd on that member. `microceph explain NAME` works in the meantime." },
+    );
+  }
+}
+
+function ownPlan(
+  cluster: KnowsMembers & Pick<MemberContext, "journal" | "voter">,
+  holder: PeerId | null,
+): ClusterPlan {
+  const { journal, voter } = cluster;
+  const troubles = voter.troubles();
+  return {
+    holder: holder === null ? null : nameOf(cluster, holder),
+    open: journal.openEntries().map(({ id, reason, agent, openedAt }) => ({
+      ...{ id, reason, openedAt, node: agent === null ? null : nameOf(cluster, agent) },
+      trouble: troubles.get(id) ?? null,
+    })),
+    planned: [...(holder === null ? [] : voter.reasons())]
+      .map(([subject, reasons]) => ({ subject, reasons: [...reasons] }))
+      .filter(({ reasons }) => reasons.length > 0),
+  };
+}
+
+function nameOf(cluster: KnowsMembers, peer: PeerId): string {
+  return namedMembers(cluster).find(({ id }) => id === peer)?.name ?? peer;
+}

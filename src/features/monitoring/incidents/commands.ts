@@ -1,0 +1,27 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { osdClient } from "../../storage/disks/osd-client.ts";
+import { osdNumber } from "../../storage/disks/osd-number.ts";
+import type { LocatedDisk } from "./contract.ts";
+
+export const commands: CliCommand[] = [
+  command("disk locate", "Blink the LED of an OSD's disk, if its enclosure has one")
+    .argument(
+      "<osd>",
+      "the OSD, as osd.N or N; it can be on any node. The command works even if the OSD's disk has failed",
+      osdNumber,
+    )
+    .option("--off", "switch the LED off again")
+    .run(async (session, osd, { off }) => {
+      const client = await osdClient(session, osd);
+      await session.print(client.locateDisk({ osdid: osd, on: !off }), locatedText);
+    }),
+];
+
+function locatedText({ osd, node, on, disks }: LocatedDisk): string {
+  const names = disks
+    .map(({ name, serial }) => (serial === "" ? name : `${name} (serial ${serial})`))
+    .join(", ");
+  return on
+    ? `The LED of ${names} in ${node} is blinking. To switch it off, run: microceph disk locate ${osd} --off\n`
+    : `The LED of ${names} in ${node} is off.\n`;
+}

@@ -1,0 +1,106 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { type Shape, text } from "../../../api/contract/shape.ts";
+import { osdParams } from "../../storage/disks/contract.ts";
+
+const dataEffect = z.object({
+  state: z
+    .enum(["safe", "reduced", "blocked", "damaged", "unknown"])
+    .describe(
+      "`safe` (all copies exist), `reduced` (the data is available, but has fewer copies), `blocked` (some reads or writes wait) or `damaged` (some copies are wrong or missing)",
+    ),
+  text,
+});
+export type DataEffect = Shape<typeof dataEffect>;
+
+const action = z.object({
+  text: text.describe("what the user should do, in whole sentences"),
+  command: text.nullable().describe("the shell command for this action; words in capitals are placeholders"),
+});
+export type Action = Shape<typeof action>;
+
+/** One root cause, with everything that follows from it. The texts may change while it lasts, but the ID does not. */
+export const incident = z.object({
+  id: z
+    .string()
+    .describe(
+      "the incident's ID, such as osd:3; it is the same on every member, and does not change while the cause lasts",
+    ),
+  code: z.string().describe("the kind of cause, such as DISK_FAILED; it can change as more becomes known"),
+  severity: z.enum(["error", "warning", "info"]),
+  title: text.describe("the cause, with names, in one sentence"),
+  evidence: z.array(text).describe("what was observed, such as a daemon's last error"),
+  data: dataEffect.nullable().describe("the state of the stored data; null if the cause cannot affect it"),
+  services: z.array(text).describe("the effect on each affected service"),
+  automatic: text.nullable().describe("what the cluster will do by itself, and when"),
+  action,
+  nodes: z.array(z.string()).describe("names of the members that have the fault"),
+  planned: z.boolean().describe("true if an operator asked for this state, as in maintenance"),
+  local: z.boolean().describe("true if no member except the reporting member can observe the incident"),
+  symptoms: z
+    .array(z.string())
+    .describe("codes of the health checks and conditions that this incident explains"),
+  absorbs: z
+    .array(z.string())
+    .describe(
+      "IDs of other incidents that this incident includes, and that are therefore not listed separately",
+    ),
+});
+export type Incident = Shape<typeof incident>;
+
+export const incidentList = z
+  .array(incident)
+  .describe("one incident for each root cause, the most severe first");
+
+const locatedDisk = z.object({
+  osd: z.int(),
+  node: z.string(),
+  on: z.boolean(),
+  disks: z.array(z.object({ name: z.string(), model: z.string(), serial: z.string() })),
+});
+export type LocatedDisk = Shape<typeof locatedDisk>;
+
+const diskHealth = z.object({
+  osd: z.int(),
+  node: z.string(),
+  path: z
+    .string()
+    .nullable()
+    .describe("path of the OSD's disk; null if no member reports a disk for the OSD"),
+  up: z.boolean().nullable().describe("whether the OSD serves data; null if that is unknown"),
+  leaving: z.boolean().describe("true if the OSD is being removed or replaced"),
+  reason: text.nullable().describe("why the OSD is not running or not healthy"),
+  devices: z.array(
+    z.object({
+      role: z.enum(["data", "db", "wal"]),
+      name: z.string().describe("the kernel's name of the disk, or the path of a file"),
+      model: z.string(),
+      serial: z.string(),
+      bytes: z.number(),
+      signs: z.array(text).describe("signs of failure, from SMART and from the OSD's log"),
+    }),
+  ),
+});
+export type DiskHealth = Shape<typeof diskHealth>;
+
+export const incidentEndpoints = {
+  incidents: {
+    summary: "What is wrong, whether data is safe, and what to do; one entry for each root cause",
+    reply: incidentList,
+  },
+  diskHealth: {
+    summary: "All OSDs with the models, serial numbers and signs of failure of their disks",
+    reply: z.array(diskHealth),
+  },
+  repairCopies: {
+    summary: "Start a repair of the placement groups in which a scrub has found damaged copies",
+    body: z.strictObject({}),
+    reply: z.object({ groups: z.array(z.string()) }),
+  },
+  locateDisk: {
+    summary: "Switch a disk's LED on or off. The disk must belong to an OSD of this node",
+    params: osdParams,
+    body: z.strictObject({ on: z.boolean().default(true) }),
+    reply: locatedDisk,
+  },
+} as const satisfies Record<string, Endpoint>;

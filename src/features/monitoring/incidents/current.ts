@@ -1,0 +1,129 @@
+import type { CephHealth, Condition } from "../../../api/contract/health.ts";
+import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
+import { inventories, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
+import { graceOf, graceSettings } from "../../../node/member/losses.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { meshStatusOf } from "../../../node/mesh-status.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import type { CephEvidence } from "./ceph-evidence.ts";
+import type { DiskHealth, Incident } from "./contract.ts";
+import { deriveIncidents } from "./derive.ts";
+import { diskHealthOf } from "./disk-health.ts";
+import { EvidenceWatch } from "./evidence-watch.ts";
+import type { DaemonExit, DiskFacts } from "./facts.ts";
+import { placedServices } from "./placed-services.ts";
+
+/**
+ * The incidents that this node knows of now. It only reads memory, so it needs no leader, quorum or monitor. A caller
+ * that also reports the mesh status, the conditions or the health passes them, so that its report is consistent.
+ */
+export function currentIncidents(
+  node: NodeContext,
+  mesh: MeshStatus = meshStatusOf(node),
+  conditions: readonly Condition[] = node.conditions(mesh),
+  health: CephHealth | null = node.cluster?.cephView.health ?? null,
+): Incident[] {
+  const { member } = node.resident(EvidenceWatch);
+  const cluster = member?.capacity.cluster;
+  const disks = member && cluster ? diskFacts(cluster, member.evidence) : [];
+  const hasSuspects = disks.some(
+    ({ reason, devices }) => reason !== null || devices.some(({ signs }) => signs?.length),
+  );
+  return deriveIncidents({
+    now: node.now(),
+    mesh,
+    conditions,
+    findings: member?.capacity.assessment().findings ?? [],
+    health,
+    details: member?.evidence.details(health?.checks ?? []) ?? {},
+    quorum: cluster?.cephView.quorum ?? [],
+    groupStates: cluster?.cephView.groupStates ?? [],
+    snapshot: member?.capacity.snapshot ?? null,
+    canHeal: member?.evidence.canHeal(member.downOsds) ?? null,
+    recoveryProgressAt: member?.evidence.recoveryProgressAt ?? null,
+    unavailableMs: member?.evidence.unavailableMs ?? 0,
+    disks,
+    // Parsing every member's inventory is the most expensive part, and a healthy cluster does not need it.
+    spares: cluster && (hasSuspects || health?.status !== "HEALTH_OK") ? spares(cluster) : [],
+    exits: cluster ? exits(cluster) : [],
+    services: cluster ? placedServices(cluster) : [],
+    delays: {
+      markOut: member?.evidence.markOutSeconds ?? null,
+      moveService: graceOf("service", cluster?.document.view().settings[graceSettings.service]),
+    },
+    silentStartMs: member?.silentStartMs ?? 0,
+    snap: node.settings.snap,
+  });
+}
+
+/** Like the incidents, this is read from memory. */
+export function currentDiskHealth(node: NodeContext): DiskHealth[] {
+  const { member } = node.resident(EvidenceWatch);
+  if (!member) return [];
+  const { cluster } = member.capacity;
+  const { health } = cluster.cephView;
+  const present = meshStatusOf(node).members.filter(({ presence }) => presence === "alive");
+  const names = new Set(present.map(({ name }) => name));
+  return diskFacts(cluster, member.evidence).map((disk) =>
+    diskHealthOf(disk, names, health !== null && health.answers !== false),
+  );
+}
+
+/** The OSDs of the members, and those that only Ceph knows, as in an adopted cluster or during a replacement. */
+function diskFacts(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView">,
+  evidence: CephEvidence,
+): DiskFacts[] {
+  const { nodes, removals } = cluster.document.view();
+  const hosts = osdHosts(cluster);
+  const mapped = cluster.cephView.osds;
+  const members = namedMembers(cluster);
+  const fromCeph = (osd: number): Pick<DiskFacts, "osd" | "map" | "downSince" | "damagedGroups"> => ({
+    osd,
+    map: mapped?.get(osd) ?? null,
+    downSince: evidence.downSince(osd),
+    damagedGroups: evidence.damagedGroups(osd),
+  });
+  const reported = members.flatMap(({ id, name }) =>
+    (nodes[id]?.osds ?? [])
+      .filter(({ uuid }) => hosts.get(uuid) === id)
+      .map(({ osd, uuid, path, state = null, reason = null, devices = [] }): DiskFacts => {
+        const leaving = removals[uuid] !== undefined;
+        return { ...fromCeph(osd), node: name, path, process: state, reason, leaving, devices };
+      }),
+  );
+  const known = new Set(reported.map(({ osd }) => osd));
+  const others = [...(mapped ?? [])]
+    // An OSD without a host is being created.
+    .flatMap(([osd, { host }]) => (known.has(osd) || host === null ? [] : [{ osd, host }]))
+    .map(
+      ({ osd, host }): DiskFacts => ({
+        ...fromCeph(osd),
+        node: members.find(({ handle }) => handle === host)?.name ?? host,
+        path: null,
+        process: null,
+        reason: null,
+        leaving: false,
+        devices: [],
+      }),
+    );
+  return [...reported, ...others].sort((a, b) => a.osd - b.osd);
+}
+
+function spares(cluster: KnowsMembers): { node: string; path: string; bytes: number }[] {
+  return inventories(cluster).flatMap(({ location, disks }) =>
+    disks
+      .filter(({ available }) => available)
+      .map(({ path, sizeBytes }) => ({ node: location, path, bytes: sizeBytes })),
+  );
+}
+
+/** A member of an earlier version reports only which kinds of daemon fail. */
+function exits(cluster: KnowsMembers): DaemonExit[] {
+  const { nodes } = cluster.document.view();
+  return namedMembers(cluster).flatMap(({ id, name }) => {
+    const known = nodes[id]?.exits ?? nodes[id]?.failing?.map((kind) => ({ kind, error: null })) ?? [];
+    return known.map((exit) => ({ ...exit, node: name }));
+  });
+}

@@ -1,0 +1,158 @@
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
+import { type LocalOsd, listLocalOsds, readyMarker } from "../../../../ceph/daemons/osd.ts";
+import {
+  type DeviceRecord,
+  readDeviceRecords,
+  writeDeviceRecords,
+} from "../../../../ceph/daemons/osd-device-records.ts";
+import {
+  type BlockDevice,
+  deviceNumber,
+  listBlockDevices,
+  systemRoots,
+} from "../../../../ceph/disks/inventory.ts";
+import { readTail } from "../../../../files/tail.ts";
+import type { Upkeep } from "../../../../node/member/upkeep-task.ts";
+import { policyDelayMs } from "../../../../process/policy-delays.ts";
+import { runProgram } from "../../../../process/run-program.ts";
+import { disksBelow } from "./identify.ts";
+import { type IoError, ioErrorsIn } from "./io-errors.ts";
+import { withIoErrors, withSigns, withSmart } from "./signs.ts";
+import { SmartReader } from "./smart.ts";
+
+const logIntervalMs = policyDelayMs("osdLogScan");
+const smartIntervalMs = 3_600_000;
+/** After a crash, the dump of recent events follows the error that caused it. */
+const longestLogReadBytes = 4 * 1024 * 1024;
+/** Block devices that have no SMART data. */
+const virtualDevice = /^(?:loop|vd|xvd|nbd|rbd|zd|mmcblk)/;
+
+export interface DeviceWatchDeps {
+  readonly paths: CephPaths;
+  readonly smart: Pick<SmartReader, "read">;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** Records which disks lie below this node's OSDs, and what speaks against them. The record outlives a dead disk. */
+export class DeviceWatch {
+  readonly #deps: DeviceWatchDeps;
+  /** By the uuid of each OSD. */
+  readonly #checked = new Map<string, { readonly logBytes: number; readonly smartAt: number }>();
+
+  constructor(deps: DeviceWatchDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * @param identify whether to identify the disks again, because a disk that comes back can have another name
+   * @returns whether a record has changed
+   */
+  async check(isSkipped: (uuid: string) => boolean, identify: boolean): Promise<boolean> {
+    const { paths, now } = this.#deps;
+    let devices: Promise<BlockDevice[]> | undefined;
+    let hasChanged = false;
+    for (const osd of await listLocalOsds({ paths })) {
+      if (isSkipped(osd.uuid)) continue;
+      const before = await readDeviceRecords(paths, osd.osd);
+      let { logBytes = 0, smartAt = -Infinity } = this.#checked.get(osd.uuid) ?? {};
+      const logged = await this.#newErrors(osd, logBytes);
+      let records = before;
+      const isSmartDue = Math.abs(now() - smartAt) >= smartIntervalMs || before.length === 0;
+      if (isSmartDue || identify) {
+        devices ??= listBlockDevices();
+        records = await this.#examine(osd, before, await devices, isSmartDue);
+        if (isSmartDue) smartAt = now();
+      }
+      records = records.map((record) => withSigns(withIoErrors(record, logged.errors), now()));
+      this.#checked.set(osd.uuid, { logBytes: logged.bytes, smartAt });
+      if (isDeepStrictEqual(records, before)) continue;
+      await writeDeviceRecords(paths, osd.osd, records);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  async #examine(
+    osd: LocalOsd,
+    before: readonly DeviceRecord[],
+    all: readonly BlockDevice[],
+    isSmartDue: boolean,
+  ): Promise<DeviceRecord[]> {
+    const records: DeviceRecord[] = [];
+    for (const [role, path] of [
+      ["data", osd.path],
+      ["db", osd.db],
+      ["wal", osd.wal],
+    ] as const) {
+      if (path === null) continue;
+      const known = before.filter((record) => record.role === role);
+      const found = await stat(path).catch(() => null);
+      const device = found?.isBlockDevice()
+        ? all.find((one) => one.device === deviceNumber(found.rdev))
+        : undefined;
+      if (device === undefined) {
+        const file = {
+          role,
+          name: path.slice(-128),
+          model: "",
+          serial: "",
+          led: null,
+          bytes: osd.bytes ?? 0,
+        };
+        records.push(...(known.length > 0 ? known : [file]));
+        continue;
+      }
+      for (const [at, disk] of (await disksBelow(device, all, systemRoots.sys)).entries()) {
+        const record = { ...known[at], ...disk, role, bytes: device.bytes };
+        const report =
+          !isSmartDue || virtualDevice.test(disk.name)
+            ? null
+            : await this.#deps.smart.read(`/dev/${disk.name}`);
+        records.push(withSmart(record, known[at], report));
+      }
+    }
+    return records;
+  }
+
+  /** The log of a replaced disk has the same name, so errors from before the OSD was created do not count. */
+  async #newErrors({ osd }: LocalOsd, readBytes: number): Promise<{ errors: IoError[]; bytes: number }> {
+    const { paths } = this.#deps;
+    const log = join(paths.logs, `ceph-osd.${osd}.log`);
+    const bytes = (await stat(log).catch(() => null))?.size ?? 0;
+    if (bytes === readBytes) return { errors: [], bytes };
+    // The log may grow meanwhile, so a little more is read. Errors that are counted already are recognised by their time.
+    const unread = (bytes > readBytes ? bytes - readBytes : bytes) + 65_536;
+    const errors = ioErrorsIn((await readTail(log, Math.min(unread, longestLogReadBytes))) ?? "");
+    if (errors.length === 0) return { errors, bytes };
+    const createdAt = (await stat(join(paths.dataDir("osd", osd), readyMarker))).mtimeMs;
+    return { errors: errors.filter(({ at }) => at > createdAt), bytes };
+  }
+}
+
+export const watchDevices: Upkeep = (member) => {
+  const { deps } = member;
+  const { paths } = deps.cephNode.deps;
+  const watch = new DeviceWatch({ paths, smart: new SmartReader(runProgram), now: deps.now });
+  let last = { at: -Infinity, running: "" };
+  return [
+    {
+      follows: ["document"],
+      trouble: "could not check the disks of this node's OSDs",
+      level: "debug",
+      run: async () => {
+        const { nodes, removals } = member.document.view();
+        const osds = nodes[member.self]?.osds ?? [];
+        const running = osds.flatMap(({ uuid, state }) => (state === "running" ? [uuid] : [])).join();
+        if (osds.length === 0 || (running === last.running && deps.steadyNow() - last.at < logIntervalMs))
+          return;
+        const identify = running !== last.running;
+        last = { at: deps.steadyNow(), running };
+        if (await watch.check((uuid) => removals[uuid] !== undefined, identify)) member.upkeep.publishFacts();
+      },
+    },
+  ];
+};

@@ -1,0 +1,49 @@
+import type { DeviceRecord } from "../../../../ceph/daemons/osd-device-records.ts";
+import { printable } from "./identify.ts";
+import type { IoError } from "./io-errors.ts";
+import { roughCount, type SmartReport } from "./smart.ts";
+
+/** A loose cable causes I/O errors too, so they are forgotten after a day without any. */
+const ioErrorMemoryMs = 86_400_000;
+const suspiciousNewDefects = 10;
+
+/** Without a report, as while the disk sleeps or hangs, the last verdict and the identity from SMART are kept. */
+export function withSmart(
+  record: DeviceRecord,
+  before: DeviceRecord | undefined,
+  report: SmartReport | null,
+): DeviceRecord {
+  if (report === null)
+    return before?.smart ? { ...record, model: before.model, serial: before.serial } : record;
+  const serial = printable(report.serial ?? record.serial);
+  const baseline = Math.min(
+    report.defects,
+    (before?.serial === serial ? before.smart?.baseline : undefined) ?? Infinity,
+  );
+  const grown = report.defects - baseline;
+  const signs = [
+    ...report.signs,
+    ...(grown >= suspiciousNewDefects ? [`SMART reports ${roughCount(grown, "new defect")}.`] : []),
+  ];
+  return { ...record, model: printable(report.model ?? record.model), serial, smart: { signs, baseline } };
+}
+
+/** Adds the errors that are newer than the last one on record. */
+export function withIoErrors(record: DeviceRecord, errors: readonly IoError[]): DeviceRecord {
+  const { count = 0, lastAt = 0 } = record.ioErrors ?? {};
+  const added = errors.filter(({ role, at }) => role === record.role && at > lastAt);
+  const last = added.at(-1);
+  if (last === undefined) return record;
+  const earlier = last.at - lastAt < ioErrorMemoryMs ? count : 0;
+  return { ...record, ioErrors: { count: earlier + added.length, lastAt: last.at } };
+}
+
+/** Sets the sentences that the member publishes about the disk. `now` is in milliseconds since the epoch. */
+export function withSigns(record: DeviceRecord, now: number): DeviceRecord {
+  const { smart, ioErrors } = record;
+  const isRecent = ioErrors !== undefined && now - ioErrors.lastAt < ioErrorMemoryMs;
+  // Every restart on a dead disk logs more errors, so the sentence has no count.
+  const logged = ioErrors?.count === 1 ? "an I/O error" : "repeated I/O errors";
+  const errors = isRecent ? [`The disk's OSD has logged ${logged}, most recently within the past day.`] : [];
+  return { ...record, signs: [...(smart?.signs ?? []), ...errors] };
+}

@@ -1,0 +1,145 @@
+import { z } from "zod";
+import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
+import { adminConnection } from "../../../ceph/command/rbd.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import { osdHosts } from "../../../node/member/cluster-report.ts";
+import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { sharedLook } from "../../../process/shared-look.ts";
+import { shutdownRecords } from "../../cluster/shutdown/records.ts";
+import { CapacityWatch, type MemberWatch } from "../../storage/capacity/capacity-watch.ts";
+import { CephEvidence, type EvidenceDeps } from "./ceph-evidence.ts";
+
+const callTimeoutMs = 8_000;
+const markOutOption = "mon_osd_down_out_interval";
+
+/** Updates the evidence of this member after each status of Ceph, so that reads never wait for Ceph. */
+export class EvidenceWatch implements Resident {
+  readonly #node: Pick<NodeContext, "resident">;
+  #current: MemberEvidence | null = null;
+
+  constructor(node: Pick<NodeContext, "resident">) {
+    this.#node = node;
+  }
+
+  /** Null on a node that is not a member. */
+  get member(): MemberEvidence | null {
+    const capacity = this.#node.resident(CapacityWatch).member;
+    if (this.#current?.capacity !== capacity) {
+      void this.#current?.stop();
+      this.#current = capacity && new MemberEvidence(capacity);
+    }
+    return this.#current;
+  }
+
+  async follow(): Promise<void> {
+    this.member?.start();
+  }
+
+  async stop(): Promise<void> {
+    await this.#current?.stop();
+  }
+}
+
+export class MemberEvidence {
+  readonly capacity: MemberWatch;
+  readonly evidence = new CephEvidence();
+  readonly #stop = new AbortController();
+  #isStarted = false;
+  #update: Promise<void> | null = null;
+  readonly #readInTurn = sharedLook(() =>
+    this.#read().catch((error: unknown) =>
+      this.capacity.cluster.deps.log.debug(
+        { error: messageOf(error) },
+        "could not read the details of Ceph's health",
+      ),
+    ),
+  );
+  /** The uuid of each OSD at the last update. */
+  #uuids = new Map<number, string>();
+  /** The steady time since which this member has been back from a shutdown, while Ceph has not answered. */
+  #silentStartAt: number | null = null;
+
+  constructor(capacity: MemberWatch) {
+    this.capacity = capacity;
+  }
+
+  start(): void {
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    void this.#watch(() => this.capacity.cluster.cephView.looked());
+    void this.#watch(() => this.capacity.nextReading());
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    await this.#update;
+  }
+
+  /** The OSDs that Ceph last reported as down. */
+  get downOsds(): number[] {
+    return this.capacity.cluster.cephView.maps.osds.flatMap(({ id, up }) => (up ? [] : [id]));
+  }
+
+  get silentStartMs(): number {
+    return this.#silentStartAt === null ? 0 : this.capacity.cluster.deps.steadyNow() - this.#silentStartAt;
+  }
+
+  /** Updates the evidence now, and again each time that `next` resolves. */
+  async #watch(next: () => Promise<void>): Promise<void> {
+    while (!this.#stop.signal.aborted) {
+      const changed = next();
+      this.#update = this.#readInTurn();
+      await this.#update;
+      await changed;
+    }
+  }
+
+  async #read(): Promise<void> {
+    const { cluster, snapshot } = this.capacity;
+    const { health, osdEpoch } = cluster.cephView;
+    const { commands, placement, deps } = cluster.deps.cephNode;
+    const isSilentStart =
+      !cluster.cephView.answers && shutdownRecords(cluster.document).get(cluster.handle)?.returned;
+    this.#silentStartAt = isSilentStart ? (this.#silentStartAt ?? cluster.deps.steadyNow()) : null;
+    if (commands === null || health === null || health.answers === false) return;
+    if (health.checks.length > 0) this.#forgetReplacedDisks();
+    const listInconsistent: EvidenceDeps["listInconsistent"] = async (group, call) => {
+      const args = [...adminConnection(deps.paths), "list-inconsistent-obj", group];
+      const { exitCode, stdout } = await deps.run("rados", args, {
+        deadlineMs: callTimeoutMs,
+        ...call,
+        okCodes: [0, 1],
+      });
+      return exitCode === 0 ? stdout : null;
+    };
+    // A value in ceph.conf overrides the monitors' database, and only a running monitor knows the result.
+    const markOutInterval: EvidenceDeps["markOutInterval"] = (call) =>
+      askAdminSocket(
+        deps.paths.adminSocket("mon", cluster.handle),
+        { prefix: "config get", var: markOutOption },
+        call,
+      )
+        .then((answer) => z.object({ [markOutOption]: z.string() }).parse(answer)[markOutOption])
+        .catch(async () => (await commands.configGet("mon", markOutOption, call)) ?? null);
+    await this.evidence.update(
+      {
+        now: cluster.deps.now(),
+        checks: health.checks,
+        osdEpoch,
+        downOsds: this.downOsds,
+        degraded: health.recovery?.degraded ?? 0,
+        snapshot,
+      },
+      { ceph: commands, model: placement, listInconsistent, markOutInterval },
+      { deadlineMs: callTimeoutMs, signal: this.#stop.signal },
+    );
+  }
+
+  #forgetReplacedDisks(): void {
+    const { cluster } = this.capacity;
+    const current = osdHosts(cluster);
+    for (const [osd, uuid] of this.#uuids) if (!current.has(uuid)) this.evidence.forgetDamage(osd);
+    const osds = Object.values(cluster.document.view().nodes).flatMap((node) => node.osds);
+    this.#uuids = new Map(osds.map(({ osd, uuid }) => [osd, uuid]));
+  }
+}

@@ -1,0 +1,89 @@
+import type { CephHealth, Condition } from "../../../api/contract/health.ts";
+import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
+import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
+import type { OsdDevice } from "../../../state/document/cluster-document.ts";
+import type { Finding } from "../doctor/contract.ts";
+
+/** An OSD, as its host and Ceph last reported it. */
+export interface DiskFacts {
+  readonly osd: number;
+  /** Name of its member, or of its CRUSH host if that host is not a member. */
+  readonly node: string;
+  readonly path: string | null;
+  /** The state of its supervisor; null if its host does not report one. */
+  readonly process: string | null;
+  /** Why it does not run, or what is wrong with it although it runs. */
+  readonly reason: string | null;
+  /** Null if Ceph does not answer or does not know the OSD. */
+  readonly map: { readonly up: boolean; readonly in: boolean } | null;
+  /** When this node first saw it down, in milliseconds since the epoch. */
+  readonly downSince: number | null;
+  /** An operator has asked to remove or replace it. */
+  readonly leaving: boolean;
+  readonly devices: readonly OsdDevice[];
+  /** The placement groups in which a scrub found that this OSD's copy is damaged. */
+  readonly damagedGroups: readonly string[];
+}
+
+/** A daemon that has exited and is not running steadily again. */
+export interface DaemonExit {
+  readonly node: string;
+  /** `mon`, `osd`, or the kind of a placed service. */
+  readonly kind: string;
+  readonly osd?: number | undefined;
+  readonly error: string | null;
+}
+
+/** An enabled service, such as a gateway. */
+export interface ServiceFacts {
+  readonly kind: string;
+  /** What one instance is called in a sentence. */
+  readonly title: string;
+  /** The sentence for the state in which no instance serves. */
+  readonly outage: string;
+  /** Names of the members that have an instance. */
+  readonly nodes: readonly string[];
+  /** The members whose instance the cluster moves elsewhere after the grace period. */
+  readonly movable: readonly string[];
+  /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
+  readonly standbys?: readonly string[];
+  /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
+  readonly isStarting?: boolean;
+}
+
+/** Everything from which incidents are derived. It is plain data, and all of it is in the member's memory. */
+export interface IncidentFacts {
+  /** Milliseconds since the epoch. */
+  readonly now: number;
+  readonly mesh: MeshStatus;
+  readonly conditions: readonly Condition[];
+  /** The capacity conditions again, with their remedies. */
+  readonly findings: readonly Finding[];
+  /** Null if Ceph has never answered this node. */
+  readonly health: CephHealth | null;
+  /** The lines of `ceph health detail` by the code of the check. A check is absent until its lines have been read. */
+  readonly details: Readonly<Record<string, readonly string[]>>;
+  /** Names of the monitors in quorum. */
+  readonly quorum: readonly string[];
+  /** The states that placement groups have now, such as `active+clean`. */
+  readonly groupStates: readonly string[];
+  /** Null while no manager has reported where the data is. */
+  readonly snapshot: PlacementSnapshot | null;
+  /** Whether Ceph could restore all copies without the OSDs that are down; null if that is not known yet. */
+  readonly canHeal: boolean | null;
+  /** When Ceph last restored a missing copy, in milliseconds since the epoch; null while no copy is missing. */
+  readonly recoveryProgressAt: number | null;
+  /** For how long Ceph has been seen to report PG_AVAILABILITY without a break; 0 if it does not report that check. */
+  readonly unavailableMs: number;
+  readonly disks: readonly DiskFacts[];
+  /** Empty disks that could replace a failed one. */
+  readonly spares: readonly { readonly node: string; readonly path: string; readonly bytes: number }[];
+  readonly exits: readonly DaemonExit[];
+  readonly services: readonly ServiceFacts[];
+  /** Seconds until Ceph marks a down OSD out (null if unknown), and until a service of a lost member is moved. */
+  readonly delays: { readonly markOut: number | null; readonly moveService: number };
+  /** How long this member has been back from a planned shutdown without an answer from Ceph. */
+  readonly silentStartMs: number;
+  /** The name of the snap, which is a prefix of Ceph's programs there. */
+  readonly snap?: string | undefined;
+}

@@ -1,0 +1,39 @@
+import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { readDeviceRecords } from "../../../ceph/daemons/osd-device-records.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { incidentEndpoints } from "./contract.ts";
+import { currentDiskHealth, currentIncidents } from "./current.ts";
+import { watchDevices } from "./devices/device-watch.ts";
+import { switchLeds } from "./devices/locate.ts";
+import { EvidenceWatch } from "./evidence-watch.ts";
+import { singleHostConditions } from "./placed-services.ts";
+import { repairCopies } from "./repair-copies.ts";
+
+/** Turns symptoms into incidents, one for each root cause, and watches the disks for signs of failure. */
+export const feature: Feature<typeof incidentEndpoints> = {
+  endpoints: incidentEndpoints,
+  resident: EvidenceWatch,
+  upkeep: watchDevices,
+  conditions: singleHostConditions,
+  incidents: currentIncidents,
+  handlers: {
+    incidents: (_, { daemon }) => currentIncidents(daemon),
+    diskHealth: (_, { daemon }) => currentDiskHealth(daemon),
+    repairCopies: async (_, { cluster, signal }) => ({
+      groups: await repairCopies(commandsOf(cluster), { signal }),
+    }),
+    locateDisk: async ({ osdid, on }, { cluster, daemon }) => {
+      const { deps } = cluster.deps.cephNode;
+      const local = (await listLocalOsds(deps)).find(({ osd }) => osd === osdid);
+      if (local === undefined) {
+        throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });
+      }
+      return switchLeds(
+        { osd: osdid, node: daemon.settings.name, on },
+        await readDeviceRecords(deps.paths, local.osd),
+      );
+    },
+  },
+};

@@ -1,0 +1,254 @@
+import { evaluateNow } from "../../../../ceph/placement/evaluate.ts";
+import type { PoolForecast } from "../../../../ceph/placement/forecast.ts";
+import { shellWord } from "../../../../ids/shell-word.ts";
+import { listed, poolList } from "../../../storage/capacity/words.ts";
+import { isPeeringBriefly } from "../data-effect.ts";
+import { restoring } from "../healing.ts";
+import { type Cause, nameOfHandle, type Rule, type Situation } from "../situation.ts";
+import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
+import { sentence } from "../words.ts";
+import { inconsistentGroups, repairCommand } from "./disks.ts";
+
+const reported = ({ text }: Symptom): string => sentence(`Ceph reports: ${text}`);
+
+/** A recovery that restores no copy for this long needs somebody to look at it. */
+const stalledMinutes = 30;
+
+export const noDisks: Rule = ({ health }, open) => {
+  if (health === null || health.osds.total > 0) return [];
+  return [
+    {
+      id: "disks",
+      code: "NO_DISKS",
+      title: "The cluster has no disks yet, so it can store nothing.",
+      action: {
+        text: "Find an empty disk with `microceph disk list`, and add it:",
+        command: "microceph disk add PATH",
+      },
+      planned: true,
+      explains: withCodes(open, "TOO_FEW_OSDS", "PG_AVAILABILITY"),
+    },
+  ];
+};
+
+/** Flags that somebody set for the whole cluster. Ceph's summary reads `noout,norecover flag(s) set`. */
+export const clusterFlags: Rule = (situation, open) =>
+  withCodes(open, "OSDMAP_FLAGS").flatMap((symptom): Cause[] => {
+    const names = /^([\w,-]+) flag\(s\) set/.exec(symptom.text)?.[1]?.split(",");
+    if (names === undefined) return [];
+    const flags = [...new Set(names.map((flag) => flag.replace(/^pause(?:rd|wr)$/, "pause")))];
+    const isPaused = flags.includes("pause");
+    const holdsRecovery = flags.some((flag) => /^no(?:recover|backfill)$/.test(flag));
+    const effect = isPaused ? "blocks all clients" : "keeps Ceph from checking or repairing its data";
+    return [
+      {
+        id: "flags",
+        code: "FLAGS_SET",
+        title: `Ceph's ${flags.length === 1 ? "flag" : "flags"} ${listed(flags)} ${flags.length === 1 ? "is" : "are"} set, which ${effect}.`,
+        data: isPaused || holdsRecovery ? situation.data() : null,
+        action: {
+          text: "When you no longer need the flags, run:",
+          command: flags.map((flag) => `ceph osd unset ${flag}`).join(" && "),
+        },
+        explains: [symptom, ...(holdsRecovery ? withCodes(open, "PG_DEGRADED") : [])],
+      },
+    ];
+  });
+
+/** Flags on hosts and OSDs. Ceph's detail reads `host n1 has flags noout` or `osd.3 has flags noin,noout`. */
+export const hostFlags: Rule = ({ details, mesh }, open) => {
+  const explains = withCodes(open, "OSD_FLAGS");
+  const maintained = mesh.members.filter((member) => member.maintenance).map(({ handle }) => handle);
+  const flagged = (details.OSD_FLAGS ?? []).flatMap((line) => {
+    const [, target, flags] = /(\S+) has flags ([\w,]+)$/.exec(line) ?? [];
+    if (target === undefined || (maintained.includes(target) && flags === "noout")) return [];
+    return [{ target, flags }];
+  });
+  if (explains.length === 0 || flagged.length === 0) return [];
+  return [
+    {
+      id: "host-flags",
+      code: "FLAGS_SET",
+      title: `Ceph has flags that keep it from repairing its data: ${listed(flagged.map(({ target, flags }) => `${flags} on ${target}`))}.`,
+      action: {
+        text: "When you no longer need the flags, run:",
+        command: flagged
+          .map(({ target, flags }) => `ceph osd unset-group ${flags} ${shellWord(target)}`)
+          .join(" && "),
+      },
+      explains,
+    },
+  ];
+};
+
+/** Ceph compares each monitor with their leader. If all others differ from the leader, the leader's clock is wrong. */
+export const clocks: Rule = (situation, open) => {
+  const explains = withCodes(open, "MON_CLOCK_SKEW");
+  const skewed = explains.flatMap(({ daemon }) => daemon?.slice("mon.".length) ?? []);
+  if (skewed.length === 0) return [];
+  const others = situation.quorum.filter((handle) => !skewed.includes(handle));
+  const wrong = skewed.length > 1 && others.length === 1 ? others : skewed;
+  const nodes = wrong.map((handle) => nameOfHandle(situation, handle));
+  return [
+    {
+      id: "clock",
+      code: "CLOCK_SKEW",
+      title: `The clock of ${listed(nodes)} differs from the clocks of the other hosts, which can break the monitors' quorum.`,
+      evidence: explains.map(reported),
+      action: { text: "Turn on time synchronisation on every host:", command: "timedatectl set-ntp true" },
+      nodes,
+      explains,
+    },
+  ];
+};
+
+export const systemDisks: Rule = (situation, open) =>
+  byDaemon(withCodes(open, "MON_DISK_LOW", "MON_DISK_CRIT")).map(([daemon, explains]): Cause => {
+    const handle = daemon.slice("mon.".length);
+    const node = nameOfHandle(situation, handle);
+    return {
+      id: `system-disk:${handle}`,
+      code: "SYSTEM_DISK_FULL",
+      title: `The system disk of ${node} is filling up, and the monitor on that host stops when that disk is full.`,
+      evidence: explains.map(reported),
+      action: { text: `Free up space on ${node}, in the file system of the state directory.`, command: null },
+      nodes: [node],
+      explains,
+    };
+  });
+
+/** Daemons that crashed and run again. Ceph's detail reads `mds.n1 crashed on host n1 at TIME`. */
+export const crashes: Rule = (situation, open) =>
+  byDaemon(withCodes(open, "RECENT_CRASH")).map(([daemon, explains]): Cause => {
+    const host = /on host (\S+)/.exec(explains[0]?.text ?? "")?.[1];
+    const node = situation.disks.find(({ osd }) => daemon === `osd.${osd}`)?.node ?? host;
+    const times = explains.length === 1 ? "" : ` ${explains.length} times`;
+    return {
+      id: `crash:${daemon}`,
+      code: "DAEMON_CRASHED",
+      title: `${daemon}${node === undefined ? "" : ` on ${node}`} has crashed${times}.`,
+      evidence: explains.slice(-1).map(reported),
+      automatic: "A daemon that crashes is restarted automatically.",
+      action: {
+        text: "If this keeps happening, read the reports with `ceph crash ls-new`. To acknowledge all reports, run:",
+        command: "ceph crash archive-all",
+      },
+      nodes: node === undefined ? [] : [node],
+      explains,
+    };
+  });
+
+/** Damaged copies for which no disk can be named, for example because that disk has been replaced. */
+export const damagedGroups: Rule = (situation, open) => {
+  const explains = withCodes(open, "PG_DAMAGED", "OSD_SCRUB_ERRORS");
+  const groups = inconsistentGroups(situation.details.PG_DAMAGED);
+  if (explains.length === 0 || groups.length === 0) return [];
+  return [
+    {
+      id: "scrub",
+      code: "COPIES_DIFFER",
+      title: `A scrub found that the copies of some data differ (placement ${groups.length === 1 ? "group" : "groups"} ${listed(groups)}).`,
+      data: situation.data(),
+      action: {
+        text: "Repair these placement groups from the intact copies:",
+        command: repairCommand(groups),
+      },
+      explains,
+    },
+  ];
+};
+
+/** Copies are missing although all disks run: either they are being restored, or there is no place for them. */
+export const missingCopies: Rule = (situation, open) => {
+  const { health, symptoms } = situation;
+  if (health === null) return [];
+  if (!hasCode(open, "PG_DEGRADED", "PG_AVAILABILITY") && !isUndersizedUnreported(situation)) return [];
+  const unplaced = poolsWithoutPlaces(situation);
+  if (unplaced.length > 0) {
+    // The number of shards of an erasure-coded pool cannot be changed.
+    const remedy = unplaced.some(({ erasure }) => erasure)
+      ? "Add a disk."
+      : "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk.";
+    const action = {
+      text: `${remedy} If each copy needs its own host, choose a host that has no disk yet:`,
+      command: "microceph disk add PATH --target NODE",
+    };
+    return [
+      {
+        id: "disks",
+        code: "TOO_FEW_DISKS",
+        title: `Too few hosts or disks are available for all copies of ${poolList(unplaced)}.`,
+        data: situation.data(),
+        action,
+        explains: withCodes(open, "PG_DEGRADED", "PG_AVAILABILITY", "TOO_FEW_OSDS"),
+      },
+    ];
+  }
+  const isHeldUp = hasCode(symptoms, "OBJECT_UNFOUND", "PG_BACKFILL_FULL", "PG_RECOVERY_FULL");
+  const isPeering = isPeeringBriefly(situation) && !hasCode(symptoms, "LINK_BROKEN", "HOST_OUTSIDE_RACKS");
+  const isDegraded = hasCode(open, "PG_DEGRADED");
+  if (isHeldUp || !(isDegraded || isPeering)) return [];
+  const explains = withCodes(open, "PG_DEGRADED", ...(isPeering ? ["PG_AVAILABILITY"] : []));
+  if (situation.now - (situation.recoveryProgressAt ?? situation.now) >= stalledMinutes * 60_000) {
+    return [
+      {
+        id: "recovery",
+        code: "RECOVERY_STALLED",
+        title: `Some copies are missing, and Ceph has restored none of them for over ${stalledMinutes} minutes.`,
+        data: situation.data(),
+        action: {
+          text: "Restart the primary OSD of each stuck placement group with `microceph disk restart OSD`, one at a time. To list these groups, run:",
+          command: "ceph pg dump_stuck unclean",
+        },
+        explains,
+      },
+    ];
+  }
+  return [
+    {
+      id: "recovery",
+      code: "RECOVERING",
+      title: isDegraded
+        ? "Some copies are missing or out of date. This is normal after a disk or a host has come back."
+        : "Ceph is assigning some data to other disks, which delays requests for a few seconds. This is normal after a change of disks or zones.",
+      data: situation.data(),
+      automatic: isDegraded ? restoring(health) : null,
+      action: {
+        text: "No action is needed while data is moving. Keep all hosts running until the data has moved.",
+        command: null,
+      },
+      explains,
+    },
+  ];
+};
+
+/**
+ * The pools whose rule finds too few OSDs. Ceph reports placement groups some seconds late, so they can lack an OSD
+ * that has just started. A pool that is incomplete only for that reason is left out.
+ */
+function poolsWithoutPlaces({ snapshot, health }: Situation): PoolForecast[] {
+  if (snapshot === null) return [];
+  const hasOsdStartedSince = (health?.osds.up ?? 0) > snapshot.osds.filter(({ up }) => up).length;
+  if (hasOsdStartedSince) return [];
+  const short = snapshot.pools.filter(({ size, groups }) =>
+    groups.some(({ state, up }) => state !== "unknown" && up.filter((osd) => osd !== null).length < size),
+  );
+  const { pools } = evaluateNow({ ...snapshot, pools: short }, []);
+  return pools.filter(({ size, candidates }) => candidates.domains < size);
+}
+
+/** After OSDs have started, Ceph waits a minute before it reports undersized groups (mon_pg_stuck_threshold). */
+function isUndersizedUnreported({ groupStates, snapshot, stopped, symptoms }: Situation): boolean {
+  return (
+    stopped.length === 0 &&
+    !hasCode(symptoms, "PG_DEGRADED", "PG_AVAILABILITY") &&
+    snapshot?.osds.every(({ up }) => up) === true &&
+    groupStates.some((state) => state.includes("undersized"))
+  );
+}
+
+function byDaemon(symptoms: readonly Symptom[]): [string, Symptom[]][] {
+  return [...Map.groupBy(symptoms, ({ daemon }) => daemon)].flatMap(([daemon, group]) =>
+    daemon === undefined ? [] : [[daemon, group]],
+  );
+}

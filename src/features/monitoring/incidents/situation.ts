@@ -1,0 +1,79 @@
+import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import type { DataEffect, Incident } from "./contract.ts";
+import { dataEffect } from "./data-effect.ts";
+import type { DiskFacts, IncidentFacts } from "./facts.ts";
+import { type Symptom, symptomsOf } from "./symptoms.ts";
+
+/** The facts, and the conclusions that several rules need. */
+export interface Situation extends IncidentFacts {
+  readonly symptoms: readonly Symptom[];
+  /** The members that do not answer. */
+  readonly silent: readonly MemberStatus[];
+  /** The silent members whose Ceph daemons must be assumed to be down too. */
+  readonly down: readonly MemberStatus[];
+  /** The OSDs that do not serve. */
+  readonly stopped: readonly DiskFacts[];
+  /** The state of the data in the whole cluster; null without disks. It is computed on first use. */
+  readonly data: () => DataEffect | null;
+}
+
+/** An incident as a rule proposes it. The symptoms that it explains can raise its severity. */
+export interface Cause
+  extends Pick<Incident, "id" | "code" | "title" | "action">,
+    Partial<Omit<Incident, "id" | "code" | "title" | "action" | "symptoms">> {
+  readonly explains: readonly Symptom[];
+}
+
+/** `open` has the symptoms that no earlier rule explains. */
+export type Rule = (situation: Situation, open: readonly Symptom[]) => Cause[];
+
+/** Ceph marks the OSDs of a dead host down within this time (osd_heartbeat_grace and one heartbeat). */
+export const cephNoticesMs = 30_000;
+
+export function situationOf(facts: IncidentFacts): Situation {
+  const silent = facts.mesh.members.filter((member) => isSilent(member, facts));
+  const down = silent.filter((member) => !isCephRunningOn(member, facts));
+  const stopped = facts.disks.filter(({ node, map, process }) => {
+    if (map?.up === false || down.some(({ name }) => name === node)) return true;
+    return process !== null && process !== "running" && !silent.some(({ name }) => name === node);
+  });
+  const symptoms = symptomsOf(facts);
+  let effect: DataEffect | null | undefined;
+  const data = (): DataEffect | null => {
+    effect ??= dataEffect(facts, symptoms, stopped);
+    return effect;
+  };
+  return { ...facts, symptoms, silent, down, stopped, data };
+}
+
+/** A member is suspect after one lost packet, and while this daemon starts, so Ceph must confirm the suspicion. */
+function isSilent(member: MemberStatus, facts: IncidentFacts): boolean {
+  if (member.presence !== "suspect") return member.presence !== "alive";
+  return (member.voter && facts.mesh.lease.quorum === "lost") || daemonsUp(member, facts).includes(false);
+}
+
+/** Whether only microcephd is gone: Ceph has had the time to miss the member's daemons, and does not. */
+function isCephRunningOn(member: MemberStatus, facts: IncidentFacts): boolean {
+  const { health } = facts;
+  if (health === null || health.answers === false) return false;
+  const isConfirmed =
+    member.lastSeen === null || Date.parse(health.asOf) - Date.parse(member.lastSeen) >= cephNoticesMs;
+  if (!isConfirmed) return false;
+  // A monitor must answer to stay in quorum, but an OSD stays marked up until enough others report it.
+  if (member.services.includes("mon") && facts.quorum.length > 0) return facts.quorum.includes(member.handle);
+  const flags = [...health.checks.map(({ summary }) => summary), ...(facts.details.OSD_FLAGS ?? [])];
+  return !flags.some((line) => /\bnodown\b/.test(line)) && daemonsUp(member, facts).includes(true);
+}
+
+/** For each OSD and the monitor of a member, whether Ceph counts it as running. */
+function daemonsUp({ name, handle, services }: MemberStatus, { disks, quorum }: IncidentFacts): boolean[] {
+  return [
+    ...disks.flatMap(({ node, map }) => (node === name && map !== null ? [map.up] : [])),
+    ...(services.includes("mon") && quorum.length > 0 ? [quorum.includes(handle)] : []),
+  ];
+}
+
+/** The name of the member that Ceph knows by this handle. */
+export function nameOfHandle({ mesh }: Pick<IncidentFacts, "mesh">, handle: string): string {
+  return mesh.members.find((member) => member.handle === handle)?.name ?? handle;
+}

@@ -1,0 +1,38 @@
+import { naturally, serviceOrder } from "../../../cli/render/words.ts";
+import { headroomSummary } from "../../storage/capacity/headroom-text.ts";
+import type { StatusReport } from "./contract.ts";
+
+/** MicroCeph's `status`, byte for byte: charms and scripts read it. */
+export function deploymentSummary(report: StatusReport): string {
+  const lines = ["MicroCeph deployment summary:"];
+  for (const member of [...report.members].sort((a, b) => naturally(a.name, b.name))) {
+    const disks = report.disks.filter((disk) => disk.location === member.name).length;
+    const services = disks > 0 ? [...member.services, "osd"] : member.services;
+    lines.push(`- ${member.name} (${member.addresses[0] ?? ""})`);
+    lines.push(`  Services: ${serviceOrder(services).join(", ")}`);
+    lines.push(`  Disks: ${disks}`);
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+/**
+ * What MicroCeph's summary does not tell, in lines that its readers pass over: codes alone, because charms look for the
+ * names of hosts in the whole text, and a node that is spoken of need not be a member.
+ */
+export function healthSummary({ health, conditions, members, headroom }: StatusReport): string {
+  const codes = [
+    ...(health?.checks ?? []).map(({ code }) => code),
+    ...conditions.filter(({ severity }) => severity !== "info").map(({ code }) => code),
+  ];
+  const trouble = codes.length === 0 ? "" : ` (${[...new Set(codes)].join(", ")})`;
+  const away = members.filter(({ presence }) => presence !== "alive");
+  const isUnsupported = conditions.some(({ code }) => code === "VERSION_UNSUPPORTED");
+  return [
+    `Health: ${health?.status ?? "not known yet"}${trouble}\n`,
+    ...(headroom === undefined ? [] : [headroomSummary(headroom)]),
+    ...(away.length === 0
+      ? []
+      : [`Away: ${away.map(({ name, presence }) => `${name} (${presence})`).join(", ")}\n`]),
+    ...(isUnsupported ? ["Notice: VERSION_UNSUPPORTED\n"] : []),
+  ].join("");
+}

@@ -1,0 +1,138 @@
+import { deferredText, isDeferred } from "../../../control/monitors/origin.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { peerId } from "../../../ids/ids.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { configuredDisks } from "../../../node/member/cluster-report.ts";
+import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
+import { checkFormatSetting, formatSetting } from "../../../node/member/format-plan.ts";
+import { checkSetting } from "../../../node/member/losses.ts";
+import { formatOf } from "../../../node/member/member-format.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { meshStatusOf, waitingFor } from "../../../node/mesh-status.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { specOf } from "../../../node/services/placed-report.ts";
+import { shownHealth } from "../../../node/shown-health.ts";
+import { productVersion } from "../../../version/version.ts";
+import { protectionOf } from "../../protection/backup/protection.ts";
+import { headroomOf } from "../../storage/capacity/capacity-watch.ts";
+import { currentIncidents } from "../incidents/current.ts";
+import { statusConditions } from "./conditions.ts";
+import type { Readiness, Service } from "./contract.ts";
+import { statusEndpoints } from "./contract.ts";
+
+/** The time between two checks while a request waits for the node to become ready. An event ends the wait sooner. */
+const readyPollMs = 100;
+
+/** The cluster's status, its settings and its journal. */
+export const feature: Feature<typeof statusEndpoints> = {
+  endpoints: statusEndpoints,
+  conditions: statusConditions,
+  handlers: {
+    server: (_, { daemon }) => ({
+      name: daemon.settings.name,
+      version: productVersion,
+      cephVersion: daemon.versions.ceph || null,
+      api_version: "1.0",
+      api_extensions: ["mesh", "jobs", "events", "journal"],
+      state: daemon.membership.status().state,
+    }),
+    ready: async ({ timeout, storage }, { daemon, signal }) => {
+      const end = performance.now() + timeout * 1000;
+      const first = readiness(daemon);
+      for (;;) {
+        const now = readiness(daemon);
+        const isReady = now.ready && (now.storage || !storage);
+        const left = end - performance.now();
+        if (isReady || left <= 0 || now.waitingFor !== first.waitingFor) return now;
+        const event = daemon.events.next(signal, Math.min(left, readyPollMs));
+        await (daemon.cluster ? Promise.race([event, daemon.cluster.cephView.looked()]) : event);
+      }
+    },
+    status: (_, { daemon }) => {
+      const mesh = meshStatusOf(daemon);
+      const { cluster } = daemon;
+      const conditions = daemon.conditions(mesh);
+      // The health is read once, because it turns into NO_ANSWER as soon as a request to Ceph is overdue.
+      const health = cluster?.cephView.health ?? null;
+      const incidents = currentIncidents(daemon, mesh, conditions, health);
+      return {
+        ...mesh,
+        health: shownHealth(health, conditions, incidents),
+        ...headroomOf(daemon),
+        ...protectionOf(cluster?.document.view().services ?? {}),
+        disks: cluster === null ? [] : configuredDisks(cluster),
+        services: services(daemon, cluster),
+        conditions,
+        incidents,
+      };
+    },
+    health: (_, { daemon }) => ({ conditions: daemon.conditions(meshStatusOf(daemon)) }),
+    services: (_, { cluster, daemon }) => services(daemon, cluster),
+    settings: (_, { cluster }) => settingsOf(cluster),
+    setting: ({ key }, { cluster }) => {
+      const value = settingsOf(cluster)[key];
+      if (value === undefined)
+        throw new MicrocephError("NOT_FOUND", `the setting ${key} is not set`, {
+          hint: "Run `microceph mesh setting list` to see the settings that are set.",
+        });
+      return { key, value };
+    },
+    setSetting: async ({ key, value }, { cluster, signal }) => {
+      checkSetting(key, value);
+      if (key === formatSetting) checkFormatSetting(value, formatOf(cluster));
+      if (key === votersSetting) await limitVoters(cluster, value, signal);
+      else cluster.document.setSetting(key, value);
+      return { key, value };
+    },
+    resetSetting: async ({ key }, { cluster, signal }) => {
+      if (key === votersSetting) await limitVoters(cluster, null, signal);
+      else cluster.document.setSetting(key, null);
+      return settingsOf(cluster);
+    },
+    journal: ({ limit }, { cluster }) =>
+      cluster.journal
+        .entries()
+        .slice(-limit)
+        .map(({ id, number, kind, state, reason, agent, openedAt, closedAt }) => ({
+          id,
+          number,
+          kind,
+          state,
+          reason,
+          agent,
+          openedAt,
+          closedAt,
+        })),
+  },
+};
+
+function readiness(daemon: NodeContext): Readiness {
+  const { cluster, membership } = daemon;
+  if (isDeferred(cluster?.journal.entries() ?? [])) {
+    return { ready: false, storage: false, deferred: true, waitingFor: deferredText };
+  }
+  const ready = cluster?.cephView.answers ?? false;
+  return {
+    ready,
+    storage: ready && (cluster?.cephView.storageReady ?? false),
+    waitingFor: ready
+      ? null
+      : (waitingFor(daemon, membership.status()) ?? "Ceph's monitors do not answer yet"),
+  };
+}
+
+function services(daemon: NodeContext, cluster: KnowsMembers | null): Service[] {
+  const groupOf = (type: string, peer: string): string => {
+    const kind = daemon.kinds.services.find((one) => one.type === type);
+    const spec = kind === undefined || cluster === null ? null : specOf(cluster, kind);
+    return (spec && kind?.group?.(kind.configFor(spec, peerId(peer)))) ?? "";
+  };
+  return meshStatusOf(daemon).members.flatMap((member) =>
+    member.services.map((service) => ({
+      service,
+      location: member.name,
+      info: "",
+      group_id: groupOf(service, member.id),
+    })),
+  );
+}

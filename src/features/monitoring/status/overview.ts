@@ -1,0 +1,146 @@
+import type { CephHealth, Condition } from "../../../api/contract/health.ts";
+import type { Paint, Style } from "../../../cli/render/paint.ts";
+import { alignedTable, type Cell } from "../../../cli/render/table.ts";
+import { ago, bytes, counted, presenceText, serviceOrder } from "../../../cli/render/words.ts";
+import { admissionText, openAdmissionWarning } from "../../cluster/mesh/admission-text.ts";
+import { decisionsText, labelled, memberTable, quorumAlarm } from "../../cluster/mesh/status-text.ts";
+import { protectionRows } from "../../protection/backup/backup-text.ts";
+import { headroomRows } from "../../storage/capacity/headroom-text.ts";
+import { incidentLines } from "../incidents/incident-lines.ts";
+import { besidesIncidents } from "../incidents/incident-text.ts";
+import { isOnlySlow } from "../incidents/overdue.ts";
+import type { StatusReport } from "./contract.ts";
+import { recoveryText } from "./recovery-text.ts";
+
+const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {
+  HEALTH_OK: "green",
+  HEALTH_WARN: "yellow",
+  HEALTH_ERR: "red",
+};
+const severityStyles: Readonly<Record<Condition["severity"], Style>> = {
+  error: "red",
+  warning: "yellow",
+  info: "dim",
+};
+
+/** All others are red. */
+const stateStyles: Readonly<Record<string, Style>> = {
+  running: "green",
+  starting: "yellow",
+  removing: "yellow",
+};
+
+/** `microceph status` on a terminal: health first, then who and what carries it. */
+export function statusOverview(report: StatusReport, paint: Paint): string {
+  const isSlow = report.health !== null && isOnlySlow(report);
+  return [
+    quorumAlarm(report, paint),
+    heading(report, isSlow, paint),
+    incidentLines(isSlow ? [] : (report.incidents ?? []), paint),
+    notes(report, paint),
+    members(report, paint),
+    disks(report, paint),
+  ]
+    .filter((part) => part !== "")
+    .join("\n");
+}
+
+function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {
+  const { cluster, health, self } = report;
+  const rows: [string, string][] = [];
+  if (cluster) rows.push(["Cluster", paint("bold", cluster.name)]);
+  else rows.push(["Cluster", `${paint("yellow", "none yet")}: ${self.name} is ${self.state}`]);
+  if (isSlow) {
+    rows.push(["Health", paint("yellow", `unknown, because Ceph is slow to respond to ${self.name}`)]);
+    rows.push(["", "A busy node can cause this. If it lasts for a minute, run this command again."]);
+  } else if (health) {
+    rows.push([
+      "Health",
+      `${paint(healthStyles[health.status], health.status)}  ${paint("dim", `as of ${ago(health.asOf, report.asOf)}`)}`,
+    ]);
+    rows.push(["Ceph", cephText(health, report.monitors?.wanted ?? 0)]);
+    const { usedBytes, totalBytes } = health.usage;
+    rows.push(["Data", `${bytes(usedBytes, " ")} of ${bytes(totalBytes, " ")} used`]);
+    if (report.headroom) rows.push(...headroomRows(report.headroom, report.asOf));
+    if (health.recovery) rows.push(["Recovery", recoveryText(health.recovery)]);
+  } else if (cluster) {
+    rows.push(["Health", paint("yellow", "Ceph has not responded to this node yet")]);
+  }
+  rows.push(...protectionRows(report.backups ?? [], report.asOf));
+  if (cluster) {
+    rows.push(["Decisions", decisionsText(report, paint)]);
+    rows.push(["Admission", admissionText(cluster.admission, report.asOf)]);
+    if (cluster.admission.mode === "auto") {
+      rows.push(...openAdmissionWarning.map((line): [string, string] => ["", paint("yellow", line)]));
+    }
+  }
+  if (self.waitingFor !== null) rows.push(["Waiting", paint("yellow", self.waitingFor)]);
+  if (report.pending.length > 0) {
+    rows.push([
+      "Pending",
+      `${counted(report.pending.length, "node")}; see ${paint("bold", "microceph mesh status")}`,
+    ]);
+  }
+  return labelled(rows, paint);
+}
+
+/** @param wanted monitors: Ceph counts those in its map alone */
+function cephText(health: CephHealth, wanted: number): string {
+  const { monitors, osds } = health;
+  if (health.answers === false) {
+    return `no monitor responds; last known state: ${counted(osds.total, "OSD")} and ${counted(health.pools, "pool")}`;
+  }
+  return [
+    `${monitors.inQuorum} of ${counted(Math.max(monitors.total, wanted), "monitor")} in quorum`,
+    `${counted(osds.total, "OSD")}: ${osds.up} up, ${osds.in} in`,
+    counted(health.pools, "pool"),
+  ].join("; ");
+}
+
+/** Notices, and the symptoms of a daemon that is too old to report incidents. */
+function notes(report: StatusReport, paint: Paint): string {
+  const { incidents = [] } = report;
+  const ceph = besidesIncidents(report.health?.checks ?? [], incidents).map(({ code, severity, summary }) =>
+    note(severity === "HEALTH_ERR" ? "red" : "yellow", code, summary, paint),
+  );
+  const mesh = besidesIncidents(report.conditions, incidents).map(({ code, severity, text }) =>
+    note(severityStyles[severity], code, text, paint),
+  );
+  // Most are conditions, too.
+  const told = new Set(report.conditions.map(({ text }) => text));
+  const conflicts = report.conflicts
+    .filter(({ detail }) => !told.has(detail))
+    .map(({ kind, detail }) => note("yellow", kind, detail, paint));
+  return [...ceph, ...mesh, ...conflicts].join("");
+}
+
+function note(style: Style, code: string, text: string, paint: Paint): string {
+  return `  ${paint(style, code)}: ${text}\n`;
+}
+
+function members(report: StatusReport, paint: Paint): string {
+  return memberTable(report, ["NAME", "ADDRESS", "PRESENCE", "SERVICES", "DISKS"], paint, (member) => [
+    { text: member.name },
+    { text: member.addresses[0] ?? "" },
+    { text: presenceText(member), style: member.presence === "alive" ? "green" : "red" },
+    { text: serviceOrder(member.services).join(", ") },
+    { text: String(report.disks.filter((disk) => disk.location === member.name).length) },
+  ]);
+}
+
+function disks(report: StatusReport, paint: Paint): string {
+  if (report.disks.length === 0) {
+    return report.cluster
+      ? `No disks yet. Add one with \`microceph disk add PATH\`, or try a loop file: ${paint("bold", "microceph disk add loop,4G,1")}\n`
+      : "";
+  }
+  const troubled = report.disks.some(({ state = "running" }) => state !== "running");
+  const rows = [...report.disks]
+    .sort((a, b) => a.osd - b.osd)
+    .map(({ osd, location, state = "running", path }): Cell[] => [
+      ...[{ text: `osd.${osd}` }, { text: location }],
+      { text: troubled ? state : "", style: stateStyles[state] ?? "red" },
+      { text: path },
+    ]);
+  return `${paint("bold", "Disks")}\n${alignedTable(["OSD", "LOCATION", "STATE", "PATH"], rows, paint)}`;
+}

@@ -1,0 +1,84 @@
+import { join } from "node:path";
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { jsonIn } from "../../../ids/json.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { requireBackupDisk } from "./backup-disk.ts";
+import type { Credentials } from "./contract.ts";
+import { requirePrograms } from "./helper.ts";
+import type { Location } from "./location.ts";
+import { Repository, type Secrets, secrets } from "./repository.ts";
+
+const callTimeoutMs = 15_000;
+
+export interface NodeAccess {
+  readonly daemon: Pick<NodeContext, "settings" | "refresh">;
+  readonly signal: AbortSignal;
+}
+
+interface KeyStoreAccess {
+  readonly ceph: Pick<CephCommands, "secret" | "setSecret" | "removeSecret">;
+  readonly signal: AbortSignal;
+}
+
+const secretsKey = (id: string): string => `microceph/backup/${id}/credentials`;
+
+/** The value is encoded, because the monitors' client would parse JSON. */
+export function storeSecrets({ ceph, signal }: KeyStoreAccess, id: string, value: Secrets): Promise<void> {
+  const encoded = Buffer.from(JSON.stringify(value)).toString("base64");
+  return ceph.setSecret(secretsKey(id), encoded, { deadlineMs: callTimeoutMs, signal });
+}
+
+export function removeSecrets({ ceph, signal }: KeyStoreAccess, id: string): Promise<void> {
+  return ceph.removeSecret(secretsKey(id), { deadlineMs: callTimeoutMs, signal });
+}
+
+/** Throws BACKUP_PASSPHRASE_WRONG if the monitors have lost them. */
+export async function readSecrets({ ceph, signal }: KeyStoreAccess, id: string): Promise<Secrets> {
+  const encoded = await ceph.secret(secretsKey(id), { deadlineMs: callTimeoutMs, signal });
+  const stored = secrets.safeParse(jsonIn(Buffer.from(encoded ?? "", "base64").toString())).data;
+  if (stored !== undefined) return stored;
+  throw new MicrocephError(
+    "BACKUP_PASSPHRASE_WRONG",
+    "the monitors do not have the backup target's passphrase; enter it again with `microceph backup target add NAME URL`",
+  );
+}
+
+/** Without a key, restic would look for credentials elsewhere on the host and in the network. Throws USAGE. */
+export function checkCredentials({ kind }: Pick<Location, "kind">, given: Credentials): void {
+  const refuse = (text: string): never => {
+    throw new MicrocephError("USAGE", text);
+  };
+  if (kind === "s3" && (given.access_key === undefined || given.secret_key === undefined))
+    refuse("S3 needs --access-key and a secret key");
+  if (kind !== "s3" && (given.access_key ?? given.secret_key ?? given.region) !== undefined)
+    refuse("--access-key, --secret-key-file and --region apply only to S3");
+  if (kind === "sftp" && !given.ssh_key?.includes("PRIVATE KEY-----"))
+    refuse("SFTP needs --ssh-key-file with a private key that has no passphrase");
+  if (kind !== "sftp" && given.ssh_key !== undefined) refuse("--ssh-key-file applies only to SFTP");
+}
+
+/** restic's name for this cluster. A rebuilt cluster has another one, and never deletes its predecessor's backups. */
+export function hostOf({ options }: Pick<MemberContext, "options">): string {
+  return `microceph-${options.cluster.id.slice(-8)}`;
+}
+
+/** Throws MISSING_PROGRAM. */
+export async function useRepository<T>(
+  { daemon, signal }: NodeAccess,
+  access: { location: Pick<Location, "kind" | "url">; secrets: Secrets; limitBytes?: number | null },
+  work: (repository: Repository) => Promise<T>,
+): Promise<T> {
+  await requirePrograms(access.location, { name: daemon.settings.name, isSnap: daemon.refresh !== null });
+  return Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal }, work);
+}
+
+/** See `requireBackupDisk`. A server has no disk to check. */
+export async function requireDiskOf(
+  { daemon: { settings } }: NodeAccess,
+  { kind, url }: Pick<Location, "kind" | "url">,
+): Promise<() => Promise<void>> {
+  if (kind !== "directory") return async () => undefined;
+  return requireBackupDisk(url, { name: settings.name, stateDirectory: settings.stateDir });
+}

@@ -1,0 +1,156 @@
+import type { Table } from "../../../cli/render/table.ts";
+import { ago, bytes, counted, duration, moment } from "../../../cli/render/words.ts";
+import type {
+  BackupContents,
+  BackupResult,
+  BackupRow,
+  BackupTarget,
+  PassphraseResult,
+  RestoreResult,
+  ShareProtection,
+  VerifyResult,
+} from "./contract.ts";
+
+const utc = (time: string): string => `${moment(time).slice(0, 16)} UTC`;
+const size = (count: number): string => bytes(count, " ");
+
+function outcomeText(outcome: BackupTarget["last_backup"]): string {
+  return outcome === null ? "never" : `${outcome.error === null ? "" : "FAILED "}${utc(outcome.at)}`;
+}
+
+/** A successful backup is shown with the time at which it began, as in `backup list`. */
+function lastBackupOf({
+  last_backup: last,
+  last_success_at: began,
+}: BackupTarget): BackupTarget["last_backup"] {
+  return last?.error === null && began !== null ? { at: began, error: null } : last;
+}
+
+function nextText({ running, next_backup_at: next, node, node_offline }: BackupTarget): string {
+  if (node_offline) return `waiting for ${node}, which is offline`;
+  if (running !== null) return running.operation === "backup" ? "running now" : "being checked now";
+  return next === null ? "not scheduled" : utc(next);
+}
+
+export function targetTable(targets: readonly BackupTarget[]): Table {
+  return {
+    header: ["NAME", "URL", "MEMBER", "LAST BACKUP", "LAST CHECK", "NEXT BACKUP"],
+    rows: targets.map((one) => [
+      one.name,
+      one.url,
+      one.node,
+      outcomeText(lastBackupOf(one)),
+      outcomeText(one.last_verify),
+      nextText(one),
+    ]),
+  };
+}
+
+export function planText(target: BackupTarget): string {
+  const { name, url, node, plan, running } = target;
+  const every = (seconds: number | null): string =>
+    seconds === null ? "only on request" : `every ${duration(seconds * 1000)}`;
+  const withError = (outcome: BackupTarget["last_backup"]): string =>
+    outcomeText(outcome) + (outcome?.error == null ? "" : `: ${outcome.error}`);
+  const at = plan.every_seconds === null ? "" : `, starting at ${plan.at} local time`;
+  const follow =
+    running === null
+      ? ""
+      : `; to attach to this job and see its progress, run \`microceph backup ${running.operation === "backup" ? "run" : "verify"} ${name}\``;
+  const rows = [
+    ["Target", `${name}: ${url} (backups run on ${node})`],
+    ["Contents", `everything${plan.exclude.length === 0 ? "" : ` except ${plan.exclude.join(", ")}`}`],
+    ["Schedule", every(plan.every_seconds) + at],
+    ["Keep", plan.keep],
+    ["Limit", plan.limit_bytes === null ? "none" : `${size(plan.limit_bytes)}/s`],
+    ["Check", every(plan.verify_every_seconds)],
+    ["Last backup", withError(lastBackupOf(target))],
+    ["Last check", withError(target.last_verify)],
+    ["Next backup", nextText(target) + follow],
+  ];
+  return rows.map(([label = "", text]) => `${label.padEnd(13)}${text}\n`).join("");
+}
+
+export function addedText(target: BackupTarget & { readonly created: boolean }): string {
+  const found = target.created
+    ? "Created the repository. Keep its passphrase outside this cluster: without it, nobody can restore the backup."
+    : "Opened the existing repository.";
+  return `${found}\n\n${planText(target)}\nTo back up now, run: microceph backup run ${target.name}\n`;
+}
+
+export function passphraseText({ other_keys: others }: PassphraseResult): string {
+  const replaced = "The repository now uses the new passphrase. Keep that passphrase outside this cluster.\n";
+  if (others.length === 0) return `${replaced}No other passphrase opens the repository.\n`;
+  return `${replaced}The repository also has keys that this cluster does not use: ${others.join(", ")}. If you did not add them, remove each with \`restic key remove ID\`.\n`;
+}
+
+export function backupTable(backups: readonly BackupRow[]): Table {
+  return {
+    header: ["ID", "TIME (UTC)", "CLUSTER", "STATE"],
+    rows: backups.map(({ id, at, cluster, complete }) => [
+      id,
+      moment(at),
+      cluster,
+      complete ? "complete" : "INCOMPLETE",
+    ]),
+  };
+}
+
+export function contentsTable({ sources, failures }: BackupContents): Table {
+  const noteOf = (name: string): string | undefined => {
+    const error = failures.find(({ source }) => source === name)?.error;
+    return error && `FAILED: ${error}`;
+  };
+  const missing = failures.filter((one) => !sources.some(({ source }) => source === one.source));
+  return {
+    header: ["SOURCE", "READ AT (UTC)", "SIZE", "RESTIC SNAPSHOT", "NOTE"],
+    rows: [
+      ...sources.map(({ source, at, bytes: count, snapshot, removed }) => [
+        source,
+        moment(at),
+        size(count),
+        snapshot,
+        noteOf(source) ?? (removed ? "no longer backed up, because it was deleted or excluded" : ""),
+      ]),
+      ...missing.map(({ source }) => [source, "", "", "", noteOf(source) ?? ""]),
+    ],
+  };
+}
+
+export function backedUpText({ id, sources, bytes: total, added_bytes: added }: BackupResult): string {
+  return `Stored the backup ${id}: ${counted(sources, "source")} with ${size(total)}, of which ${size(added)} was new.\n`;
+}
+
+export function verifiedText({ id, samples, read }: VerifyResult): string {
+  const part = read === "all" ? "all stored data" : `${read} of the stored data`;
+  return `No errors were found. The check read ${part}, and restored and compared ${counted(samples, "sample")} of the backup ${id}.\n`;
+}
+
+export function restoredText({ id, at, restored, skipped }: RestoreResult): string {
+  const lines = [
+    `${restored.length === 0 ? "Nothing was restored" : "Restored"} from the backup ${id} of ${utc(at)}:`,
+    ...restored.map(({ source, to }) => `  ${source}${to === source ? "" : ` to ${to}`}`),
+    ...skipped.map(({ source, reason }) => `  Note on ${source}: ${reason}.`),
+  ];
+  if (skipped.some(({ reason }) => reason.includes("already")))
+    lines.push(
+      "Existing data is never overwritten. To restore a copy next to the existing data, run `microceph backup restore SOURCE` without --as.",
+    );
+  return `${lines.join("\n")}\n`;
+}
+
+/** The line of `status` for scripts. It names no share, because MicroCeph's clients search the output for host names. */
+export function protectionSummary(shares: readonly ShareProtection[], asOf: string): string {
+  if (shares.length === 0) return "";
+  const times = shares.flatMap(({ protected_at: at }) => at ?? []).sort();
+  const oldest = times[0] === undefined ? "" : ` (oldest: ${ago(times[0], asOf)})`;
+  return `Backed up: ${times.length} of ${counted(shares.length, "share")}${oldest}\n`;
+}
+
+/** The rows of `status` that say when each share was last backed up. */
+export function protectionRows(shares: readonly ShareProtection[], asOf: string): [string, string][] {
+  return shares.map(({ share, protected_at: at }, index) => [
+    index === 0 ? "Backup" : "",
+    `${share}: ${at === null ? "not backed up" : `backed up ${ago(at, asOf)}`}`,
+  ]);
+}

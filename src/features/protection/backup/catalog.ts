@@ -1,0 +1,158 @@
+import { z } from "zod";
+import { time } from "../../../api/contract/shape.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { jsonIn } from "../../../ids/json.ts";
+import { fileSystemName } from "../../access/shares/names.ts";
+import { shareSettings } from "../../access/shares/share-schema.ts";
+import { account } from "../../access/users/accounts.ts";
+import { type SourceFailure, sourceFailure } from "./contract.ts";
+import type { Repository } from "./repository.ts";
+import { beganAt, catalogsOf, type Snapshot } from "./retention.ts";
+
+// A backup is one restic snapshot for each source, and a last one with the catalog. The catalog names the snapshots that
+// restic finished without any error, and describes how to create each source again. Data that no catalog names does not
+// count as backed up.
+
+export const catalogFile = "catalog.json";
+
+/** An S3 user as `radosgw-admin metadata get` prints it, with its keys. */
+const s3UserRecord = z.object({ name: z.string(), metadata: z.json() });
+export type S3UserRecord = z.output<typeof s3UserRecord>;
+
+const definition = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("share"), settings: shareSettings }),
+  z.object({ kind: z.literal("fs"), name: fileSystemName }),
+  z.object({ kind: z.literal("image"), pool: z.string(), namespace: z.string(), name: z.string() }),
+  z.object({
+    kind: z.literal("bucket"),
+    name: z.string(),
+    tenant: z.string(),
+    owner: s3UserRecord,
+    versioning: z.boolean(),
+    quotaBytes: z.number().nullable(),
+    quotaObjects: z.number().nullable(),
+  }),
+  z.object({ kind: z.literal("cluster") }),
+]);
+export type Definition = z.output<typeof definition>;
+export type DefinitionOf<Kind extends Definition["kind"]> = Extract<Definition, { kind: Kind }>;
+
+/** The checksum of the beginning of a file, as it was read from the source without restic. */
+export const sample = z.object({ path: z.string().startsWith("/"), bytes: z.int(), sha256: z.string() });
+export type Sample = z.output<typeof sample>;
+
+export const entry = z.object({
+  source: z.string(),
+  definition,
+  at: time,
+  snapshot: z.string().regex(/^[0-9a-f]{8}$/),
+  /** The snapshot's identity tag. */
+  identity: z.string().exactOptional(),
+  /** The file or directory in the snapshot. */
+  path: z.string().regex(/^\/\w[\w.-]*$/),
+  bytes: z.number(),
+  samples: z.array(sample),
+  /** True once the source has been deleted or excluded. Its last copy is kept. */
+  removed: z.boolean(),
+});
+export type Entry = z.output<typeof entry>;
+
+const userRecord = z.object({ account, hash: z.string() });
+export type UserRecord = z.output<typeof userRecord>;
+
+const catalog = z.object({
+  v: z.literal(1),
+  cluster: z.string(),
+  at: time,
+  users: z.array(userRecord),
+  s3Users: z.array(s3UserRecord),
+  entries: z.array(entry),
+  failures: z.array(sourceFailure),
+});
+export type Catalog = z.output<typeof catalog>;
+
+/** Throws BACKUP_DAMAGED. */
+export async function readCatalog(repository: Pick<Repository, "read">, id: string): Promise<Catalog> {
+  const parsed = catalog.safeParse(jsonIn(await repository.read(["dump", id, `/${catalogFile}`]))).data;
+  if (parsed !== undefined) return parsed;
+  throw new MicrocephError(
+    "BACKUP_DAMAGED",
+    `the catalog of the backup ${id} is invalid, or was written by a later version of MicroCeph Mesh`,
+  );
+}
+
+/**
+ * The present ID of an entry's snapshot; undefined if the snapshot is gone. If it differs from the ID in the entry,
+ * restic has copied or repaired the snapshot, and a repair leaves out damaged data.
+ */
+export function currentSnapshotId(
+  { snapshot, identity }: Pick<Entry, "snapshot" | "identity">,
+  snapshots: readonly Snapshot[],
+): string | undefined {
+  if (snapshots.some(({ id }) => id === snapshot)) return snapshot;
+  return snapshots.find((one) => identity !== undefined && one.tags.includes(identity))?.id;
+}
+
+/** The catalog with the present IDs of its snapshots. */
+export function withCurrentIds(stored: Catalog, snapshots: readonly Snapshot[]): Catalog {
+  const entries = stored.entries.map((one) => ({
+    ...one,
+    snapshot: currentSnapshotId(one, snapshots) ?? one.snapshot,
+  }));
+  return { ...stored, entries };
+}
+
+/** Whether a source matches a pattern, in which a final `*` stands for any text. */
+export function matches(source: string, pattern: string): boolean {
+  return pattern.endsWith("*") ? source.startsWith(pattern.slice(0, -1)) : source === pattern;
+}
+
+/** The entries of an earlier catalog that a new one has to repeat, because their sources failed or are gone. */
+export function carriedEntries(
+  previous: readonly Entry[],
+  now: {
+    readonly saved: readonly Pick<Entry, "source">[];
+    readonly failures: readonly SourceFailure[];
+    readonly snapshots: readonly Snapshot[];
+  },
+): Entry[] {
+  return previous
+    .filter(({ source }) => !now.saved.some((one) => one.source === source))
+    .filter((one) => currentSnapshotId(one, now.snapshots) !== undefined)
+    .map((one) => ({ ...one, removed: !now.failures.some(({ source }) => matches(one.source, source)) }));
+}
+
+/**
+ * The backup to restore from. A cluster that is being rebuilt may already have stored backups of its empty self, so a
+ * choice between clusters is left to the user. Throws NOT_FOUND, USAGE.
+ */
+export function chooseBackup(
+  snapshots: readonly Snapshot[],
+  wanted: { readonly id: string | undefined; readonly ownHost: string; readonly isEverything: boolean },
+): Snapshot {
+  const catalogs = catalogsOf(snapshots);
+  const newest = [...Map.groupBy(catalogs, ({ host }) => host).values()].flatMap((group) =>
+    group.slice(0, 1),
+  );
+  const own = newest.find(({ host }) => host === wanted.ownHost);
+  if (wanted.id === undefined && newest.length > 1) {
+    if (own !== undefined && !wanted.isEverything) return own;
+    const choices = newest.map(
+      (one) =>
+        `${one.id} (${one.host === wanted.ownHost ? "this cluster" : one.host}, ${beganAt(one).slice(0, 16).replace("T", " ")} UTC)`,
+    );
+    throw new MicrocephError(
+      "USAGE",
+      `the repository has backups of several clusters; choose one with --backup. The newest are ${choices.join(" and ")}`,
+    );
+  }
+  const found = catalogs.find(({ id }) => wanted.id === undefined || id === wanted.id);
+  if (found !== undefined) return found;
+  throw new MicrocephError(
+    "NOT_FOUND",
+    `the repository has no backup${wanted.id ? ` ${wanted.id}` : " yet"}`,
+    {
+      hint: "Run `microceph backup list` to see the backups.",
+    },
+  );
+}

@@ -1,0 +1,193 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { parseDuration } from "../../../cli/duration.ts";
+import type { Session } from "../../../cli/session.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { byteSize } from "../../../ids/byte-size.ts";
+import { askCredentials, askNewPassphrase, withCredentialOptions } from "./ask-credentials.ts";
+import {
+  addedText,
+  backedUpText,
+  backupTable,
+  contentsTable,
+  passphraseText,
+  planText,
+  restoredText,
+  targetTable,
+  verifiedText,
+} from "./backup-text.ts";
+
+const targetHelp = "backup target (default: the only one)";
+const sourceHelp = "share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME; a trailing * is a wildcard";
+
+export const commands: CliCommand[] = [
+  command("backup", "Back up shares, file systems, images and buckets to a location outside the cluster"),
+  command("backup target", "Manage backup targets: the disks and servers that store backups"),
+
+  withCredentialOptions(
+    command("backup target add", "Add a backup target, and schedule a backup to it every night")
+      .argument("<name>", "name of the backup target, such as usb or cloud")
+      .argument(
+        "<url>",
+        "directory on a mounted disk of this member, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET",
+      ),
+  ).run(async ({ client, print, io }, name, url, options) =>
+    print(client.addBackupTarget({ name, url, ...(await askCredentials(io, options, true)) }), addedText),
+  ),
+
+  command("backup target list", "List the backup targets and their last results")
+    .alias("ls")
+    .list(({ client, print }) => print(client.backupTargets(), targetTable)),
+
+  command(
+    "backup target remove",
+    "Stop using a backup target, and delete its stored passphrase; the backups are kept",
+  )
+    .argument("<name>", "backup target to remove")
+    .run(({ client, print }, name) =>
+      print(
+        client.removeBackupTarget({ name }),
+        (removed) =>
+          `Removed the backup target ${removed.name}. Its backups are kept. To restore from them, you need the passphrase.\n`,
+      ),
+    ),
+
+  command("backup target set-passphrase", "Replace the passphrase of a backup target's repository")
+    .argument("[name]", targetHelp)
+    .option("--passphrase-file <file>", "file with the new passphrase (default: ask)")
+    .run(async (session, given, { passphraseFile }) => {
+      const name = await chosenTarget(session, given);
+      const passphrase = await askNewPassphrase(session.io, passphraseFile);
+      await session.printResult(session.client.setBackupPassphrase({ name, passphrase }), passphraseText);
+    }),
+
+  command(
+    "backup plan",
+    "Show or change the schedule, retention and contents of the backups in a backup target",
+  )
+    .argument("[name]", targetHelp)
+    .option("--every <duration>", "time between backups, such as 6h or 1d, or 'off'", secondsOrOff)
+    .option("--at <time>", "local time of day at which a backup starts, such as 02:00")
+    .option(
+      "--keep <rule>",
+      "number of hourly, daily, weekly, monthly and yearly backups to keep, such as 24h,7d,4w,12mo,2y",
+    )
+    .option("--limit <size>", "bandwidth limit in bytes per second, such as 2M, or 'none'", bytesOrNone)
+    .preset(
+      "--exclude <source>",
+      `source to leave out: ${sourceHelp}. The source 'cluster' stands for the cluster's keys and settings. Repeat the option for several sources. The given sources replace the current list of exclusions, and 'none' clears the list`,
+      append,
+      [],
+    )
+    .option("--verify-every <duration>", "time between integrity checks, such as 7d, or 'off'", secondsOrOff)
+    .run(async (session, given, { every, at, keep, limit, exclude, verifyEvery }) => {
+      const change = {
+        every_seconds: zeroAsNull(every),
+        at,
+        keep,
+        limit_bytes: zeroAsNull(limit),
+        exclude: exclude.length === 0 ? undefined : exclude.filter((one) => one !== "none").map(sourceName),
+        verify_every_seconds: zeroAsNull(verifyEvery),
+      };
+      const name = await chosenTarget(session, given);
+      await session.print(session.client.setBackupPlan({ name, ...change }), planText);
+    }),
+
+  command("backup run", "Back up now, or show the progress of the backup that is running")
+    .argument("[name]", targetHelp)
+    .run(async (session, given) =>
+      session.printResult(
+        session.client.runBackup({ name: await chosenTarget(session, given) }),
+        backedUpText,
+      ),
+    ),
+
+  command("backup list", "List the backups in a backup target, or what one backup contains")
+    .alias("ls")
+    .argument("[name]", targetHelp)
+    .option("--backup <id>", "show what this backup contains")
+    .list(async (session, given, { backup: id }) => {
+      const { client, print } = session;
+      const name = await chosenTarget(session, given);
+      if (id === undefined) await print(client.backups({ name }), backupTable);
+      else await print(client.backupContents({ name, id }), contentsTable);
+    }),
+
+  command(
+    "backup verify",
+    "Check the integrity of a backup target, and test-restore samples of its newest backup",
+  )
+    .argument("[name]", targetHelp)
+    .option("--all", "read all stored data instead of a tenth")
+    .run(async (session, given, { all }) =>
+      session.printResult(
+        session.client.verifyBackup({ name: await chosenTarget(session, given), all }),
+        verifiedText,
+      ),
+    ),
+
+  withCredentialOptions(
+    command("backup restore", "Restore from a backup; existing data is never overwritten")
+      .argument(
+        "[source...]",
+        `${sourceHelp} (default: all data and users that are missing from the cluster)`,
+      )
+      .option(
+        "--from <target>",
+        "name of a backup target, or the URL of a repository (default: the backup target, if there is exactly one)",
+      )
+      .option("--backup <id>", "backup to restore from (default: the newest)")
+      .option("--path <path>", "restore only this file or directory of a share or file system")
+      .option("--as <name>", "restore the source under this new name"),
+  ).run(async (session, sources, options) => {
+    const { client, io } = session;
+    const { from, backup: id, path, as } = options;
+    const selection = { id, sources: sources.map(sourceName), path, as };
+    const job = /[/:]/.test(from ?? "")
+      ? client.restoreRepository({
+          url: from ?? "",
+          ...(await askCredentials(io, options, false)),
+          ...selection,
+        })
+      : client.restoreBackup({ name: await chosenTarget(session, from), ...selection });
+    await session.printResult(job, restoredText);
+  }),
+];
+
+/** Throws NOT_FOUND, USAGE. */
+async function chosenTarget({ client }: Session, given: string | undefined): Promise<string> {
+  if (given !== undefined) return given;
+  const names = (await client.backupTargets()).map(({ name }) => name);
+  if (names.length > 1)
+    throw new MicrocephError(
+      "USAGE",
+      `there are several backup targets; specify one of them: ${names.join(", ")}`,
+    );
+  if (names[0] !== undefined) return names[0];
+  throw new MicrocephError("NOT_FOUND", "there is no backup target yet", {
+    hint: "Add one with `microceph backup target add NAME URL`. To restore on a new cluster, run `microceph backup restore --from URL`.",
+  });
+}
+
+/** A plain name means a share, as it does for snapshots. */
+function sourceName(text: string): string {
+  return text.includes(":") || text === "cluster" ? text.normalize("NFC") : `share:${text.normalize("NFC")}`;
+}
+
+function append(value: string, before: readonly string[]): string[] {
+  return [...before, value];
+}
+
+// Commander would replace null, so 0 stands for "off" and "none" until the request is built.
+function zeroAsNull(value: number | undefined): number | null | undefined {
+  return value === 0 ? null : value;
+}
+
+function secondsOrOff(text: string): number {
+  return text === "off" ? 0 : parseDuration(text);
+}
+
+function bytesOrNone(text: string): number {
+  const bytes = text === "none" ? 0 : byteSize(text.replace(/\/s$/, ""));
+  if (bytes !== undefined) return bytes;
+  throw new MicrocephError("USAGE", `--limit takes a size such as 500K or 2M, not "${text.slice(0, 40)}"`);
+}

@@ -1,0 +1,211 @@
+import { z } from "zod";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { flag, type Shape, time } from "../../../api/contract/shape.ts";
+import { keepRule } from "./retention.ts";
+
+export const targetName = z
+  .string()
+  .regex(
+    /^[a-z][a-z0-9-]{0,31}$/,
+    "must be at most 32 lowercase letters, digits or '-', starting with a letter",
+  );
+
+const sourceRule = "must be share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME";
+const sourcePattern = /^(?:(?:share|fs|bucket):[^\p{Cc}]+|image:[^\p{Cc}]*(?:\/[^\p{Cc}]+|\*)|cluster)$/u;
+const sourceName = z.string().max(600).regex(sourcePattern, sourceRule);
+const backupId = z.string().regex(/^[0-9a-f]{8}$/, "must be an ID that `microceph backup list` shows");
+const oneLine = z.string().regex(/^[^\p{Cc}\p{Cs}]+$/u, "must not be empty or contain control characters");
+const interval = z.int().min(60, "must be at least one minute").max(31_622_400, "must be at most one year");
+
+export const backupPlan = z.object({
+  every_seconds: interval
+    .nullable()
+    .describe("time between two backups; null if backups run only on request"),
+  at: z
+    .string()
+    .regex(/^(?:[01]\d|2[0-3]):[0-5]\d$/, "must be a time of day such as 02:00")
+    .describe("time of day at which a backup starts, in the time zone of the member that runs the backups"),
+  keep: z.string().max(60).regex(keepRule.pattern, keepRule.text),
+  limit_bytes: z.int().min(1024, "must be at least 1 KiB").nullable().describe("bytes per second"),
+  exclude: z.array(sourceName).max(100).describe("sources that are left out; a trailing * is a wildcard"),
+  verify_every_seconds: interval
+    .nullable()
+    .describe("time between two integrity checks; null if checks run only on request"),
+});
+export type BackupPlan = Shape<typeof backupPlan>;
+
+export const outcome = z.object({ at: time, error: z.string().nullable() });
+export const operation = z.enum(["backup", "verify"]);
+export type Operation = z.output<typeof operation>;
+
+const backupTarget = z.object({
+  name: z.string(),
+  url: z.string(),
+  kind: z.enum(["directory", "sftp", "s3"]),
+  node: z.string().describe("the member that runs the backups"),
+  plan: backupPlan,
+  running: z.object({ operation, node: z.string(), job: z.string(), since: time }).nullable(),
+  node_offline: z
+    .boolean()
+    .optional()
+    .describe("true if the member that runs the backups is offline, so that no operation can run"),
+  next_backup_at: time.nullable(),
+  last_backup: outcome.nullable().describe("the last attempt"),
+  last_success_at: time.nullable().describe("when the last complete backup began"),
+  last_verify: outcome.nullable(),
+});
+export type BackupTarget = Shape<typeof backupTarget>;
+
+export const credentials = z.object({
+  passphrase: oneLine.max(1024),
+  access_key: oneLine.max(256).optional().describe("for S3"),
+  secret_key: oneLine.max(256).optional().describe("for S3"),
+  region: oneLine.max(64).optional().describe("for S3"),
+  ssh_key: z.string().max(16_384).optional().describe("for SFTP: a private key that has no passphrase"),
+});
+export type Credentials = Shape<typeof credentials>;
+const repositoryFields = {
+  url: oneLine
+    .max(1024)
+    .describe("/DIRECTORY of this member, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET"),
+  ...credentials.shape,
+};
+
+export const restoreSelection = z.object({
+  id: backupId.optional().describe("the backup (default: the newest)"),
+  sources: z
+    .array(sourceName)
+    .max(100)
+    .default([])
+    .describe("the sources to restore (default: everything that is missing from the cluster)"),
+  path: oneLine
+    .max(4096)
+    .optional()
+    .describe("restore only this file or directory of a share or file system"),
+  as: oneLine
+    .max(255)
+    .optional()
+    .describe("restore the source under this new name; requires exactly one source"),
+});
+export type RestoreSelection = Shape<typeof restoreSelection>;
+
+const backupRow = z.object({
+  id: z.string(),
+  at: time.describe("when the backup began"),
+  cluster: z.string(),
+  own: z.boolean().describe("false if another cluster made the backup"),
+  complete: z.boolean().describe("false if a source could not be backed up"),
+});
+export type BackupRow = Shape<typeof backupRow>;
+
+export const sourceFailure = z.object({ source: z.string(), error: z.string() });
+export type SourceFailure = z.output<typeof sourceFailure>;
+
+const backupContents = backupRow.pick({ id: true, at: true, cluster: true }).extend({
+  sources: z.array(
+    z.object({
+      source: z.string(),
+      at: time.describe(
+        "when the data was read; this is the time of an earlier backup if the source could not be backed up or no longer existed",
+      ),
+      bytes: z.number(),
+      removed: z.boolean().describe("true if the source had been deleted or excluded before this backup"),
+      snapshot: z.string().describe("restic's ID of the data"),
+    }),
+  ),
+  failures: z.array(sourceFailure),
+});
+export type BackupContents = Shape<typeof backupContents>;
+
+export const shareProtection = z.object({ share: z.string(), protected_at: time.nullable() });
+export type ShareProtection = Shape<typeof shareProtection>;
+
+export interface BackupResult {
+  readonly id: string;
+  readonly sources: number;
+  readonly bytes: number;
+  readonly added_bytes: number;
+}
+export interface VerifyResult {
+  readonly id: string;
+  readonly samples: number;
+  /** The part of the stored data that was read: `all`, or a fraction such as `1/10`. */
+  readonly read: string;
+}
+export interface PassphraseResult {
+  /** The IDs of the repository's keys that the cluster does not use. */
+  readonly other_keys: readonly string[];
+}
+export interface RestoreResult {
+  readonly id: string;
+  readonly at: string;
+  readonly restored: readonly { readonly source: string; readonly to: string }[];
+  readonly skipped: readonly { readonly source: string; readonly reason: string }[];
+}
+
+const targetParams = z.strictObject({ name: targetName });
+const origin = z
+  .enum(["user", "member", "schedule"])
+  .default("user")
+  .describe("set by a member that forwards the request, so that the request is never forwarded twice");
+export type Origin = z.output<typeof origin>;
+
+export const dataBackupEndpoints = {
+  backupTargets: {
+    summary: "The backup targets, with their plans and last results",
+    reply: z.array(backupTarget),
+  },
+  addBackupTarget: {
+    summary: "Add a backup target, and create a repository if the location has none",
+    body: z.strictObject({ name: targetName, ...repositoryFields }),
+    reply: backupTarget.extend({ created: z.boolean().describe("false if the repository existed") }),
+  },
+  removeBackupTarget: {
+    summary: "Stop using a backup target and delete its credentials; the backups are kept",
+    params: targetParams,
+    reply: z.object({ name: z.string() }),
+  },
+  setBackupPlan: {
+    summary: "Change the plan of a backup target; omitted fields are unchanged",
+    params: targetParams,
+    body: z.strictObject(backupPlan.partial().shape),
+    reply: backupTarget,
+  },
+  setBackupPassphrase: {
+    summary: "Replace the passphrase of a backup target's repository; the job's result: {other_keys}",
+    params: targetParams,
+    body: z.strictObject({ passphrase: credentials.shape.passphrase, origin }),
+  },
+  runBackup: {
+    summary: "Back up to a target now; the job's result: {id, sources, bytes, added_bytes}",
+    params: targetParams,
+    body: z.strictObject({ origin }),
+  },
+  verifyBackup: {
+    summary:
+      "Check the integrity of a backup target, and test-restore samples; the job's result: {id, samples, read}",
+    params: targetParams,
+    body: z.strictObject({ all: flag("read all stored data instead of a tenth"), origin }),
+  },
+  backups: {
+    summary: "The backups in a backup target, newest first",
+    params: targetParams,
+    reply: z.array(backupRow),
+  },
+  backupContents: {
+    summary: "What one backup contains",
+    params: targetParams.extend({ id: backupId }),
+    reply: backupContents,
+  },
+  restoreBackup: {
+    summary:
+      "Restore from a backup target without overwriting anything; the job's result: {id, at, restored, skipped}",
+    params: targetParams,
+    body: z.strictObject({ ...restoreSelection.shape, origin }),
+  },
+  restoreRepository: {
+    summary:
+      "Restore from a repository that has not been added as a backup target; the job's result: {id, at, restored, skipped}",
+    body: z.strictObject({ ...repositoryFields, ...restoreSelection.shape }),
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,55 @@
+import type { Feature } from "../../../node/feature.ts";
+import { restoringEntry } from "./active-restores.ts";
+import { dataBackupEndpoints } from "./contract.ts";
+import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
+import { BackupTurns } from "./operations.ts";
+import { passphraseJob } from "./passphrase.ts";
+import { probeTargets } from "./probe.ts";
+import { restoredEntry } from "./protection.ts";
+import { relayJob } from "./relay.ts";
+import {
+  listBackups,
+  showBackup,
+  startOperation,
+  startPassphraseChange,
+  startRestore,
+  startRestoreFromUrl,
+} from "./requests.ts";
+import { reconcileBackups } from "./runner.ts";
+import { backupConditions } from "./schedule.ts";
+import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./stored-targets.ts";
+import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from "./targets.ts";
+
+/** Backups of the cluster's data to a place outside the cluster, by restic. */
+export const feature: Feature<typeof dataBackupEndpoints> = {
+  endpoints: dataBackupEndpoints,
+  entries: [settingsEntry, runnerEntry, stateEntry, removedEntry, restoringEntry, restoredEntry],
+  jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
+  resident: BackupTurns,
+  upkeep: (member) => [...reconcileBackups(member), ...probeTargets(member)],
+  conditions: (node) => {
+    const { cluster } = node;
+    if (cluster === null) return [];
+    return targetsIn(cluster).flatMap((target) =>
+      backupConditions(target, node.now(), offlineRunner(cluster, target)),
+    );
+  },
+  handlers: {
+    backupTargets: (_, { cluster, daemon }) =>
+      targetsIn(cluster).map((one) => targetRow(cluster, one, daemon.now())),
+    addBackupTarget: addTarget,
+    removeBackupTarget: async ({ name }, call) => {
+      await removeTarget(name, call);
+      return { name };
+    },
+    setBackupPlan: ({ name, ...change }, { cluster, daemon }) =>
+      targetRow(cluster, changePlan(cluster, name, change), daemon.now()),
+    setBackupPassphrase: startPassphraseChange,
+    runBackup: (request, call) => startOperation("backup", request, call),
+    verifyBackup: (request, call) => startOperation("verify", request, call),
+    backups: ({ name }, call) => listBackups(name, call),
+    backupContents: ({ name, id }, call) => showBackup(name, id, call),
+    restoreBackup: startRestore,
+    restoreRepository: startRestoreFromUrl,
+  },
+};

@@ -1,0 +1,171 @@
+import { basename, dirname } from "node:path/posix";
+import { mountedCommand, mountPoint } from "../../../ceph/command/cephfs-mount.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { CephWork } from "../../../node/define-job.ts";
+import { checkServable, refuseOtherShare } from "../../access/shares/checks.ts";
+import { refuseExposure } from "../../access/shares/guards.ts";
+import { createShareJob, ensureFileSystem } from "../../access/shares/jobs.ts";
+import { shareName } from "../../access/shares/names.ts";
+import { type Share, shareSettings } from "../../access/shares/share-schema.ts";
+import { findShare } from "../../access/shares/stored-shares.ts";
+import { ensureSubvolume, readSubvolume } from "../../access/shares/subvolumes.ts";
+import { accountsOf } from "../../access/users/accounts.ts";
+import { writableBytes } from "../snapshots/restore-space.ts";
+import { type FileSource, filesIn, type SnapshotNode, shareSource } from "../snapshots/sources.ts";
+import { snapshotStore } from "../snapshots/store.ts";
+import { type DefinitionOf, type Sample, sample } from "./catalog.ts";
+import { helperCommand } from "./helper.ts";
+import type { BackupSource } from "./make-backup.ts";
+import { restoreFiles } from "./restore-files.ts";
+import type { Outcome, Restoring } from "./restoring.ts";
+import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
+
+/** restic's patterns treat these characters as syntax. */
+function literalPattern(path: string): string {
+  return path.replace(/[\\*?[]/g, "\\$&");
+}
+
+function fileSystemSource(name: string): FileSource {
+  return { kind: "files", target: { kind: "fs", name }, fs: name, root: "/", live: ".", naming: "exact" };
+}
+
+function saveFiles(
+  node: SnapshotNode,
+  files: FileSource,
+  excluded: readonly string[],
+  owner: SnapshotOwner,
+): BackupSource["save"] {
+  const mounted = mountPoint(node.deps.paths);
+  const path = `/${basename(mounted)}`;
+  const patterns = [...excluded.map(literalPattern), ".microceph-restore-*"];
+  return ({ repository, restic, onMessage }) =>
+    withSnapshot(snapshotStore(node, files), owner, async (snapshot) => {
+      // Naming the directory itself also stores its owner and attributes, and works if it is empty.
+      const argv = [
+        ...restic,
+        ...patterns.map((one) => `--exclude=${literalPattern(mounted)}/${one}`),
+        `..${path}`,
+      ];
+      const samples: Sample[] = [];
+      await repository.run(
+        helperCommand("save-files", { restic: argv, root: path, excluded: [...excluded] }),
+        {
+          mount: (command) =>
+            mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
+          onMessage: (message) => {
+            const taken = message.message_type === "sample" ? sample.safeParse(message).data : undefined;
+            if (taken === undefined) onMessage(message);
+            else samples.push(taken);
+          },
+        },
+      );
+      return { path, samples };
+    });
+}
+
+export function shareBackup(node: SnapshotNode, share: Share, owner: SnapshotOwner): BackupSource {
+  return {
+    source: `share:${share.name}`,
+    definition: { kind: "share", settings: shareSettings.parse(share) },
+    save: saveFiles(node, shareSource(share), [], owner),
+  };
+}
+
+/** The files of a file system, except those of its shares, which are sources of their own. */
+export function fileSystemBackup(
+  node: SnapshotNode,
+  name: string,
+  shares: readonly Share[],
+  owner: SnapshotOwner,
+): BackupSource {
+  const excluded = shares.filter(({ fs }) => fs === name).map(({ path }) => dirname(path).slice(1));
+  return {
+    source: `fs:${name}`,
+    definition: { kind: "fs", name },
+    // The manager is deleting what is in `_deleting`.
+    save: saveFiles(node, fileSystemSource(name), [...excluded, "volumes/_deleting"], owner),
+  };
+}
+
+/** @param isServed whether the directory is in use, as opposed to one that an interrupted restore may have filled */
+async function restoreInto(files: FileSource, restoring: Restoring, isServed = true): Promise<string | null> {
+  const { work, isNamed, newName, path } = restoring;
+  return restoreFiles(restoring, {
+    mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
+    target: files.target,
+    naming: files.naming,
+    writable: await writableBytes(work.daemon, work.signal),
+    mount: (argv) =>
+      mountedCommand(
+        work.cluster.deps.cephNode,
+        { ...filesIn(files, null), access: "write" },
+        argv,
+        work.signal,
+      ),
+  });
+}
+
+const inside = (source: string, directory: string): string =>
+  directory === "" ? source : `${source}/${directory}`;
+
+export async function restoreFileSystem(
+  definition: DefinitionOf<"fs">,
+  restoring: Restoring,
+): Promise<Outcome> {
+  const name = restoring.newName ?? definition.name;
+  await ensureFileSystem(name, restoring.work);
+  const directory = await restoreInto(fileSystemSource(name), restoring);
+  return directory === null
+    ? { skipped: `the file system ${name} already has files` }
+    : { to: inside(`fs:${name}`, directory) };
+}
+
+/** A share that is created again is served only once it has all its files, so that no client takes it for empty. */
+export async function restoreShare(
+  definition: DefinitionOf<"share">,
+  restoring: Restoring,
+): Promise<Outcome> {
+  const { work, newName, resumed, remember } = restoring;
+  const name = shareName.parse(newName ?? definition.settings.name);
+  const services = () => work.cluster.document.view().services;
+  const existing = findShare(services(), name);
+  // An interrupted creation may have recorded the share without starting its gateways.
+  const isServed = existing !== undefined && !resumed.createsShare;
+  const isKnown = (user: string): boolean => accountsOf(services()).some((one) => one.name === user);
+  const { users, readOnlyUsers } = definition.settings;
+  const settings = {
+    ...definition.settings,
+    name,
+    users: users.filter(isKnown),
+    readOnlyUsers: readOnlyUsers.filter(isKnown),
+  };
+  if (existing === undefined) refuseExposure(services(), settings);
+  const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
+  const directory = await restoreInto(shareSource(location), restoring, isServed);
+  if (directory === null && (isServed || newName !== undefined))
+    return { skipped: `the share ${name} already has files` };
+  if (!isServed) {
+    refuseOtherShare(work.cluster, settings);
+    await checkServable(settings, settings, work).catch((error: unknown) => {
+      if (!(error instanceof MicrocephError)) throw error;
+      const text = `the files are restored, but the share cannot be served: ${error.message}`;
+      throw new MicrocephError(error.code, text, { cause: error });
+    });
+    remember({ createsShare: true });
+    await createShareJob.run(work.daemon, settings, work);
+  }
+  if (directory === null)
+    return {
+      skipped:
+        "the share was created again, but nothing was restored, because its files were still in the cluster",
+    };
+  return { to: inside(`share:${name}`, directory) };
+}
+
+/** The quota is set only with the share, because the files may have exceeded it. */
+async function subvolumePath(settings: DefinitionOf<"share">["settings"], work: CephWork): Promise<string> {
+  const { ceph, signal } = work;
+  await ensureFileSystem(settings.fs, work);
+  const left = await readSubvolume(ceph, settings, { deadlineMs: 120_000, signal });
+  return left?.path ?? ensureSubvolume(ceph, { ...settings, quotaBytes: null }, signal);
+}

@@ -1,0 +1,75 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Json } from "../../../ids/json.ts";
+import { isInstalled } from "../../../process/is-installed.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import { activeRuntime, systemRuntime } from "../../../process/runtime.ts";
+import type { Location } from "./location.ts";
+
+/** A command line, and the variables that it needs in addition to the repository's. */
+export interface Command {
+  readonly argv: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+function python(): string {
+  const runtime = activeRuntime();
+  return runtime === systemRuntime ? "/usr/bin/python3" : join(runtime, "usr/bin/python3");
+}
+
+/** Runs one task of `backup_helper.py`. The request travels in the environment, because it may contain a key. */
+export function helperCommand(task: string, request: Readonly<Record<string, Json>>): Required<Command> {
+  return {
+    argv: [python(), "-EsB", join(import.meta.dirname, "backup_helper.py"), task],
+    env: { MICROCEPH_BACKUP_REQUEST: JSON.stringify(request) },
+  };
+}
+
+/** Earlier versions of restic have no exit codes for a missing repository, a lock and a wrong passphrase. */
+const oldestRestic = "0.17.1";
+
+/** Throws MISSING_PROGRAM. */
+export async function requirePrograms(
+  { kind }: Pick<Location, "kind">,
+  node: { readonly name: string; readonly isSnap: boolean },
+): Promise<void> {
+  if (node.isSnap) {
+    throw new MicrocephError(
+      "MISSING_PROGRAM",
+      "the snap cannot back up or restore data, because its confinement does not allow mounting CephFS",
+      {
+        hint: "Use the Debian package. In the snap, `microceph cluster backup` still saves keys and settings.",
+      },
+    );
+  }
+  const packages = {
+    restic: "restic",
+    "ceph-fuse": "ceph-fuse",
+    ...(kind === "sftp" && { ssh: "openssh-client" }),
+  };
+  const missing = Object.entries(packages).flatMap(([program, name]) => (isInstalled(program) ? [] : name));
+  if (!existsSync(python())) missing.push("python3");
+  if (missing.length > 0) {
+    throw new MicrocephError(
+      "MISSING_PROGRAM",
+      `backups need packages that are not installed on ${node.name}: ${missing.join(", ")}`,
+      {
+        hint: `On every member, run: apt-get install ${missing.join(" ")}`,
+      },
+    );
+  }
+  const { stdout } = await runProgram("setpriv", ["--pdeathsig", "KILL", "restic", "version"], {
+    deadlineMs: 30_000,
+  });
+  const version = /^restic (\S+)/.exec(stdout)?.[1] ?? "0";
+  if (version.localeCompare(oldestRestic, "en", { numeric: true }) < 0) {
+    throw new MicrocephError(
+      "MISSING_PROGRAM",
+      `backups need restic ${oldestRestic} or later, but ${node.name} has restic ${version}`,
+      {
+        hint: "Install a later version of restic, or the self-contained Debian package, which includes restic.",
+      },
+    );
+  }
+}

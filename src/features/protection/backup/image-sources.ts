@@ -1,0 +1,177 @@
+import { z } from "zod";
+import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
+import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { whileRefused } from "../../../ceph/command/while-refused.ts";
+import { tolerate } from "../../../ceph/command/words.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { poolRequest } from "../../storage/pools/contract.ts";
+import { createPool } from "../../storage/pools/new-pools.ts";
+import { holdsOn, type KnowsHolds } from "../snapshots/holds.ts";
+import { shortage, writableBytes } from "../snapshots/restore-space.ts";
+import { hasImage, type ReachesSources } from "../snapshots/sources.ts";
+import { snapshotStore } from "../snapshots/store.ts";
+import type { DefinitionOf } from "./catalog.ts";
+import { confirmFrozen, frozenState } from "./frozen-image.ts";
+import { helperCommand } from "./helper.ts";
+import type { BackupSource, Saving } from "./make-backup.ts";
+import { shortageError } from "./restore-files.ts";
+import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
+import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
+import { sampleOf } from "./verify-backup.ts";
+
+type Image = DefinitionOf<"image">;
+
+const imageFile = "disk.img";
+/** A restored image has this name until it is complete. A restore from a snapshot uses the same prefix. */
+const partialPrefix = "microceph-restore-";
+/** Ceph takes 30 seconds to notice that a killed client no longer uses an image. */
+const staleWatchMs = 90_000;
+const listTimeoutMs = 120_000;
+const removalTimeoutMs = 3_600_000;
+
+const namespaces = z.array(z.object({ name: z.string() }));
+const poolSettings = z.array(z.object({ name: z.string(), value: z.string() }));
+const measurement = z.object({ shortage: shortage.nullable() });
+const imageRows = z.array(z.object({ image: z.string(), size: z.number(), snapshot: z.string().optional() }));
+
+/** `POOL` or `POOL/NAMESPACE`. */
+function containerOf({ pool, namespace }: Pick<Image, "pool" | "namespace">): string {
+  return namespace === "" ? pool : `${pool}/${namespace}`;
+}
+
+/** The images of a pool and of its namespaces. */
+export async function imageBackups(
+  cluster: ReachesSources & KnowsHolds,
+  pool: string,
+  owner: SnapshotOwner,
+): Promise<BackupSource[]> {
+  const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
+  const call = { deadlineMs: listTimeoutMs, signal: owner.signal };
+  const listed = parseAnswer(
+    "rbd namespace ls",
+    namespaces,
+    await rbd.json("rbd", ["namespace", "ls", pool], call),
+  );
+  const sources: BackupSource[] = [];
+  for (const namespace of ["", ...listed.map(({ name }) => name)]) {
+    const place = [containerOf({ pool, namespace })];
+    // The long listing leaves out an image that cannot be opened, and such an image has to fail visibly.
+    const [names, rows] = await Promise.all([
+      rbd.json("rbd", ["ls", ...place], call),
+      rbd.json("rbd", ["ls", "--long", ...place], call).catch(() => []),
+    ]);
+    const sizes = (imageRows.safeParse(rows).data ?? []).filter(({ snapshot }) => snapshot === undefined);
+    for (const name of parseAnswer("rbd ls", z.array(z.string()), names)) {
+      if (name.startsWith(partialPrefix)) continue;
+      const bytes = sizes.find(({ image }) => image === name)?.size ?? 0;
+      sources.push(imageBackup(cluster, { kind: "image", pool, namespace, name }, bytes, owner));
+    }
+  }
+  return sources;
+}
+
+function imageBackup(
+  cluster: ReachesSources & KnowsHolds,
+  definition: Image,
+  bytes: number,
+  owner: SnapshotOwner,
+): BackupSource {
+  const node = cluster.deps.cephNode;
+  const target = { kind: "image", pool: containerOf(definition), name: definition.name } as const;
+  const spec = `${target.pool}/${target.name}`;
+  const path = `/${imageFile}`;
+  const image = { ...target, target };
+  const saveFrom = async (from: string, { repository, restic, onMessage }: Saving) => {
+    if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
+      throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
+    // Recording the time of the access is a write, which would wait in a full pool.
+    const options = [...adminConnection(node.deps.paths), "--rbd_atime_update_interval=0"];
+    const read = ["rbd", ...options, "export", "--no-progress", from, "-"];
+    const sample = await sampleOf(repository, read, path);
+    // Unlike a pipe, this makes restic store nothing if the export fails.
+    const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...read];
+    await repository.run({ argv }, { onMessage });
+    return { path, samples: [sample] };
+  };
+  return {
+    source: `image:${spec}`,
+    definition,
+    bytes,
+    save: async (saving) => {
+      const frozen = await frozenState(node, image, owner.signal);
+      if (frozen === null)
+        return withSnapshot(snapshotStore(node, image), owner, (name) => saveFrom(`${spec}@${name}`, saving));
+      const saved = await saveFrom(spec, saving);
+      await confirmFrozen(node, image, frozen, owner.signal);
+      return saved;
+    },
+  };
+}
+
+/** Throws RESTORE_REFUSED if the image, without its holes, does not fit into the pool that would store its data. */
+async function requireSpace({ pool, name }: Image, { work, repository, entry }: Restoring): Promise<void> {
+  const { daemon, cluster, signal } = work;
+  const settings = await CephProgram.own(cluster.deps.cephNode.deps.paths).json(
+    "rbd",
+    ["config", "pool", "list", pool],
+    { signal },
+  );
+  const dataPool = parseAnswer("rbd config pool list", poolSettings, settings).find(
+    (one) => one.name === "rbd_default_data_pool",
+  )?.value;
+  const request = {
+    restic: repository.restic("--no-lock"),
+    snapshot: entry.snapshot,
+    root: entry.path,
+    bytes: entry.bytes,
+    pool: dataPool || pool,
+    writable: await writableBytes(daemon, signal),
+  };
+  let result: unknown;
+  await repository.run(helperCommand("measure-stream", request), {
+    onMessage: (message) => {
+      if (message.message_type === "result") result = message;
+    },
+  });
+  const lack = measurement.parse(result).shortage;
+  if (lack !== null) throw shortageError(lack, { kind: "image", pool, name });
+}
+
+/** The image gets its name only when it is complete, and Ceph refuses a name that is in use. */
+export async function restoreImage(image: Image, restoring: Restoring): Promise<Outcome> {
+  const { work, repository, entry, resumed, remember, onMessage } = restoring;
+  const { cluster, ceph, signal } = work;
+  const node = cluster.deps.cephNode;
+  const rbd = CephProgram.own(node.deps.paths);
+  const call = { deadlineMs: listTimeoutMs, signal };
+  const container = containerOf(image);
+  if (!(await ceph.pools(call)).some(({ name }) => name === image.pool))
+    await createPool(cluster, poolRequest.parse({ name: image.pool }), signal);
+  if (image.namespace !== "")
+    await rbd.text("rbd", ["namespace", "create", container], call).catch(tolerate("EEXIST"));
+
+  const partial = `${container}/${partialPrefix}${entry.snapshot}`;
+  if (resumed.name !== undefined) {
+    const isRenamed =
+      !(await hasImage(node, partial, signal)) && (await hasImage(node, resumed.name, signal));
+    if (isRenamed) return { to: `image:${resumed.name}` };
+    remember({ name: undefined });
+  }
+  const specs = candidateNames(image.name, restoring).map((name) => `${container}/${name}`);
+  for (const spec of specs) {
+    if (await hasImage(node, spec, signal)) continue;
+    const remove = () =>
+      rbd.text("rbd", ["rm", "--no-progress", partial], { deadlineMs: removalTimeoutMs, signal });
+    const wait = { deadlineMs: staleWatchMs, intervalMs: 2_000, signal };
+    const removal = await whileRefused(["EBUSY"], remove, wait).catch(tolerate("ENOENT"));
+    // Ceph reports the space of an unfinished image as free only some time after its removal.
+    if (removal === undefined) await requireSpace(image, restoring);
+    const from = repository.restic("--no-lock", "dump", entry.snapshot, entry.path);
+    const to = ["rbd", ...adminConnection(node.deps.paths), "import", "--no-progress", "-", partial];
+    await repository.run(helperCommand("pipe", { from, to }), { onMessage });
+    remember({ name: spec });
+    await rbd.text("rbd", ["rename", partial, spec], call);
+    return { to: `image:${spec}` };
+  }
+  return { skipped: `the image ${specs.at(-1)} already exists` };
+}

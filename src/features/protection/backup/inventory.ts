@@ -1,0 +1,128 @@
+import { createHash } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { CephWork } from "../../../node/define-job.ts";
+import { specOf } from "../../../node/services/placed-report.ts";
+import { s3Kind } from "../../access/s3/kind.ts";
+import { hasGateway } from "../../access/s3/radosgw-admin.ts";
+import { sharesOf } from "../../access/shares/stored-shares.ts";
+import { accountsOf, passwordKey } from "../../access/users/accounts.ts";
+import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { sealedBackup } from "../state-backup/backup.ts";
+import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
+import { matches, type UserRecord } from "./catalog.ts";
+import type { SourceFailure } from "./contract.ts";
+import { fileSystemBackup, shareBackup } from "./file-sources.ts";
+import { imageBackups } from "./image-sources.ts";
+import type { BackupSource, Inventory } from "./make-backup.ts";
+import { type TargetSettings, targetsIn } from "./stored-targets.ts";
+
+const callTimeoutMs = 30_000;
+const clusterFile = "cluster.backup";
+/** The length of a sample in `backup_streams.py`. */
+const sampleBytes = 8 * 1024 * 1024;
+
+type Work = Pick<CephWork, "cluster" | "ceph" | "daemon" | "signal">;
+
+/** Lists everything that a target's plan includes. What cannot be listed becomes a failure, and is never left out silently. */
+export async function inventoryOf(
+  work: Work,
+  target: TargetSettings,
+  passphrase: string,
+): Promise<Inventory> {
+  const { cluster, ceph, signal } = work;
+  const node = cluster.deps.cephNode;
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const isTarget = (id: string): boolean => targetsIn(cluster).some((one) => one.id === id);
+  const owner = { targetId: target.id, isTarget, log: cluster.deps.log, signal };
+  const isIncluded = (source: string): boolean =>
+    !target.plan.exclude.some((pattern) => matches(source, pattern));
+  const failures: SourceFailure[] = [];
+  const listed = async <T>(pattern: string, list: () => Promise<T>): Promise<T | null> => {
+    try {
+      return isIncluded(pattern) ? await list() : null;
+    } catch (error) {
+      signal.throwIfAborted();
+      failures.push({ source: pattern, error: messageOf(error) });
+      return null;
+    }
+  };
+  const images = async (): Promise<BackupSource[]> => {
+    const found: BackupSource[] = [];
+    for (const { name, applications, erasure } of (await listed("image:*", () => ceph.pools(call))) ?? []) {
+      // Images work in a pool that has no application. An erasure-coded pool holds only their data.
+      if (erasure || (applications.length > 0 && !applications.includes("rbd"))) continue;
+      found.push(...((await listed(`image:${name}/*`, () => imageBackups(cluster, name, owner))) ?? []));
+    }
+    return found;
+  };
+  const buckets = async () => {
+    if (hasGateway(cluster)) return s3Inventory(work);
+    if (!(await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"))) return null;
+    if (specOf(cluster, s3Kind) !== null) {
+      // `enable rgw` may still be running.
+      await untilGatewayServes(work);
+      return s3Inventory(work);
+    }
+    throw new MicrocephError(
+      "GATEWAY_NEEDED",
+      "buckets cannot be read while S3 is disabled. Enable S3, or change the plan with --exclude 'bucket:*'",
+    );
+  };
+  const shares = sharesOf(cluster.document.view().services);
+  const [users, fileSystems, imageSources, s3] = await Promise.all([
+    listed("users", () => userRecords(work)),
+    listed("fs:*", () => fileSystemsOf(ceph, call)),
+    images(),
+    listed("bucket:*", buckets),
+  ]);
+  const sources = [
+    ...shares.map((share) => shareBackup(node, share, owner)),
+    ...(fileSystems ?? []).map(({ name }) => fileSystemBackup(node, name, shares, owner)),
+    ...imageSources,
+    ...(s3?.sources ?? []),
+    clusterBackup(work, passphrase),
+  ];
+  return {
+    sources: sources.filter(({ source }) => isIncluded(source)),
+    users,
+    s3Users: s3?.users ?? null,
+    failures,
+  };
+}
+
+async function userRecords({ cluster, ceph, signal }: Work): Promise<UserRecord[]> {
+  const records: UserRecord[] = [];
+  for (const account of accountsOf(cluster.document.view().services)) {
+    const hash = await ceph.secret(passwordKey(account.name), { deadlineMs: callTimeoutMs, signal });
+    if (hash !== undefined) records.push({ account, hash });
+  }
+  return records;
+}
+
+/** The file that `cluster backup` writes, sealed with the repository's passphrase. */
+function clusterBackup(work: Work, passphrase: string): BackupSource {
+  const path = `/${clusterFile}`;
+  return {
+    source: "cluster",
+    definition: { kind: "cluster" },
+    save: async ({ repository, restic, onMessage }) => {
+      if (!work.cluster.voter.votes) {
+        throw new MicrocephError(
+          "BACKUP_REFUSED",
+          `${work.daemon.settings.name} is not a voter and lacks the cluster's keys. Attach the backup disk to a voter, or change the plan with --exclude cluster`,
+        );
+      }
+      const { file, hasCephRecords } = await sealedBackup(work, passphrase);
+      if (!hasCephRecords)
+        throw new MicrocephError("BACKUP_REFUSED", "the monitors did not return Ceph's keys");
+      const cwd = repository.workDirectory;
+      await writeFile(join(cwd, clusterFile), file, { mode: 0o600 });
+      await repository.run({ argv: [...restic, clusterFile] }, { cwd, onMessage });
+      const beginning = file.subarray(0, sampleBytes);
+      const sha256 = createHash("sha256").update(beginning).digest("hex");
+      return { path, samples: [{ path, bytes: beginning.length, sha256 }] };
+    },
+  };
+}

@@ -1,0 +1,107 @@
+import { Exclusive } from "../../../ceph/disks/exclusive.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { CephWork } from "../../../node/define-job.ts";
+import type { Resident } from "../../../node/node-context.ts";
+import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
+import type { Operation } from "./contract.ts";
+import type { Repository } from "./repository.ts";
+import { confirmRunner, isolationMs } from "./runner.ts";
+import { changeState, type Target, type TargetState, targetNamed } from "./stored-targets.ts";
+import { watched } from "./watched.ts";
+
+/** Lets this member's operations on one target run one after the other. */
+export class BackupTurns extends Exclusive implements Resident {
+  async follow(): Promise<void> {}
+  async stop(): Promise<void> {}
+}
+
+export interface OnTarget {
+  readonly target: Target;
+  readonly repository: Repository;
+  readonly passphrase: string;
+  /** Aborted when the operation has to stop. */
+  readonly signal: AbortSignal;
+  /** Throws if this member may no longer write to the target. */
+  readonly confirm: () => Promise<void>;
+  /** Changes the target's state in the document. */
+  readonly record: (change: (state: TargetState) => Partial<TargetState>) => void;
+}
+
+const fields = {
+  backup: { attempt: "attemptedAt", outcome: "lastBackup" },
+  verify: { attempt: "verifyAttemptedAt", outcome: "lastVerify" },
+} as const;
+const longestErrorText = 1500;
+
+/** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
+async function requireSameRepository(
+  { name, url, repositoryId }: Target,
+  repository: Repository,
+): Promise<void> {
+  if (repositoryId === undefined || repositoryId === (await repository.id())) return;
+  throw new MicrocephError(
+    "BACKUP_TARGET_UNREACHABLE",
+    `${url} holds another repository than when the backup target ${name} was added`,
+    {
+      hint: `Mount the original disk. To use this repository instead, run \`microceph backup target add ${name} ${url}\` again.`,
+    },
+  );
+}
+
+/**
+ * Runs an operation on the target's runner, and publishes that it runs and how it ended. An operation that is interrupted
+ * by a crash or by the loss of the role stays published as running, so that the runner, whoever that is, continues it.
+ */
+export function operate<T>(
+  operation: Operation,
+  { name, id }: Pick<Target, "name" | "id">,
+  work: CephWork,
+  act: (on: OnTarget) => Promise<T>,
+): Promise<T> {
+  const { cluster, daemon } = work;
+  const time = (): string => new Date(daemon.now()).toISOString();
+  const record: OnTarget["record"] = (change) => changeState(cluster, id, change);
+  const end = (error: string | null): void =>
+    record(() => ({
+      running: null,
+      ...(error === null && { unreachable: null }),
+      [fields[operation].outcome]: { at: time(), error },
+    }));
+
+  work.report(0, `waiting for another operation on ${name}`);
+  return daemon.resident(BackupTurns).run([id], async () => {
+    // A daemon that has just started learns only from the others whether it is still the runner.
+    const patience = daemon.steadyNow() + isolationMs;
+    while (!cluster.quorum.report().ok && daemon.steadyNow() < patience)
+      await daemon.events.next(work.signal, 500);
+    work.signal.throwIfAborted();
+    const target = targetNamed(cluster, name, id);
+    confirmRunner(cluster, target);
+    const running = { operation, node: cluster.self, job: work.id, since: time() };
+    record(() => ({ running, [fields[operation].attempt]: running.since }));
+    try {
+      const confirmDisk = await requireDiskOf(work, target);
+      const confirm = async (): Promise<void> => {
+        confirmRunner(cluster, target);
+        await confirmDisk();
+      };
+      const result = await watched(work, confirm, async (signal) => {
+        const secrets = await readSecrets({ ceph: work.ceph, signal }, id);
+        const access = { location: target, secrets, limitBytes: target.plan.limit_bytes };
+        return useRepository({ daemon, signal }, access, async (repository) => {
+          await requireSameRepository(target, repository);
+          return act({ target, repository, passphrase: secrets.passphrase, signal, confirm, record });
+        });
+      });
+      end(null);
+      return result;
+    } catch (error) {
+      if (work.signal.aborted || isMicrocephError(error, "LEASE_LOST")) throw error;
+      const hasNothingToCheck = isMicrocephError(error, "NOT_FOUND") && target.state.firstStoredAt === null;
+      if (isMicrocephError(error, "CANCELLED") || (operation === "verify" && hasNothingToCheck))
+        record(() => ({ running: null }));
+      else end(messageOf(error).slice(0, longestErrorText));
+      throw error;
+    }
+  });
+}

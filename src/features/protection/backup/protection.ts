@@ -1,0 +1,87 @@
+import { z } from "zod";
+import { time } from "../../../api/contract/shape.ts";
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { findShare, shareId, sharesOf } from "../../access/shares/stored-shares.ts";
+import { type Catalog, readCatalog } from "./catalog.ts";
+import type { ShareProtection } from "./contract.ts";
+import type { Repository } from "./repository.ts";
+import { concernsTarget } from "./restic-errors.ts";
+import { beganAt, catalogsOf, type Snapshot, tags } from "./retention.ts";
+import { initialState, type TargetState, targetsOf } from "./stored-targets.ts";
+
+/** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
+export const restoredEntry = new EntryKind({
+  key: "backup.restored.",
+  schema: z.object({ createdAt: time, repositoryId: z.string(), at: time }),
+  merge: "observed",
+});
+
+/** @param origin the repository that the share's files came from, and when they had been backed up */
+export function recordRestoredShare(
+  { document }: Pick<WritesDocument, "document">,
+  name: string,
+  origin: { readonly repositoryId: string; readonly at: string },
+): void {
+  const share = findShare(document.view().services, name);
+  if (share !== undefined)
+    restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
+}
+
+/** When the files of each share in a backup were read, by the share's ID. */
+export function shareTimes({ entries }: Pick<Catalog, "entries">): TargetState["shares"] {
+  return Object.fromEntries(
+    entries.flatMap(({ definition, at, removed }) =>
+      definition.kind === "share" && !removed ? [[shareId(definition.settings.name), at]] : [],
+    ),
+  );
+}
+
+/** The state of a new target whose repository may already have backups of this cluster. None counts as checked. */
+export async function stateFromRepository(
+  repository: Repository,
+  snapshots: readonly Snapshot[],
+  host: string,
+): Promise<TargetState> {
+  const catalogs = catalogsOf(snapshots).filter((one) => one.host === host);
+  const [newest] = catalogs;
+  if (newest === undefined) return initialState;
+  const complete = catalogs.find((one) => !one.tags.includes(tags.incomplete));
+  const catalog = await readCatalog(repository, newest.id).catch((error: unknown) => {
+    // A damaged repository has to be added before it can be checked.
+    if (concernsTarget(error)) throw error;
+    return null;
+  });
+  const firstStoredAt = beganAt(catalogs.at(-1) ?? newest);
+  if (catalog === null) return { ...initialState, firstStoredAt };
+  const failed = catalog.failures.map(({ source }) => source).join(", ");
+  return {
+    ...initialState,
+    firstStoredAt,
+    lastBackup: {
+      at: catalog.at,
+      error: failed === "" ? null : `could not back up ${failed.slice(0, 1000)}`,
+    },
+    lastSuccessAt: complete === undefined ? null : beganAt(complete),
+    shares: shareTimes(catalog),
+  };
+}
+
+/** When each share was last backed up to a target that is not known to be damaged; nothing without a target. */
+export function protectionOf(services: DesiredServices): { backups?: ShareProtection[] } {
+  const targets = targetsOf(services);
+  if (targets.length === 0) return {};
+  const intact = targets.filter(({ state }) => state.damage === null);
+  const backups = sharesOf(services).map(({ name, createdAt }) => {
+    const times = intact
+      .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(shareId(name)) ?? [])
+      // An earlier time belongs to a removed share with the same name.
+      .filter((at) => at >= createdAt);
+    const restored = restoredEntry.get(services, shareId(name));
+    if (restored?.createdAt === createdAt && intact.some((one) => one.repositoryId === restored.repositoryId))
+      times.push(restored.at);
+    return { share: name, protected_at: times.sort().at(-1) ?? null };
+  });
+  return { backups };
+}

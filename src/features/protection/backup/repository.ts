@@ -1,0 +1,335 @@
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { z } from "zod";
+import { type MountedCommand, mountFailure } from "../../../ceph/command/cephfs-mount.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { jsonIn } from "../../../ids/json.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import { signatureV2Credentials } from "../../access/s3/client-settings.ts";
+import { credentials } from "./contract.ts";
+import type { Command } from "./helper.ts";
+import type { Location } from "./location.ts";
+import { exitCodeOf, exitCodes, isDeniedOverHttp, isFinalRefusal, resticFailure } from "./restic-errors.ts";
+import type { Snapshot } from "./retention.ts";
+
+/** Everything secret about a repository. The monitors' key store holds it. */
+export const secrets = credentials.extend({
+  /** The SFTP server's key as it was first seen, in the form of `known_hosts`. */
+  host_keys: z.string().optional(),
+  /** Passphrases whose keys an unfinished change of the passphrase still has to remove. */
+  retired_passphrases: z.array(z.string()).optional(),
+});
+export type Secrets = z.output<typeof secrets>;
+
+export interface RepositoryOptions {
+  readonly location: Pick<Location, "kind" | "url">;
+  readonly secrets: Secrets;
+  /** The directory for restic's cache and for temporary files. */
+  readonly directory: string;
+  readonly limitBytes?: number | null;
+  readonly signal: AbortSignal;
+}
+
+const message = z.looseObject({
+  message_type: z.string(),
+  message: z.string().optional(),
+  error: z.object({ message: z.string().optional() }).optional(),
+  item: z.string().optional(),
+});
+/** A line of JSON from restic or from our helper. */
+export type Message = z.output<typeof message>;
+
+export interface RunOptions {
+  readonly onMessage?: (message: Message) => void;
+  /** Receives the lines of standard output that are not messages. */
+  readonly onOutput?: (line: string) => void;
+  readonly cwd?: string;
+  /** Text for the command's standard input. */
+  readonly input?: string;
+  /** Runs the command in a directory of CephFS. */
+  readonly mount?: (argv: readonly string[]) => Promise<MountedCommand>;
+  readonly deadlineMs?: number;
+}
+
+/** The longest delay of a timer, which is 24 days. */
+const longestRunMs = 2 ** 31 - 1;
+/** restic would retry an unreachable server for 15 minutes. */
+const openTimeoutMs = 45_000;
+const listTimeoutMs = 240_000;
+const keptComplaints = 3;
+
+const snapshotList = z.array(
+  z.object({
+    id: z.string(),
+    time: z.string(),
+    hostname: z.string().default(""),
+    tags: z.array(z.string()).nullish(),
+  }),
+);
+
+const config = z.object({ id: z.string() });
+const keyList = z.array(z.object({ id: z.string(), current: z.boolean() }));
+
+/** One restic repository, for the duration of one operation. Methods throw the errors of `resticFailure`. */
+export class Repository {
+  readonly url: string;
+  /** A private directory that is deleted after the operation. */
+  readonly workDirectory: string;
+  readonly #options: RepositoryOptions;
+  #hasUnreadableSnapshots = false;
+  #id: string | undefined;
+  /** The variables that replace the access key once the server has denied an upload with the default signature. */
+  #olderSignature: Record<string, string> | undefined;
+
+  private constructor(options: RepositoryOptions, workDirectory: string) {
+    this.url = options.location.url;
+    this.workDirectory = workDirectory;
+    this.#options = options;
+  }
+
+  static async use<T>(options: RepositoryOptions, work: (repository: Repository) => Promise<T>): Promise<T> {
+    const { directory, secrets } = options;
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    const prefix = `work-${process.pid}-`;
+    for (const name of await readdir(directory)) {
+      const isLeftByCrash = name.startsWith("work-") && !name.startsWith(prefix);
+      if (isLeftByCrash) await rm(join(directory, name), { recursive: true, force: true });
+    }
+    const workDirectory = await mkdtemp(join(directory, prefix));
+    try {
+      if (secrets.ssh_key !== undefined) {
+        const key = `${secrets.ssh_key.replaceAll("\r", "").trim()}\n`;
+        await writeFile(join(workDirectory, "ssh-key"), key, { mode: 0o600 });
+        await writeFile(join(workDirectory, "known-hosts"), secrets.host_keys ?? "", { mode: 0o600 });
+      }
+      return await work(new Repository(options, workDirectory));
+    } finally {
+      await rm(workDirectory, { recursive: true, force: true });
+    }
+  }
+
+  /** restic leaves such snapshots out of its list, with only a warning. */
+  get hasUnreadableSnapshots(): boolean {
+    return this.#hasUnreadableSnapshots;
+  }
+
+  /** The command line of restic for this repository. It contains no secret. */
+  restic(...args: readonly string[]): string[] {
+    const { location, limitBytes } = this.#options;
+    const limit = limitBytes == null ? null : Math.round(limitBytes / 1024);
+    return [
+      "restic",
+      "--json",
+      ...(limit === null ? [] : [`--limit-upload=${limit}`, `--limit-download=${limit}`]),
+      ...(location.kind === "sftp" ? ["--option", `sftp.args=${this.#sshArguments()}`] : []),
+      ...args,
+    ];
+  }
+
+  #sshArguments(): string {
+    const options = [
+      "BatchMode=yes",
+      "IdentitiesOnly=yes",
+      "IdentityAgent=none",
+      `StrictHostKeyChecking=${this.#options.secrets.host_keys === undefined ? "accept-new" : "yes"}`,
+      // ssh would read a space as the beginning of a second file name.
+      `UserKnownHostsFile=${join(this.workDirectory, "known-hosts").replaceAll(" ", "\\ ")}`,
+      "GlobalKnownHostsFile=/dev/null",
+      "ConnectTimeout=20",
+      "ServerAliveInterval=15",
+      "ServerAliveCountMax=8",
+      "LogLevel=ERROR",
+    ];
+    const files = `-F /dev/null -E '${this.#sshLog}' -i '${join(this.workDirectory, "ssh-key")}'`;
+    return `${files} ${options.map((one) => `-o '${one}'`).join(" ")}`;
+  }
+
+  /** ssh writes its errors to a file, because restic may exit before it has passed them on. */
+  get #sshLog(): string {
+    return join(this.workDirectory, "ssh-log");
+  }
+
+  /** Returns the last errors of ssh, which name the cause, and empties its log. */
+  async #takeSshErrors(): Promise<string[]> {
+    if (!existsSync(this.#sshLog)) return [];
+    const lines = (await readFile(this.#sshLog, "utf8")).split(/\r?\n/).filter((line) => line.trim() !== "");
+    await rm(this.#sshLog, { force: true });
+    return lines.slice(-2).map((line) => line.slice(0, 300));
+  }
+
+  #environment(): Record<string, string> {
+    const { secrets, directory } = this.#options;
+    return {
+      RESTIC_REPOSITORY: this.url,
+      RESTIC_PASSWORD: secrets.passphrase,
+      RESTIC_CACHE_DIR: join(directory, "cache"),
+      RESTIC_PROGRESS_FPS: "1",
+      // Each mount has another device number, which would otherwise change the record of every file.
+      RESTIC_FEATURES: "device-id-for-hardlinks",
+      TMPDIR: this.workDirectory,
+      ...(secrets.access_key !== undefined && { AWS_ACCESS_KEY_ID: secrets.access_key }),
+      ...(secrets.secret_key !== undefined && { AWS_SECRET_ACCESS_KEY: secrets.secret_key }),
+      ...(secrets.region !== undefined && { AWS_DEFAULT_REGION: secrets.region }),
+      ...this.#olderSignature,
+    };
+  }
+
+  /**
+   * Runs a command with the repository's variables. If the repository is locked, restic is asked once to remove stale
+   * locks. It removes only the locks of dead processes of this host, and locks not refreshed for 30 minutes.
+   */
+  async run(command: Command, options: RunOptions = {}): Promise<void> {
+    try {
+      await this.#runOnce(command, options);
+    } catch (error) {
+      if (exitCodeOf(error) !== exitCodes.locked) throw error;
+      await this.#runOnce({ argv: this.restic("unlock") }, {});
+      await this.#runOnce(command, options);
+    }
+  }
+
+  /** The first upload of every command is its lock or its key, so a denied command has changed nothing. */
+  async #runOnce(command: Command, options: RunOptions): Promise<void> {
+    const hadOlderSignature = this.#olderSignature !== undefined;
+    try {
+      await this.#execute(command, options);
+    } catch (error) {
+      const { access_key, secret_key } = this.#options.secrets;
+      if (hadOlderSignature || !access_key || !secret_key || !isDeniedOverHttp(this.url, error)) throw error;
+      const file = join(this.workDirectory, "s3-key.json");
+      await writeFile(file, signatureV2Credentials({ access_key, secret_key }), { mode: 0o600 });
+      this.#olderSignature = {
+        AWS_ACCESS_KEY_ID: "",
+        AWS_SECRET_ACCESS_KEY: "",
+        AWS_SHARED_CREDENTIALS_FILE: "/dev/null",
+        MINIO_SHARED_CREDENTIALS_FILE: file,
+      };
+      await this.#execute(command, options);
+    }
+  }
+
+  async #execute({ argv, env }: Command, options: RunOptions): Promise<void> {
+    const { signal, secrets } = this.#options;
+    const { onMessage, onOutput, cwd, input, mount, deadlineMs = longestRunMs } = options;
+    // On SIGTERM, restic removes its lock.
+    const started = (await mount?.(argv)) ?? { args: ["--pdeathsig", "TERM", ...argv], env: {} };
+    const complaints = new Set<string>();
+    const refused = new AbortController();
+    let last = "";
+    const onLine = (line: string, stream: "stdout" | "stderr"): void => {
+      const parsed = line.startsWith('{"message_type"') ? message.safeParse(jsonIn(line)).data : undefined;
+      if (stream === "stdout") {
+        if (parsed === undefined) onOutput?.(line);
+        else onMessage?.(parsed);
+        return;
+      }
+      const text = parsed === undefined ? line : (parsed.error?.message ?? parsed.message ?? "");
+      // That the context was cancelled only repeats that we have stopped restic.
+      if (text.trim() === "" || text.endsWith("context canceled")) return;
+      if (text.includes("failed to load snapshot")) this.#hasUnreadableSnapshots = true;
+      last = redacted(
+        text.replace(/^Fatal: |^.* returned error, retrying after \S+ /, "").replace(/\s+/g, " "),
+        secrets,
+      ).slice(0, 300);
+      const isFinal = isFinalRefusal(this.url, last);
+      if (isFinal || complaints.size < keptComplaints) complaints.add(last);
+      if (isFinal) refused.abort();
+    };
+    try {
+      await runProgram("setpriv", started.args, {
+        deadlineMs,
+        signal: AbortSignal.any([signal, refused.signal]),
+        env: { ...this.#environment(), ...env, ...started.env },
+        onLine,
+        ...(cwd !== undefined && { cwd }),
+        ...(input !== undefined && { input }),
+      });
+    } catch (error) {
+      signal.throwIfAborted();
+      if (last !== "") complaints.add(last);
+      throw resticFailure(
+        mountFailure(error),
+        { url: this.url, localDirectory: `${this.#options.directory}/` },
+        [...(await this.#takeSshErrors()), ...complaints],
+      );
+    }
+  }
+
+  /** The standard output of restic. Reading takes no lock, so it also works on a locked, full or read-only repository. */
+  async read(args: readonly string[], deadlineMs = longestRunMs): Promise<string> {
+    const lines: string[] = [];
+    await this.run(
+      { argv: this.restic("--no-lock", ...args) },
+      { onOutput: (line) => lines.push(line), deadlineMs },
+    );
+    return lines.join("\n");
+  }
+
+  /** restic's ID of the repository, which does not depend on its location. */
+  async id(): Promise<string> {
+    this.#id ??= config.parse(jsonIn(await this.read(["cat", "config"], openTimeoutMs))).id;
+    return this.#id;
+  }
+
+  /** Checks the location and the passphrase. Returns false if the location has no repository. */
+  async exists(): Promise<boolean> {
+    try {
+      await this.id();
+      return true;
+    } catch (error) {
+      if (exitCodeOf(error) === exitCodes.noRepository) return false;
+      throw error;
+    }
+  }
+
+  create(): Promise<void> {
+    return this.run({ argv: this.restic("init") }, { deadlineMs: listTimeoutMs });
+  }
+
+  /** The IDs of the key that the passphrase has opened and of the other keys; null if the passphrase opens none. */
+  async keys(): Promise<{ opened: string | undefined; others: string[] } | null> {
+    try {
+      const keys = keyList.parse(jsonIn(await this.read(["key", "list"], openTimeoutMs)));
+      const others = keys.filter(({ current }) => !current).map(({ id }) => id.slice(0, 8));
+      return { opened: keys.find(({ current }) => current)?.id, others };
+    } catch (error) {
+      if (exitCodeOf(error) === exitCodes.wrongPassword) return null;
+      throw error;
+    }
+  }
+
+  addKey(passphrase: string): Promise<void> {
+    return this.run(
+      { argv: this.restic("key", "add") },
+      { input: `${passphrase}\n`, deadlineMs: listTimeoutMs },
+    );
+  }
+
+  removeKey(id: string): Promise<void> {
+    return this.run({ argv: this.restic("key", "remove", id) }, { deadlineMs: listTimeoutMs });
+  }
+
+  /** The key of the SFTP server that has answered. */
+  hostKeys(): Promise<string> {
+    return readFile(join(this.workDirectory, "known-hosts"), "utf8");
+  }
+
+  async snapshots(): Promise<Snapshot[]> {
+    const deadlineMs = this.#options.location.kind === "s3" ? 2 * openTimeoutMs : listTimeoutMs;
+    const listed = snapshotList.safeParse(jsonIn(await this.read(["snapshots"], deadlineMs))).data;
+    if (listed === undefined)
+      throw new MicrocephError("PROGRAM_FAILED", "restic's list of snapshots is not valid");
+    return listed.map(({ id, time, hostname, tags }) => ({
+      id: id.slice(0, 8),
+      time: Date.parse(time),
+      host: hostname,
+      tags: tags ?? [],
+    }));
+  }
+}
+
+/** Only messages are redacted: a passphrase such as "snapshot" also occurs in restic's results. */
+function redacted(text: string, { passphrase, secret_key: key }: Secrets): string {
+  return [passphrase, key ?? passphrase].reduce((all, secret) => all.replaceAll(secret, "***"), text);
+}

@@ -1,0 +1,213 @@
+import { randomBytes } from "node:crypto";
+import { type Job, job as jobSchema } from "../../../api/contract/jobs.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
+import type { Json } from "../../../ids/json.ts";
+import { type Call, shown } from "../../../node/call.ts";
+import { isAlive } from "../../../node/member/cluster-report.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { askMember, readFrom } from "../../../node/member-job.ts";
+import { checkCredentials, hostOf, readSecrets, storeSecrets, useRepository } from "./access.ts";
+import { chooseBackup, readCatalog, withCurrentIds } from "./catalog.ts";
+import {
+  type BackupContents,
+  type BackupRow,
+  type Credentials,
+  dataBackupEndpoints,
+  type Operation,
+  type Origin,
+  type RestoreSelection,
+} from "./contract.ts";
+import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
+import { parseLocation } from "./location.ts";
+import { checkPassphrase, passphraseJob } from "./passphrase.ts";
+import { relayJob } from "./relay.ts";
+import type { Repository } from "./repository.ts";
+import { checkSelection } from "./restore-selection.ts";
+import { beganAt, catalogsOf, tags } from "./retention.ts";
+import { routes } from "./routes.ts";
+import { dueOperation } from "./schedule.ts";
+import { type Target, targetNamed } from "./stored-targets.ts";
+import { memberName } from "./targets.ts";
+
+// Any member accepts a request about a target, and passes it to the target's runner where that is necessary.
+
+type Request = Pick<Call, "cluster" | "ceph" | "daemon" | "signal" | "deadlineMs" | "join">;
+
+/** Throws PEER_UNREACHABLE. */
+function onlineRunner(cluster: KnowsMembers, { name, kind, url, runner }: Target): PeerId {
+  if (runner !== null && isAlive(cluster, runner)) return runner;
+  const node = memberName(cluster, runner);
+  throw new MicrocephError("PEER_UNREACHABLE", `the backups to ${name} run on ${node}, which is offline`, {
+    hint:
+      kind === "directory"
+        ? `Start ${node}. To restore without ${node}, attach the backup disk to this member and run \`microceph backup restore --from ${url}\`.`
+        : "Another member takes over the backup target within a minute. Then run the command again.",
+  });
+}
+
+/** A request for the target's runner. Throws NOT_READY, PEER_UNREACHABLE. */
+function forRunner(
+  cluster: KnowsMembers,
+  target: Target,
+  route: keyof typeof routes,
+  origin: Origin,
+  body: object,
+): { peer: PeerId; path: string; body: Json } {
+  if (origin !== "user")
+    throw new MicrocephError(
+      "NOT_READY",
+      `the backup target ${target.name} has just moved to another member; run the command again`,
+    );
+  const path = routes[route].path.replace("{name}", target.name);
+  const sent: Json = JSON.parse(JSON.stringify({ ...body, origin: "member" }));
+  return { peer: onlineRunner(cluster, target), path, body: sent };
+}
+
+function relay(call: Request, target: Target, route: keyof typeof routes, origin: Origin, body: object): Job {
+  return call.join(relayJob, forRunner(call.cluster, target, route, origin, body));
+}
+
+export async function startPassphraseChange(
+  {
+    name,
+    origin,
+    passphrase,
+  }: { readonly name: string; readonly origin: Origin; readonly passphrase: string },
+  call: Request,
+): Promise<Job> {
+  const { cluster } = call;
+  checkPassphrase(passphrase);
+  const target = targetNamed(cluster, name);
+  if (target.runner !== cluster.self) {
+    const { peer, path, body } = forRunner(cluster, target, "setBackupPassphrase", origin, { passphrase });
+    const { id } = jobSchema.parse(await askMember(cluster, peer, { method: "POST", path, body }, call));
+    return call.join(relayJob, { peer, path, body: null, started: id });
+  }
+  const secretsId = `passphrase-${randomBytes(6).toString("hex")}`;
+  await storeSecrets(call, secretsId, { passphrase });
+  return call.join(passphraseJob, { name, id: target.id, secretsId });
+}
+
+/** A request for an operation that is already running joins it. */
+export function startOperation(
+  operation: Operation,
+  { name, origin, all = false }: { readonly name: string; readonly origin: Origin; readonly all?: boolean },
+  call: Request,
+): Job {
+  const { cluster, daemon } = call;
+  const target = targetNamed(cluster, name);
+  if (target.runner !== cluster.self) {
+    return operation === "backup"
+      ? relay(call, target, "runBackup", origin, {})
+      : relay(call, target, "verifyBackup", origin, { all });
+  }
+  const { id, state } = target;
+  if (origin === "schedule") {
+    const isRunning = daemon.jobs.get(state.running?.job ?? "")?.state === "running";
+    if (isRunning || dueOperation(target, daemon.now()) !== operation)
+      throw new MicrocephError("NOT_READY", `no operation on the backup target ${name} is due`);
+  }
+  return operation === "backup"
+    ? call.join(backupJob, { name, id })
+    : call.join(verifyJob, { name, id, all });
+}
+
+const isElsewhere = ({ kind, runner }: Target, { self }: KnowsMembers): boolean =>
+  kind === "directory" && runner !== self;
+
+export function startRestore(
+  { name, origin, ...selection }: RestoreSelection & { readonly name: string; readonly origin: Origin },
+  call: Request,
+): Job {
+  checkSelection(selection);
+  const target = targetNamed(call.cluster, name);
+  if (isElsewhere(target, call.cluster)) return relay(call, target, "restoreBackup", origin, selection);
+  const { kind, url, id } = target;
+  return call.join(restoreJob, { location: { kind, url }, secretsId: id, isTemporary: false, selection });
+}
+
+/** The repository is opened first, so that a wrong URL or passphrase changes nothing. */
+export async function startRestoreFromUrl(
+  request: RestoreSelection & Credentials & { readonly url: string },
+  call: Request,
+): Promise<Job> {
+  const { url: text, id, sources, path, as, ...given } = request;
+  const selection = { id, sources, path, as };
+  const { kind, url } = parseLocation(text);
+  const location = { kind, url };
+  checkSelection(selection);
+  checkCredentials(location, given);
+  if (call.cluster.cephView.health?.osds.total === 0) {
+    throw new MicrocephError("OSD_NEEDED", "the cluster has no disks to restore to", {
+      hint: "Add disks with `microceph disk add`, and then run the command again.",
+    });
+  }
+  const hostKeys = await useRepository(call, { location, secrets: given }, async (repository) => {
+    const wanted = { id, ownHost: hostOf(call.cluster), isEverything: sources.length === 0 };
+    chooseBackup(await repository.snapshots(), wanted);
+    return kind === "sftp" ? repository.hostKeys() : undefined;
+  });
+  // A job that has resumed after a crash has credentials under another ID, so `join` would not recognise it.
+  const wanted = JSON.stringify([restoreJob.kind, location, selection]);
+  const resumed = call.daemon.jobs.list().find(({ kind, state, request: other }) => {
+    const asked = other as { readonly location?: Json; readonly selection?: Json } | null;
+    return state === "running" && JSON.stringify([kind, asked?.location, asked?.selection]) === wanted;
+  });
+  if (resumed !== undefined) return shown(resumed);
+  const secretsId = `restore-${randomBytes(6).toString("hex")}`;
+  await storeSecrets(call, secretsId, { ...given, host_keys: hostKeys });
+  return call.join(restoreJob, { location, secretsId, isTemporary: true, selection });
+}
+
+async function readTarget<T>(
+  call: Request,
+  target: Target,
+  read: (repository: Repository) => Promise<T>,
+): Promise<T> {
+  return useRepository(call, { location: target, secrets: await readSecrets(call, target.id) }, read);
+}
+
+export async function listBackups(name: string, call: Request): Promise<readonly BackupRow[]> {
+  const { cluster } = call;
+  const target = targetNamed(cluster, name);
+  if (isElsewhere(target, cluster)) {
+    const path = routes.backups.path.replace("{name}", name);
+    return dataBackupEndpoints.backups.reply.parse(
+      await readFrom(cluster, onlineRunner(cluster, target), path, call),
+    );
+  }
+  return catalogsOf(await readTarget(call, target, (repository) => repository.snapshots())).map((one) => {
+    const own = one.host === hostOf(cluster);
+    return {
+      id: one.id,
+      at: beganAt(one),
+      cluster: own ? cluster.options.cluster.name : one.host,
+      own,
+      complete: !one.tags.includes(tags.incomplete),
+    };
+  });
+}
+
+export async function showBackup(name: string, id: string, call: Request): Promise<BackupContents> {
+  const { cluster } = call;
+  const target = targetNamed(cluster, name);
+  if (isElsewhere(target, cluster)) {
+    const path = routes.backupContents.path.replace("{name}", name).replace("{id}", id);
+    const answer = await readFrom(cluster, onlineRunner(cluster, target), path, call);
+    return dataBackupEndpoints.backupContents.reply.parse(answer);
+  }
+  const catalog = await readTarget(call, target, async (repository) => {
+    const snapshots = await repository.snapshots();
+    chooseBackup(snapshots, { id, ownHost: hostOf(cluster), isEverything: false });
+    return withCurrentIds(await readCatalog(repository, id), snapshots);
+  });
+  const sources = catalog.entries.map(({ source, at, bytes, removed, snapshot }) => ({
+    source,
+    at,
+    bytes,
+    removed,
+    snapshot,
+  }));
+  return { id, at: catalog.at, cluster: catalog.cluster, sources, failures: catalog.failures };
+}

@@ -1,0 +1,228 @@
+import { z } from "zod";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { formatBytes } from "../../../ids/byte-size.ts";
+import type { CephWork } from "../../../node/define-job.ts";
+import { accountEntry, accountsOf, passwordKey, uidFor } from "../../access/users/accounts.ts";
+import { restoreBucket, restoreS3User } from "./bucket-sources.ts";
+import {
+  type Catalog,
+  chooseBackup,
+  type Entry,
+  readCatalog,
+  type UserRecord,
+  withCurrentIds,
+} from "./catalog.ts";
+import type { RestoreResult, RestoreSelection, SourceFailure } from "./contract.ts";
+import { restoreFileSystem, restoreShare } from "./file-sources.ts";
+import { restoreImage } from "./image-sources.ts";
+import { recordRestoredShare } from "./protection.ts";
+import type { Repository } from "./repository.ts";
+import { concernsTarget } from "./restic-errors.ts";
+import { relativePath, selectEntries } from "./restore-selection.ts";
+import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
+
+/** What a restore has finished so far. After a crash, it continues from there, with the same backup. */
+const restoreProgress = z.object({
+  id: z.string(),
+  restored: z.array(z.object({ source: z.string(), to: z.string() })),
+  skipped: z.array(z.object({ source: z.string(), reason: z.string() })),
+  checkpoints: z.record(z.string(), checkpoint).default({}),
+});
+
+/** restic reports `bytes_restored`, and our helper reports `bytes_done`. */
+const status = z.object({ bytes_restored: z.number().default(0), bytes_done: z.number().default(0) });
+
+interface Step {
+  readonly source: string;
+  readonly run: (
+    show: (fraction: number, detail: string) => void,
+    memory: Pick<Restoring, "resumed" | "remember">,
+  ) => Promise<Outcome>;
+}
+
+/**
+ * Restores the selected sources, and never changes data that exists. A source that fails does not stop the others.
+ * Throws BACKUP_INCOMPLETE at the end if any has failed.
+ */
+export async function restoreBackup(
+  repository: Repository,
+  selection: RestoreSelection,
+  ownHost: string,
+  work: CephWork,
+): Promise<RestoreResult> {
+  const { report, signal } = work;
+  report(0, `opening ${repository.url}`);
+  const resumed = restoreProgress.safeParse(work.memory).data;
+  const wanted = { id: resumed?.id ?? selection.id, ownHost, isEverything: selection.sources.length === 0 };
+  const snapshots = await repository.snapshots();
+  const { id } = chooseBackup(snapshots, wanted);
+  const stored = await readCatalog(repository, id);
+  const catalog = withCurrentIds(stored, snapshots);
+  const progress = resumed ?? { id, restored: [], skipped: [], checkpoints: {} };
+  // JSON leaves out the fields that are undefined.
+  const store = (): void => work.remember(JSON.parse(JSON.stringify(progress)));
+  store();
+  // The jobs of other features run as parts of this one, without its memory and its progress.
+  const steps = stepsOf(catalog, selection, repository, {
+    ...work,
+    memory: null,
+    remember() {},
+    report() {},
+  });
+  const failures: SourceFailure[] = [];
+  for (const [index, { source, run }] of steps.entries()) {
+    if ([...progress.restored, ...progress.skipped].some((one) => one.source === source)) continue;
+    const show = (fraction: number, detail: string): void =>
+      report(Math.floor((100 * (index + fraction)) / steps.length), `restoring ${source}${detail}`);
+    try {
+      show(0, "");
+      const remember = (change: Checkpoint): void => {
+        progress.checkpoints[source] = { ...progress.checkpoints[source], ...change };
+        store();
+      };
+      const outcome = await run(show, { resumed: progress.checkpoints[source] ?? {}, remember });
+      if ("to" in outcome) progress.restored.push({ source, to: outcome.to });
+      else progress.skipped.push({ source, reason: outcome.skipped });
+      delete progress.checkpoints[source];
+      store();
+    } catch (error) {
+      signal.throwIfAborted();
+      if (concernsTarget(error)) throw error;
+      failures.push({ source, error: messageOf(error) });
+    }
+  }
+  if (failures.length > 0) {
+    const done =
+      progress.restored.length > 0 ? ` (${progress.restored.length} other sources were restored)` : "";
+    throw new MicrocephError("BACKUP_INCOMPLETE", `could not restore ${failureText(failures)}${done}`, {
+      hint: "Correct the cause, and run the command again. If you gave --path, check its spelling; the path is relative to the share.",
+    });
+  }
+  const rewritten = stored.entries
+    .filter(({ source }) => progress.restored.some((one) => one.source === source))
+    .filter(({ snapshot }) => !snapshots.some((one) => one.id === snapshot))
+    .map(({ source }) => ({
+      source,
+      reason:
+        "restic has copied or repaired this backup. If it was repaired, the damaged data is missing from what was restored",
+    }));
+  const skipped = [...progress.skipped, ...rewritten, ...(wanted.isEverything ? gapsOf(catalog) : [])];
+  return { id, at: catalog.at, restored: progress.restored, skipped };
+}
+
+/** The sources that a restore of everything leaves out, or has only from an earlier day. */
+function gapsOf({ failures, entries }: Catalog): RestoreResult["skipped"] {
+  const failed = failures.map(({ source }) => {
+    const older = entries.find((entry) => entry.source === source);
+    const rest = older === undefined ? "" : `, so the newest copy is from ${older.at}`;
+    return { source, reason: `the backup of this source failed${rest}` };
+  });
+  const gone = entries
+    .filter(({ removed, definition }) => removed && definition.kind !== "cluster")
+    .map(({ source }) => ({
+      source,
+      reason: `not restored, because it was deleted or excluded before the backup; to restore its last copy, add ${source} to the command`,
+    }));
+  return [...failed, ...gone];
+}
+
+export function failureText(failures: readonly SourceFailure[]): string {
+  const shown = failures.slice(0, 3).map(({ source, error }) => `${source} (${error.slice(0, 600)})`);
+  return [...shown, ...(failures.length > 3 ? [`${failures.length - 3} more`] : [])].join(", ");
+}
+
+function stepsOf(
+  catalog: Catalog,
+  selection: RestoreSelection,
+  repository: Repository,
+  work: CephWork,
+): Step[] {
+  const isNamed = selection.sources.length > 0;
+  const entries = selectEntries(catalog.entries, selection);
+  const path = selection.path === undefined ? undefined : relativePath(selection.path);
+  const restoreEntry = (entry: Entry): Step => ({
+    source: entry.source,
+    run: (show, memory) =>
+      restoreSource({
+        ...memory,
+        work,
+        repository,
+        entry,
+        isNamed,
+        newName: selection.as,
+        copyName: copyNameOf(entry, catalog),
+        path,
+        onMessage: (message) => {
+          const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
+          if (counts === undefined) return;
+          const done = counts.bytes_restored + counts.bytes_done;
+          show(
+            Math.min(1, done / Math.max(1, entry.bytes)),
+            `: ${formatBytes(done)} of ${formatBytes(entry.bytes)}`,
+          );
+        },
+      }),
+  });
+  // Restoring single sources never brings back a user who was removed on purpose.
+  const users = (isNamed ? [] : catalog.users).map(
+    (record): Step => ({ source: `user:${record.account.name}`, run: () => restoreUser(record, work) }),
+  );
+  const s3Users = (isNamed ? [] : catalog.s3Users).map((record): Step => {
+    const source = `s3-user:${record.name}`;
+    return {
+      source,
+      run: async () =>
+        (await restoreS3User(record, work)) ? { to: source } : { skipped: "the user already exists" },
+    };
+  });
+  const isBucket = ({ definition }: Entry): boolean => definition.kind === "bucket";
+  return [
+    ...users,
+    ...entries.filter((entry) => !isBucket(entry)).map(restoreEntry),
+    ...s3Users,
+    ...entries.filter(isBucket).map(restoreEntry),
+  ];
+}
+
+/** A copy is named after its backup, unless that backup repeats older data. */
+function copyNameOf(entry: Entry, catalog: Catalog): string {
+  const at = entry.at < catalog.at ? entry.at : catalog.at;
+  return `restored-${at.slice(0, 16).replace(/[-:]/g, "").replace("T", "-")}`;
+}
+
+async function restoreSource(restoring: Restoring): Promise<Outcome> {
+  const { definition, source, at } = restoring.entry;
+  switch (definition.kind) {
+    case "share": {
+      const outcome = await restoreShare(definition, restoring);
+      if ("to" in outcome && outcome.to === source) {
+        const repositoryId = await restoring.repository.id();
+        recordRestoredShare(restoring.work.cluster, definition.settings.name, { repositoryId, at });
+      }
+      return outcome;
+    }
+    case "fs":
+      return restoreFileSystem(definition, restoring);
+    case "image":
+      return restoreImage(definition, restoring);
+    case "bucket":
+      return restoreBucket(definition, restoring);
+    case "cluster":
+      return {
+        skipped: "the cluster's keys and settings can be restored only with `microceph cluster restore`",
+      };
+  }
+}
+
+/** The hash is stored first, so that a gateway finds it as soon as it sees the account. */
+async function restoreUser(
+  { account, hash }: UserRecord,
+  { cluster, ceph, signal }: CephWork,
+): Promise<Outcome> {
+  const { name } = account;
+  const accounts = accountsOf(cluster.document.view().services);
+  if (accounts.some((one) => one.name === name)) return { skipped: "the user already exists" };
+  await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
+  accountEntry.put(cluster.document, { ...account, uid: uidFor(name, [...accounts, account]) });
+  return { to: `user:${name}` };
+}

@@ -1,0 +1,82 @@
+import { z } from "zod";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Json } from "../../../ids/json.ts";
+import type { FileNaming } from "../../access/shares/file-naming.ts";
+import {
+  type Shortage,
+  shortage,
+  shortageRemedy,
+  shortageText,
+  type WritableBytes,
+} from "../snapshots/restore-space.ts";
+import type { Target } from "../snapshots/target.ts";
+import { helperCommand } from "./helper.ts";
+import type { RunOptions } from "./repository.ts";
+import type { Restoring } from "./restoring.ts";
+
+const answer = z.object({ directory: z.string().nullable(), shortage: shortage.optional() });
+
+interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
+  readonly mayCopy: boolean;
+  readonly target: Target;
+  readonly naming: FileNaming;
+  readonly writable: WritableBytes;
+}
+
+/** Only the message of a source's error reaches the user, so it contains the remedies. */
+export function shortageError(lack: Shortage, target: Target): MicrocephError {
+  const remedies = [
+    shortageRemedy(lack, target),
+    ...(target.kind === "image" ? [] : ["restore a part with --path"]),
+    ...(target.kind === "share" && lack.limit === "quota" ? ["restore to a new share with --as"] : []),
+  ];
+  return new MicrocephError(
+    "RESTORE_REFUSED",
+    `${shortageText(lack)}. To continue, ${remedies.join(", or ")}`,
+  );
+}
+
+/**
+ * Fills an empty directory. If it has files, the backup goes to a new directory in it if `mayCopy` is set. Returns the
+ * name of that directory, "" for the directory itself, or null if nothing was restored. Throws RESTORE_REFUSED if the
+ * files do not fit.
+ */
+export async function restoreFiles(
+  {
+    repository,
+    entry,
+    path,
+    copyName,
+    resumed,
+    remember,
+    onMessage,
+  }: Omit<Restoring, "work" | "isNamed" | "newName">,
+  { mayCopy, target, naming, writable, ...directory }: Destination,
+): Promise<string | null> {
+  const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
+    let result: unknown;
+    const shared = { snapshot: entry.snapshot, root: entry.path, path: path ?? null, name: copyName, naming };
+    await repository.run(helperCommand(task, { ...shared, ...request }), {
+      ...directory,
+      onMessage: (message) => {
+        if (message.message_type === "result") result = message;
+        else onMessage(message);
+      },
+    });
+    const { directory: chosen, shortage: lack } = answer.parse(result);
+    if (lack !== undefined) throw shortageError(lack, target);
+    return chosen;
+  };
+  if (resumed.directory !== undefined) {
+    const placed = await run("place-files", { directory: resumed.directory });
+    if (placed !== null) return placed;
+    remember({ directory: undefined });
+  }
+  const restic = repository.restic("--no-lock");
+  const chosen = await run("fill-files", { restic, bytes: entry.bytes, writable, beside: mayCopy });
+  if (chosen === null) return null;
+  remember({ directory: chosen });
+  const placed = await run("place-files", { directory: chosen });
+  if (placed !== null) return placed;
+  throw new MicrocephError("BACKUP_INCOMPLETE", "a client has moved or deleted the restored files");
+}

@@ -1,0 +1,61 @@
+import { z } from "zod";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { bucketName } from "../../access/s3/bucket-name.ts";
+import { shareName } from "../../access/shares/names.ts";
+import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
+import { rbdName } from "../snapshots/target.ts";
+import { type Entry, matches } from "./catalog.ts";
+import type { RestoreSelection } from "./contract.ts";
+
+const nameRules: Readonly<Record<string, z.ZodType>> = {
+  share: shareName,
+  fs: fileSystemRequest.shape.name,
+  image: rbdName,
+  bucket: z.string().regex(bucketName.pattern, bucketName.rule),
+};
+
+const usage = (message: string): MicrocephError => new MicrocephError("USAGE", message);
+
+/** A path inside a share or file system, without a leading slash. Throws USAGE. */
+export function relativePath(text: string): string {
+  const parts = text.split("/").filter((part) => part !== "" && part !== ".");
+  if (parts.length === 0 || parts.includes(".."))
+    throw usage("--path must be a file or directory inside the share, without '..'");
+  return parts.join("/");
+}
+
+/** Refuses a selection that no backup could satisfy. Throws USAGE. */
+export function checkSelection({ sources, path, as }: RestoreSelection): void {
+  if (path === undefined && as === undefined) return;
+  const [source, ...others] = sources;
+  if (source === undefined || others.length > 0 || source.endsWith("*"))
+    throw usage("--path and --as need exactly one source, such as share:photos");
+  const kind = source.split(":")[0] ?? "";
+  if (path !== undefined && kind !== "share" && kind !== "fs")
+    throw usage("--path applies only to a share or a file system");
+  if (path !== undefined) relativePath(path);
+  const problem = as === undefined ? undefined : nameRules[kind]?.safeParse(as).error?.issues[0]?.message;
+  if (problem !== undefined) throw usage(`the name after --as is not valid: ${problem}`);
+}
+
+/** The entries to restore. File systems come first, because only an empty one is filled in place. Throws NOT_FOUND. */
+export function selectEntries(
+  entries: readonly Entry[],
+  { sources }: Pick<RestoreSelection, "sources">,
+): Entry[] {
+  const unknown = sources.find((pattern) => !entries.some(({ source }) => matches(source, pattern)));
+  if (unknown !== undefined) {
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `the backup does not contain ${unknown}; \`microceph backup list --backup ID\` shows what it contains`,
+    );
+  }
+  // A deleted source comes back only if it is named exactly.
+  const isWanted = ({ source, removed, definition }: Entry): boolean =>
+    sources.includes(source) ||
+    (!removed &&
+      definition.kind !== "cluster" &&
+      (sources.length === 0 || sources.some((pattern) => matches(source, pattern))));
+  const rank = ({ definition }: Entry): number => (definition.kind === "fs" ? 0 : 1);
+  return entries.filter(isWanted).sort((a, b) => rank(a) - rank(b));
+}

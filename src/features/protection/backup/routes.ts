@@ -1,0 +1,16 @@
+import type { Routes } from "../../../api/route.ts";
+import type { dataBackupEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof dataBackupEndpoints> = {
+  backupTargets: { method: "GET", path: "/1.0/backup/targets" },
+  addBackupTarget: { method: "POST", path: "/1.0/backup/targets", deadline: "minutes" },
+  removeBackupTarget: { method: "DELETE", path: "/1.0/backup/targets/{name}", deadline: "ceph" },
+  setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan" },
+  setBackupPassphrase: { method: "POST", path: "/1.0/backup/targets/{name}/passphrase", deadline: "ceph" },
+  runBackup: { method: "POST", path: "/1.0/backup/targets/{name}/run" },
+  verifyBackup: { method: "POST", path: "/1.0/backup/targets/{name}/verify" },
+  backups: { method: "GET", path: "/1.0/backup/targets/{name}/backups", deadline: "minutes" },
+  backupContents: { method: "GET", path: "/1.0/backup/targets/{name}/backups/{id}", deadline: "minutes" },
+  restoreBackup: { method: "POST", path: "/1.0/backup/targets/{name}/restore" },
+  restoreRepository: { method: "POST", path: "/1.0/backup/restore", deadline: "minutes" },
+};

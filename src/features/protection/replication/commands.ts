@@ -1,0 +1,195 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { confirmOption, jsonOption } from "../../../cli/option-values.ts";
+import type { Table } from "../../../cli/render/table.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { RemoteRow, ReplicatedPool, SiteReply } from "./contract.ts";
+import { fileCommands } from "./file-commands.ts";
+import { imageData, poolData, poolsData, remoteData } from "./replication-data.ts";
+import { serviceCommands } from "./service-commands.ts";
+
+/** A command about RBD images. Its description also becomes the description of its parent verb. */
+const imageCommand = (path: string, description: string) =>
+  command(`replication ${path}`, description).with((to) => to.parent?.description(description));
+
+/** The word `rbd` is optional, because MicroCeph's commands do not have it: they promote or demote a whole site. */
+const siteCommand = (verb: "promote" | "demote", role: string, confirmation: string) =>
+  imageCommand(`${verb} [rbd]`, `Make this site ${role} for all images mirrored with the remote`)
+    .requiredOption("--remote <name>", "name of the remote site")
+    .option(confirmOption, confirmation)
+    .run(({ client, printResult }, { remote, yesIReallyMeanIt: force }) =>
+      printResult<SiteReply>(client[`${verb}Site`]({ remote, force }), ({ changed }) =>
+        changed.length === 0 ? "Nothing to do.\n" : `${changed.join(", ")}: ${verb}d.\n`,
+      ),
+    );
+
+export const commands: CliCommand[] = [
+  ...serviceCommands,
+
+  command("cluster export", "Create a token that lets another site mirror images and files with this one")
+    .argument("<remote>", "a name of your choice for the remote site")
+    .option("--json", "print the decoded contents of the token")
+    .run(async ({ client, print, printLine }, remote, { json }) => {
+      const reply = await client.exportCluster({ remote });
+      if (json) return printLine(JSON.parse(Buffer.from(reply.token, "base64").toString("utf8")));
+      await print(reply, ({ token }) => `${token}\n`);
+    }),
+
+  command("remote", "Manage the remote sites used for mirroring"),
+
+  command("remote import", "Add a remote site, using the token from its `cluster export`")
+    .argument("<name>", "a name of your choice for the remote site")
+    .argument("<token>", "the token that `cluster export` printed at the remote site")
+    .requiredOption(
+      "--local-name <name>",
+      "name of this site, as you passed it to `cluster export` at the remote site",
+    )
+    .run(async ({ client, print }, name, token, options) => {
+      const row = await client.importRemote({ name, token, local_name: options.localName });
+      await print(row, () => `Imported the site ${name}, which is reachable.\n`);
+    }),
+
+  command(
+    "remote list",
+    "List the remote sites: those that you imported, and those for which you created a token",
+  )
+    .alias("ls")
+    .option(...jsonOption)
+    .list(async ({ client, print, printLine, tell }, { json }) => {
+      const rows = await client.remotes();
+      if (!json) return print(rows, remoteTable);
+      const imported = remoteData(rows);
+      // Scripts for MicroCeph search the output for these words.
+      if (imported.length === 0) tell(null, () => "no remotes configured\n");
+      printLine(imported);
+    }),
+
+  command("remote remove", "Remove a remote site and revoke its key")
+    .argument("<name>", "name of the remote site")
+    .run(({ client, print }, name) =>
+      print(client.removeRemote({ name }), () => `Removed the site ${name}.\n`),
+    ),
+
+  command("replication", "Mirror RBD images and CephFS directories between sites"),
+
+  ...fileCommands,
+
+  imageCommand("enable rbd", "Mirror a pool, or one image, with another site, in both directions")
+    .argument("<resource>", "POOL or POOL/IMAGE")
+    .requiredOption("--remote <name>", "name of the remote site")
+    .preset("--type <type>", "mirroring mode", ["journal", "snapshot"], "journal")
+    .option("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d")
+    .option("--skip-auto-enable", "do not enable journaling on existing images that lack it")
+    .run(async ({ client, print }, resource, { skipAutoEnable, ...options }) => {
+      const request = { ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable };
+      await print(client.enableReplication(request), (one) => poolTable([one]));
+    }),
+
+  imageCommand("disable rbd", "Stop mirroring a pool or one image")
+    .argument("<resource>", "POOL or POOL/IMAGE")
+    .option("--force", "agree that the other site will delete its copies of the images")
+    .run(async ({ client, print }, resource, options) => {
+      const reply = await client.disableReplication({ ...resourceOf(resource), confirmed: options.force });
+      await print(reply, () => `${resource} is no longer mirrored.\n`);
+    }),
+
+  imageCommand("list rbd", "List the mirrored images")
+    .option("--pool <pool>", "list only the images of this pool")
+    .option(...jsonOption)
+    .list(async ({ client, print, printLine }, options) => {
+      const pools = await client.replication({ pool: options.pool });
+      if (options.json) return printLine(poolsData(pools));
+      await print(pools, poolTable);
+    }),
+
+  imageCommand("status rbd", "Show the mirroring status of a pool or an image")
+    .argument("[resource]", "POOL or POOL/IMAGE (default: all mirrored pools)")
+    .option(...jsonOption)
+    .run(async ({ client, print, printLine }, resource, { json }) => {
+      if (resource === undefined) {
+        const all = await client.replication({});
+        return json ? printLine(all.map(poolData)) : print(all, poolTable);
+      }
+      const { pool, image } = resourceOf(resource);
+      const pools = (await client.replication({ pool })).map((one) => ({
+        ...one,
+        images: one.images.filter((each) => image === undefined || each.image === image),
+      }));
+      if (image !== undefined && pools.every(({ images }) => images.length === 0)) {
+        throw new MicrocephError("NOT_FOUND", `${resource} is not mirrored`);
+      }
+      if (json) {
+        const shown =
+          image === undefined ? pools.map(poolData) : pools.flatMap(({ images }) => images.map(imageData));
+        return printLine(shown[0]);
+      }
+      await print(pools, poolTable);
+    }),
+
+  imageCommand("configure rbd", "Set the mirror snapshot interval of an image")
+    .argument("<resource>", "POOL/IMAGE")
+    .requiredOption("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d")
+    .run(async ({ client, print }, resource, options) => {
+      const { pool, image } = resourceOf(resource);
+      if (image === undefined)
+        throw new MicrocephError("USAGE", "a schedule applies to one image: specify POOL/IMAGE");
+      const request = { pool, image, schedule: options.schedule };
+      await print(client.configureReplication(request), (one) => poolTable([one]));
+    }),
+
+  imageCommand(
+    "resync rbd",
+    "Replace this site's images with new copies from the remote site, after both sites have changed the same images (split brain)",
+  )
+    .argument("<resource>", "POOL or POOL/IMAGE")
+    .option(confirmOption, "agree to lose the changes that were written only at this site")
+    .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {
+      const reply = await client.resyncReplication({ ...resourceOf(resource), confirmed });
+      await print(reply, ({ images }) => `Started to resynchronize ${images.join(", ")}.\n`);
+    }),
+
+  siteCommand(
+    "promote",
+    "primary",
+    "promote even if the remote site is not demoted; changes that the remote site has not sent yet are lost",
+  ),
+  siteCommand("demote", "non-primary", "has no effect; accepted for compatibility with MicroCeph scripts"),
+];
+
+/** Throws USAGE. */
+function resourceOf(text: string): { pool: string; image?: string } {
+  const [pool = "", image, ...more] = text.split("/");
+  if (pool === "" || image === "" || more.length > 0) {
+    throw new MicrocephError("USAGE", `"${text.slice(0, 80)}" is neither POOL nor POOL/IMAGE`);
+  }
+  return image === undefined ? { pool } : { pool, image };
+}
+
+function remoteTable(rows: readonly RemoteRow[]): Table {
+  const word = (is: boolean): string => (is ? "yes" : "no");
+  return {
+    header: ["REMOTE NAME", "LOCAL NAME", "IMPORTED", "EXPORTED"],
+    rows: rows.map(({ name, local_name, imported, exported }) => [
+      name,
+      local_name ?? "",
+      word(imported),
+      word(exported),
+    ]),
+  };
+}
+
+function poolTable(pools: readonly ReplicatedPool[]): Table {
+  return {
+    header: ["POOL", "IMAGE", "TYPE", "IS PRIMARY", "STATE", "LAST UPDATE", "DESCRIPTION"],
+    rows: pools.flatMap(({ images }) =>
+      images.map(({ pool, image, type, is_primary, state, last_update, description }) => [
+        pool,
+        image,
+        type,
+        is_primary ? "yes" : "no",
+        state,
+        last_update,
+        description,
+      ]),
+    ),
+  };
+}

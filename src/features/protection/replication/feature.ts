@@ -1,0 +1,72 @@
+import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import type { Feature, Handler } from "../../../node/feature.ts";
+import { placedReport, specOf } from "../../../node/services/placed-report.ts";
+import { disablePlaced, placementAfter, putSpec } from "../../../node/services/placed-services.ts";
+import { serviceJob } from "../../../node/services/service-job.ts";
+import { assertPackages } from "../../../node/services/service-packages.ts";
+import { replicationEndpoints } from "./contract.ts";
+import {
+  disableFileReplication,
+  enableFileReplication,
+  fileProgressHere,
+  fileReplicationOf,
+  listFileReplication,
+} from "./file-replication.ts";
+import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
+import { exportCluster, importEntry, importRemote, listRemotes } from "./remotes.ts";
+import { demoteSiteJob, promoteSiteJob, removeRemote, startTurn } from "./replicated-site.ts";
+import {
+  configureReplication,
+  disableReplication,
+  enableReplication,
+  listReplication,
+  replicationOf,
+  resyncReplication,
+} from "./replication.ts";
+import { followRemotes } from "./upkeep.ts";
+
+function enableMirror(kind: ServiceKind): Handler<"enableMirror"> {
+  return async (request, { cluster, signal, start }) => {
+    await assertPackages(cluster, kind, request, signal);
+    return start(serviceJob, putSpec(cluster, kind, placementAfter(cluster, request, specOf(cluster, kind))));
+  };
+}
+
+/** Images and files that are mirrored with another site. */
+export const feature: Feature<typeof replicationEndpoints> = {
+  endpoints: replicationEndpoints,
+  entries: [importEntry],
+  jobs: [promoteSiteJob, demoteSiteJob],
+  upkeep: followRemotes,
+  services: [imageMirrorKind, fileMirrorKind],
+  handlers: {
+    mirrors: (_, { cluster }) => placedReport(cluster, imageMirrorKind),
+    enableMirror: enableMirror(imageMirrorKind),
+    disableMirror: (request, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, imageMirrorKind, request)),
+    fileMirrors: (_, { cluster }) => placedReport(cluster, fileMirrorKind),
+    enableFileMirror: enableMirror(fileMirrorKind),
+    disableFileMirror: (request, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, fileMirrorKind, request)),
+    exportCluster,
+    remotes: (_, { cluster, signal }) => listRemotes(cluster, signal),
+    importRemote,
+    removeRemote,
+    replication: async ({ pool }, call) =>
+      pool === undefined ? listReplication(call) : [await replicationOf(call, pool)],
+    enableReplication,
+    disableReplication,
+    configureReplication,
+    resyncReplication,
+    promoteSite: (request, call) => startTurn(promoteSiteJob, request, call),
+    demoteSite: (request, call) => startTurn(demoteSiteJob, request, call),
+    fileReplication: async ({ volume }, { cluster, signal }) =>
+      volume === undefined
+        ? listFileReplication(cluster, signal)
+        : [await fileReplicationOf(cluster, volume, signal)],
+    fileProgress: fileProgressHere,
+    enableFileReplication,
+    disableFileReplication: (request, { cluster, signal }) =>
+      disableFileReplication(cluster, request, signal),
+  },
+};

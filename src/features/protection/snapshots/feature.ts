@@ -1,0 +1,87 @@
+import type { Feature } from "../../../node/feature.ts";
+import { unawareMembers } from "../../../node/services/known-kinds.ts";
+import { smbKind } from "../../access/smb/kind.ts";
+import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
+import { snapshotEndpoints } from "./contract.ts";
+import { holdEntry } from "./holds.ts";
+import { removePolicy, setPolicy } from "./policies.ts";
+import { purgeJob } from "./purge-job.ts";
+import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
+import { restoreJob } from "./restore-job.ts";
+import { planRestore } from "./restore-plan.ts";
+import { writableBytes } from "./restore-space.ts";
+import { Scheduler } from "./scheduler.ts";
+import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
+import { waitsForCopies } from "./source-pools.ts";
+import { outageEntry } from "./stored-outage.ts";
+import { policiesOf, policyEntry, policyRow, problemEntry } from "./stored-policies.ts";
+import { parseTarget, targetText } from "./target.ts";
+
+/** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */
+export const feature: Feature<typeof snapshotEndpoints> = {
+  endpoints: snapshotEndpoints,
+  entries: [policyEntry, problemEntry, outageEntry, holdEntry],
+  jobs: [restoreJob, purgeJob],
+  upkeep: (member) => {
+    const scheduler = new Scheduler(member);
+    return [
+      {
+        follows: ["document"],
+        trouble: "could not run the snapshot policies",
+        run: (signal) => scheduler.run(signal),
+      },
+      {
+        follows: [],
+        trouble: "could not check whether missing copies keep Ceph from freeing snapshots",
+        run: (signal) => scheduler.watchOutages(member.deps.cephNode.commands, signal),
+      },
+    ];
+  },
+  conditions: ({ cluster }, { lease }) => {
+    if (cluster === null) return [];
+    const { services, nodes } = cluster.document.view();
+    // Snapshot policies and SMB were introduced by the same version.
+    const older = unawareMembers(cluster, smbKind).find(
+      ({ id }) => id === lease.holder && nodes[id] !== undefined,
+    );
+    return [
+      ...scheduleConditions(services, older?.name),
+      ...slowdownConditions(services),
+      ...restoreConditions(cluster),
+    ];
+  },
+  handlers: {
+    snapshots: ({ target }, { cluster, signal }) => listSnapshots(cluster, parseTarget(target), signal),
+    snapshotFiles: ({ target, ...item }, { cluster, signal }) =>
+      listFiles(cluster, parseTarget(target), item, signal),
+    createSnapshot: ({ target, name }, { cluster, signal }) =>
+      createSnapshot(cluster, parseTarget(target), name, signal),
+    removeSnapshot: async ({ target, ...removal }, { ceph, cluster, signal }) => {
+      const source = await removeSnapshot(cluster, parseTarget(target), removal, signal);
+      // The snapshot is removed, so a failed check must not fail the request.
+      const waits = await waitsForCopies(cluster, ceph, [source], signal).catch(() => true);
+      return { name: removal.name, ...(waits && { waits_for_copies: true }) };
+    },
+    planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, [], signal),
+    purgeSnapshots: async ({ targets, confirmed }, { ceph, cluster, signal, start }) => {
+      await refuseOverfullOsd(cluster, ceph, signal);
+      const plan = await planPurge(cluster, ceph, targets.map(parseTarget), signal);
+      // Without targets, the plan can have grown since the owner saw it.
+      if (!confirmed || targets.length === 0) refuseUnconfirmedPurge(plan);
+      return start(purgeJob, { ...plan, confirmedAt: cluster.deps.now() });
+    },
+    restoreSnapshot: async (request, { daemon, cluster, signal, join }) =>
+      join(restoreJob, await planRestore(cluster, request, await writableBytes(daemon, signal), signal)),
+    snapshotPolicies: (_, { cluster }) => {
+      const { services } = cluster.document.view();
+      return policiesOf(services).flatMap((policy) => policyRow(services, policy) ?? []);
+    },
+    setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) =>
+      setPolicy(cluster, parseTarget(target), request, signal),
+    removeSnapshotPolicy: (request, { cluster }) => {
+      const target = parseTarget(request.target);
+      removePolicy(cluster, target);
+      return { target: targetText(target) };
+    },
+  },
+};

@@ -1,0 +1,43 @@
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { counted } from "../../../ids/counted.ts";
+import { defaultKeep } from "./default-keep.ts";
+import { expiredSnapshots, type Keep, mostKept, parseKeep, totalKept } from "./retention.ts";
+import type { FileSource } from "./sources.ts";
+import { type Policy, policiesOf } from "./stored-policies.ts";
+import { parseTarget } from "./target.ts";
+
+/** Throws DATA_LOSS_UNCONFIRMED if a new policy would remove existing snapshots that the current one keeps. */
+export function refuseLoss(names: readonly string[], current: Policy | undefined, keep: Keep): void {
+  const expiredAlready = current?.keep ? expiredSnapshots(names, parseKeep(current.keep)) : [];
+  const lost = expiredSnapshots(names, keep).filter((name) => !expiredAlready.includes(name));
+  if (lost.length === 0) return;
+  const replaced = current?.keep ? `replacing the current policy (${current.keep}) ` : "it ";
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    `the policy was not set, because ${replaced}would remove ${counted(lost.length, "existing snapshot")}, the oldest of which is ${lost.at(-1)}`,
+  );
+}
+
+/** How much of a source's limit other policies use. A file system's snapshots also count for each of its shares. */
+export function keptByOthers(services: DesiredServices, { target, fs }: FileSource): number {
+  const otherKind = policiesOf(services).flatMap((policy) =>
+    policy.fs === fs && policy.keep !== null && parseTarget(policy.target).kind !== target.kind
+      ? policy.keep
+      : [],
+  );
+  // A share that is created later gets the default policy.
+  const others = [...otherKind, ...(target.kind === "fs" ? [defaultKeep] : [])];
+  return Math.max(0, ...others.map((text) => totalKept(parseKeep(text))));
+}
+
+/** Throws SNAPSHOT_LIMIT. */
+export function refuseTooMany(services: DesiredServices, source: FileSource, keep: Keep): void {
+  const left = mostKept - keptByOthers(services, source);
+  if (totalKept(keep) <= left) return;
+  throw new MicrocephError(
+    "SNAPSHOT_LIMIT",
+    `this policy can keep at most ${left} snapshots, because each share is limited to ${mostKept} scheduled snapshots, including those of its file system ${source.fs}`,
+    { hint: "Choose smaller numbers for --keep." },
+  );
+}

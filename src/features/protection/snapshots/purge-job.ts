@@ -1,0 +1,68 @@
+import { z } from "zod";
+import type { Shape } from "../../../api/contract/shape.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { type PurgePlan, purgePlan } from "./contract.ts";
+import { skipCurrentSlot } from "./policies.ts";
+import { isSpared, resolveKept } from "./purge-plan.ts";
+import { snapshotStore } from "./store.ts";
+import { parseTarget } from "./target.ts";
+
+/** After a longer interruption, the owner may have found space elsewhere, and may rely on the snapshots again. */
+const confirmationLifetimeMs = 15 * 60_000;
+const memorySchema = z.object({ aliveAt: z.number() });
+const purgeRequest = purgePlan.extend({ confirmedAt: z.number() });
+
+/** Deletes the snapshots that the plan names, and no later ones. */
+export const purgeJob = defineJob({
+  kind: "snapshot.purge",
+  request: purgeRequest,
+  needs: "ceph",
+  run: runPurge,
+});
+
+export async function runPurge(
+  { confirmedAt, ...plan }: Shape<typeof purgeRequest>,
+  {
+    cluster,
+    memory,
+    remember,
+    report,
+    signal,
+  }: Pick<CephWork, "cluster" | "memory" | "remember" | "report" | "signal">,
+): Promise<PurgePlan> {
+  const aliveAt = memorySchema.safeParse(memory).data?.aliveAt ?? confirmedAt;
+  if (cluster.deps.now() - aliveAt > confirmationLifetimeMs) {
+    throw new MicrocephError(
+      "DATA_LOSS_UNCONFIRMED",
+      "the remaining snapshots were not deleted, because the purge was interrupted for more than 15 minutes",
+      { hint: "If you still want to delete them, run the command again." },
+    );
+  }
+  const removed: PurgePlan["removed"][number][] = [];
+  const spared = [...plan.spared];
+  for (const [index, { target: text, snapshots }] of plan.removed.entries()) {
+    const source = await resolveKept(cluster, parseTarget(text), signal);
+    const store = snapshotStore(cluster.deps.cephNode, source);
+    // A new snapshot would at once hold the files that the owner deletes next.
+    skipCurrentSlot(cluster, source.target);
+    const kept: string[] = [];
+    for (const [position, name] of snapshots.entries()) {
+      remember({ aliveAt: cluster.deps.now() });
+      const done = (index + position / snapshots.length) / plan.removed.length;
+      report(Math.floor(100 * done), `deleting the snapshots of ${text}`);
+      // A restore may have begun since the plan was made.
+      if (isSpared(cluster, source.target, name)) kept.push(name);
+      else {
+        await store.remove(name, signal).catch((error: unknown) => {
+          if (!isMicrocephError(error, "SNAPSHOT_IN_USE")) throw error;
+          kept.push(name);
+        });
+      }
+    }
+    if (kept.length > 0) spared.push({ target: text, snapshots: kept });
+    if (kept.length < snapshots.length)
+      removed.push({ target: text, snapshots: snapshots.filter((name) => !kept.includes(name)) });
+  }
+  return { ...plan, removed, spared };
+}

@@ -1,0 +1,40 @@
+import { counted } from "../../../ids/counted.ts";
+import type { PurgePlan } from "./contract.ts";
+
+// The terminal and the web page show the same sentences.
+
+export const waitsForCopiesText =
+  "Copies of the data are missing, so Ceph frees the space only after the offline node or disk is back or replaced.";
+
+export function freedText(waitsForCopies = false): string {
+  return waitsForCopies ? waitsForCopiesText : "Ceph frees the space in the background.";
+}
+
+/** One phrase for each target. It names the snapshots that no schedule took, because somebody chose to keep those. */
+export function snapshotsByTarget(list: PurgePlan["removed"]): string[] {
+  return list.map(({ target, snapshots }) => {
+    const named = snapshots.filter((name) => !name.startsWith("scheduled-"));
+    const scheduled = snapshots.length - named.length;
+    const parts = [...(scheduled > 0 ? [`${scheduled} scheduled`] : []), ...named];
+    return `${counted(snapshots.length, "snapshot")} of ${target} (${parts.join(", ")})`;
+  });
+}
+
+export function sparedSentences({ spared }: PurgePlan): string[] {
+  return snapshotsByTarget(spared).map((phrase) => `Kept for a restore, a backup or a clone: ${phrase}.`);
+}
+
+/** What to know before confirming. */
+export function purgeWarnings(plan: PurgePlan): string[] {
+  return [
+    "If files were damaged or encrypted, the snapshots may hold their only good versions, so add a disk instead.",
+    ...(plan.waits_for_copies ? [waitsForCopiesText] : []),
+    ...sparedSentences(plan),
+  ];
+}
+
+export function purgedSentences(result: PurgePlan): string[] {
+  const deleted = snapshotsByTarget(result.removed).map((phrase) => `Deleted ${phrase}.`);
+  if (deleted.length === 0) return ["No snapshot was deleted.", ...sparedSentences(result)];
+  return [...deleted, ...sparedSentences(result), freedText(result.waits_for_copies)];
+}

@@ -1,0 +1,176 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { z } from "zod";
+import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
+import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { whileRefused } from "../../../ceph/command/while-refused.ts";
+import { isRefusal, tolerate } from "../../../ceph/command/words.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import type { MeasuredSpace, WritableBytes } from "./restore-space.ts";
+import { copyTimeoutMs, type RestoreWork } from "./restore-work.ts";
+import { hasImage, type ImageSource, type SnapshotNode } from "./sources.ts";
+
+/** An `rbd` that was killed counts as a user of its image until its watch times out, by default after 30 seconds. */
+const staleWatchMs = 60_000;
+
+const watchersSchema = z.object({ watchers: z.array(z.object({ address: z.string() })) });
+const infoSchema = z.object({
+  size: z.number(),
+  data_pool: z.string().optional(),
+  parent: z.object({}).optional(),
+});
+
+/** A client caches the image's blocks, and would corrupt its file system if they changed. Throws RESTORE_REFUSED. */
+export async function refuseMappedImage(
+  node: SnapshotNode,
+  { pool, name }: ImageSource,
+  signal: AbortSignal,
+): Promise<void> {
+  const status = await CephProgram.own(node.deps.paths).json("rbd", ["status", `${pool}/${name}`], {
+    signal,
+  });
+  const addresses = parseAnswer("rbd status", watchersSchema, status).watchers.map(({ address }) =>
+    address.replace(/:\d+\/\d+$/, ""),
+  );
+  if (addresses.length === 0) return;
+  throw new MicrocephError(
+    "RESTORE_REFUSED",
+    `the image ${pool}/${name} is in use on ${[...new Set(addresses)].join(", ")}`,
+    {
+      hint: "Unmap the image or stop its virtual machine and try again, or restore to a new image by leaving out --in-place.",
+    },
+  );
+}
+
+/** Like `refuseMappedImage`, but first waits for the watch of an interrupted restore to end. */
+export async function untilUnmapped(
+  source: ImageSource,
+  { node, signal, report }: RestoreWork,
+): Promise<void> {
+  const end = performance.now() + staleWatchMs;
+  for (;;) {
+    try {
+      return await refuseMappedImage(node, source, signal);
+    } catch (error) {
+      if (!isMicrocephError(error, "RESTORE_REFUSED") || performance.now() > end) throw error;
+    }
+    report(3, "waiting until no client uses the image");
+    await delay(2_000, undefined, { signal });
+  }
+}
+
+/** Runs a long command of `rbd`, which ends with this process. */
+async function runWithProgress(
+  words: readonly string[],
+  step: string,
+  { node, signal, report }: RestoreWork,
+): Promise<void> {
+  await runProgram("setpriv", ["--pdeathsig", "KILL", "rbd", ...adminConnection(node.deps.paths), ...words], {
+    deadlineMs: copyTimeoutMs,
+    signal,
+    cause: /^rbd: .*/m,
+    onLine: (line) => {
+      const percent = /(\d+)% complete/.exec(line)?.[1];
+      if (percent !== undefined) report(5 + Math.floor(0.9 * Number(percent)), step);
+    },
+  });
+}
+
+function unfinishedImage({ pool }: ImageSource, { id }: RestoreWork): string {
+  return `${pool}/microceph-restore-${id}`;
+}
+
+/** Removes the unfinished copy of `restoreImageTo`. Idempotent. */
+export async function discardImage(source: ImageSource, work: RestoreWork): Promise<void> {
+  const { node, signal } = work;
+  const words = ["rm", "--no-progress", unfinishedImage(source, work)];
+  const remove = (): Promise<string> =>
+    CephProgram.own(node.deps.paths).text("rbd", words, { deadlineMs: copyTimeoutMs, signal });
+  await whileRefused(["EBUSY"], remove, { deadlineMs: staleWatchMs, intervalMs: 2_000, signal }).catch(
+    tolerate("ENOENT"),
+  );
+}
+
+/** Measures the copy that `restoreImageTo` would create. */
+export async function measureImage(
+  source: ImageSource,
+  snapshot: string,
+  writable: WritableBytes,
+  work: RestoreWork,
+): Promise<MeasuredSpace> {
+  const { node, signal } = work;
+  const from = `${source.pool}/${source.name}@${snapshot}`;
+  const { size, data_pool: pool = source.pool } = await imageInfo(from, work);
+  const free = writable[pool] ?? Infinity;
+  if (size <= free) return { shortage: null, extra: 0 };
+  let needed = 0;
+  // Unlike `rbd du`, this includes the data of a clone's parents. Each line has an offset, a length and a type.
+  await runProgram(
+    "setpriv",
+    ["--pdeathsig", "KILL", "rbd", ...adminConnection(node.deps.paths), "diff", from],
+    {
+      deadlineMs: copyTimeoutMs,
+      signal,
+      onLine: (line) => {
+        needed += Number(/^\d+\s+(\d+)\s+data\b/.exec(line)?.[1] ?? 0);
+      },
+    },
+  );
+  // The unfinished copy of an earlier run is removed first, but Ceph reports its space as free only later.
+  const isResumed = await hasImage(node, unfinishedImage(source, work), signal);
+  return { shortage: needed <= free || isResumed ? null : { limit: "pool", pool, free, needed }, extra: 0 };
+}
+
+async function imageInfo(spec: string, { node, signal }: RestoreWork): Promise<z.output<typeof infoSchema>> {
+  const answer = await CephProgram.own(node.deps.paths).json("rbd", ["info", spec], { signal });
+  return parseAnswer("rbd info", infoSchema, answer);
+}
+
+/** Creates an independent, sparse copy of a snapshot. A mere clone would keep the snapshot from being freed. */
+async function copySnapshot(from: string, to: string, work: RestoreWork): Promise<void> {
+  const info = await imageInfo(from, work);
+  const dataPool = info.data_pool === undefined ? [] : [`--data-pool=${info.data_pool}`];
+  const step = "copying the snapshot";
+  if (info.parent === undefined) return runWithProgress(["cp", ...dataPool, from, to], step, work);
+  // `rbd cp` skips the objects that the image's own object map lacks, and so loses what a clone reads from its parents.
+  // Clone format 2 needs no protected snapshot.
+  await runWithProgress(["clone", "--rbd-default-clone-format=2", ...dataPool, from, to], step, work);
+  await runWithProgress(["flatten", to], step, work);
+}
+
+/** Copies a snapshot to a new image, which gets its name only when it is complete. The checkpoint lies before the rename. */
+export async function restoreImageTo(
+  source: ImageSource,
+  snapshot: string,
+  to: string,
+  work: RestoreWork,
+): Promise<void> {
+  const { node, signal } = work;
+  const rbd = CephProgram.own(node.deps.paths);
+  const from = `${source.pool}/${source.name}@${snapshot}`;
+  const unfinished = unfinishedImage(source, work);
+  const restored = `${source.pool}/${to}`;
+  if (!work.checkpoint.isPassed) {
+    await discardImage(source, work);
+    await copySnapshot(from, unfinished, work);
+    // Blocks that are read from a removed snapshot can contain zeros.
+    if (!(await hasImage(node, from, signal)))
+      throw new MicrocephError("RESTORE_FAILED", `the snapshot ${snapshot} was removed during the restore`);
+    work.checkpoint.pass();
+  }
+  await rbd.text("rbd", ["rename", unfinished, restored], { signal }).catch(async (error: unknown) => {
+    if (isRefusal(error, "EEXIST"))
+      throw new MicrocephError("NAME_TAKEN", `the image ${restored} already exists`);
+    // An earlier run has renamed the copy.
+    if (!isRefusal(error, "ENOENT") || !(await hasImage(node, restored, signal))) throw error;
+  });
+}
+
+/** Sets an image back to a snapshot. No client may use the image. */
+export function rollBackImage(
+  { pool, name }: ImageSource,
+  snapshot: string,
+  work: RestoreWork,
+): Promise<void> {
+  return runWithProgress(["snap", "rollback", `${pool}/${name}@${snapshot}`], "rolling the image back", work);
+}

@@ -1,0 +1,148 @@
+import { dirname, isAbsolute } from "node:path";
+import { z } from "zod";
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { exists } from "../../../files/exists.ts";
+import type { Call } from "../../../node/call.ts";
+import type { Handler } from "../../../node/feature.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { relayedFor } from "../../../node/member/electorate.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { formatOf } from "../../../node/member/member-format.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { initialFormat } from "../../../version/formats.ts";
+import { productVersion } from "../../../version/version.ts";
+import { PageHost } from "../../admin/page-server/page-host.ts";
+import { configDump } from "../../cluster/config/ceph-config.ts";
+import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
+import { seal, shortestPassphrase } from "./sealed-file.ts";
+import { writeNew } from "./write-new.ts";
+
+const callMs = 15_000;
+
+/**
+ * Write all that this cluster is, but for its data, into a file that only the passphrase opens. On a voter: only
+ * those have the keys. An existing file is left as it is. Throws BACKUP_REFUSED, USAGE, NO_QUORUM.
+ */
+export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { cluster, daemon, signal }) => {
+  await checkTarget(path);
+  if (passphrase.length < shortestPassphrase) {
+    throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
+  }
+  requireVoters(cluster);
+  const { file, contents, hasCephRecords } = await sealedBackup({ cluster, daemon, signal }, passphrase);
+  await writeNew(path, file);
+  const { key, name, at } = contents;
+  return { path, bytes: file.length, cluster: key.id, name, at, ceph_records: hasCephRecords };
+};
+
+/** The contents of a backup file. Only a voter can create them. Throws NO_QUORUM, USAGE. */
+export async function sealedBackup(
+  { cluster, daemon, signal }: Pick<Call, "cluster" | "daemon" | "signal">,
+  passphrase: string,
+): Promise<{ readonly file: Buffer; readonly contents: Contents; readonly hasCephRecords: boolean }> {
+  if (!cluster.quorum.report().ok) {
+    throw new MicrocephError(
+      "NO_QUORUM",
+      "a majority of the voters must be reachable, so that the backup includes the cluster's latest decisions",
+    );
+  }
+  const contents = await gather(cluster, new Date(daemon.now()).toISOString(), signal);
+  const about = {
+    cluster: contents.key.id,
+    name: contents.name,
+    at: contents.at,
+    by: daemon.settings.name,
+    product: productVersion,
+    ceph: contents.ceph === null ? null : contents.ceph.access.fsid,
+  };
+  const page = await daemon.resident(PageHost).replica.current();
+  const file = await seal(await pack({ ...contents, page }), passphrase, about);
+  return { file, contents, hasCephRecords: contents.ceph?.records != null };
+}
+
+/** A backup contains the cluster's key, which is replaced only when a voter is removed. So only voters may request one. */
+function requireVoters(cluster: KnowsMembers & Pick<MemberContext, "voter">): void {
+  const voting = cluster.voters();
+  const requester = relayedFor.getStore();
+  if (cluster.voter.votes && (requester === undefined || voting.includes(requester))) return;
+  const names = namedMembers(cluster).flatMap(({ id, name }) => (voting.includes(id) ? [name] : []));
+  const reason = cluster.voter.votes
+    ? "a member that is not a voter cannot request a backup, because a backup contains the cluster's keys"
+    : "this member is not a voter, so it does not have the cluster's keys";
+  throw new MicrocephError("BACKUP_REFUSED", `${reason}; run the command on ${names.join(" or ")}`);
+}
+
+async function gather(cluster: MemberContext, at: string, signal: AbortSignal): Promise<Contents> {
+  const { journal, deps, options, document } = cluster;
+  // The document first: what it requests for may not be decided yet, never the other way round.
+  const saved = Buffer.from(document.save());
+  const { key, snapshot } = await cluster.voter.secrets(signal);
+  const entries = journal.entries();
+  const admitted = z.looseObject({ handle: z.string() });
+  const handles = entries.flatMap(({ kind, body }) => {
+    const found = kind === "member.admit" ? admitted.safeParse(body).data : undefined;
+    return found === undefined ? [] : [found.handle as Contents["handles"][number]];
+  });
+  const { commands, access: cephAccess } = deps.cephNode;
+  const records =
+    commands === null ? null : await recordsOf(cluster, commands, { deadlineMs: callMs, signal });
+  const format = formatOf(cluster);
+  return {
+    ...{ v: format > initialFormat ? format : 1, name: options.cluster.name, at, key },
+    generation: Math.max(1, journal.head()?.generation ?? 1),
+    publicNetwork: cluster.publicNetwork() ?? "",
+    voters: cluster.voters(),
+    handles: [...new Set(handles)],
+    etcd: snapshot,
+    document: saved,
+    ceph: cephAccess === null ? null : { access: cephAccess, records },
+  };
+}
+
+const authDump = z.object({
+  auth_dump: z.array(
+    z.object({ entity: z.string(), key: z.string(), caps: z.record(z.string(), z.string()).default({}) }),
+  ),
+});
+
+/** Reads what the monitors store beside their maps: users, settings and the key store. */
+export async function readRecords(ceph: CephCommands, call: CallOptions): Promise<CephRecords> {
+  const [auth, settings, keyStore] = await Promise.all([
+    ceph.run(["auth", "ls"], call),
+    ceph.run(["config", "dump"], call),
+    ceph.run(["config-key", "dump"], call),
+  ]);
+  return cephRecords.parse({
+    auth: authDump.parse(auth).auth_dump,
+    settings: configDump.parse(settings),
+    keyStore: keyStore ?? {},
+  });
+}
+
+/** Null, with the reason in the log, while Ceph does not answer: the rest is worth keeping without. */
+async function recordsOf(
+  cluster: Pick<MemberContext, "deps">,
+  ceph: CephCommands,
+  call: CallOptions,
+): Promise<CephRecords | null> {
+  try {
+    return await readRecords(ceph, call);
+  } catch (error) {
+    call.signal?.throwIfAborted();
+    cluster.deps.log.warn(
+      { error: messageOf(error) },
+      "the monitors did not respond; the backup omits their keys and settings",
+    );
+    return null;
+  }
+}
+
+/** Throws USAGE, BACKUP_REFUSED. */
+async function checkTarget(path: string): Promise<void> {
+  if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of the backup must be absolute");
+  if (await exists(path)) throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
+  if (!(await exists(dirname(path)))) {
+    throw new MicrocephError("BACKUP_REFUSED", `the directory ${dirname(path)} does not exist`);
+  }
+}

@@ -1,0 +1,95 @@
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { configuredFor } from "../../../ceph/command/status-schemas.ts";
+import { tolerate } from "../../../ceph/command/words.ts";
+import { cephKeyKind, isCephKey, renderKeyring } from "../../../ceph/config/keyring.ts";
+import { ourRules } from "../../../ceph/plan/failure-domain.ts";
+import { olderKind } from "../../../ceph/plan/key-renewal.ts";
+import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
+import { acceptOlderKeys } from "../../../control/renew-key.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Json } from "../../../ids/json.ts";
+import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import { placedKeys } from "../../../node/services/placed-keys.ts";
+import type { LocalStore } from "../../../state/store/local-store.ts";
+import { type CephRecords, cephRecords } from "./contents.ts";
+
+const recordsKey = "restore/ceph-records";
+const callTimeoutMs = 30_000;
+
+export function putRecords(store: LocalStore, records: CephRecords): void {
+  store.put(recordsKey, records as unknown as Json);
+}
+
+/** Restores the Ceph records of the backup from which this node was restored, as soon as the monitors answer. */
+export const restoreCephRecords: Upkeep = (member) => [
+  {
+    follows: [],
+    trouble: "could not restore the backup's Ceph keys and settings to the monitors yet",
+    run: async (signal) => {
+      const { cephNode, store, log } = member.deps;
+      if (cephNode.commands === null || !member.cephView.answers) return;
+      const records = cephRecords.safeParse(store.get(recordsKey)).data;
+      if (records === undefined) return;
+      const placed = placedKeys(member).map(({ entity }) => entity);
+      const { given, refused } = await giveBack(cephNode.commands, records, placed, signal);
+      store.delete(recordsKey);
+      log.info({ given, refused }, "restored the backup's Ceph keys and settings to the monitors");
+    },
+  },
+];
+
+/** The keys of Ceph's own daemons come from their nodes, or from the decision that created the monitors. */
+const ours = /^(?:mon\.|client\.admin$|osd\.|mgr\.|mds\.)/;
+
+/**
+ * Restores a backup's client keys, settings and key store to rebuilt monitors. Anything that the monitors already have
+ * is kept, so an interrupted run can be repeated.
+ * @param placed the Ceph users of placed daemons. Their hosts register the current keys, which may be newer than the
+ * backup.
+ * @returns the number of restored records, and the records that Ceph refused
+ */
+export async function giveBack(
+  ceph: CephCommands,
+  { auth, settings, keyStore }: CephRecords,
+  placed: readonly string[],
+  signal: AbortSignal,
+): Promise<{ readonly given: number; readonly refused: readonly string[] }> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const refused: string[] = [];
+  let given = 0;
+  const unlessRefused = async (what: string, act: () => Promise<unknown>): Promise<void> => {
+    try {
+      await act();
+      given += 1;
+    } catch (error) {
+      if (!(error instanceof MicrocephError) || !["CEPH_REFUSED", "USAGE"].includes(error.code)) throw error;
+      refused.push(what);
+    }
+  };
+  for (const [key, value] of Object.entries(keyStore)) {
+    if ((await ceph.secret(key, call)) !== undefined) continue;
+    await unlessRefused(`config-key ${key}`, () => ceph.setSecret(key, value, call));
+  }
+  const clients = auth.filter(
+    ({ entity, key }) => !ours.test(entity) && !placed.includes(entity) && isCephKey(key),
+  );
+  // Rebuilt monitors may accept only the newer key type.
+  if (clients.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
+  for (const { entity, key, caps } of clients) {
+    const known = await ceph.run(["auth", "get", entity], call).catch(tolerate("ENOENT"));
+    if (known !== undefined) continue;
+    await unlessRefused(`auth ${entity}`, () =>
+      ceph.runWithInput(["auth", "import"], renderKeyring([{ entity, key, capabilities: caps }]), call),
+    );
+  }
+  for (const { name, value, ...target } of settings) {
+    const section = configuredFor(target);
+    const present = await ceph.configGet(section, name, call);
+    // Rebuilt monitors start with our narrowest rule as the default, which is nobody's choice.
+    const isInitial =
+      name === "osd_pool_default_crush_rule" && (await defaultRuleName(ceph, call)) === ourRules.osd;
+    if (present === value || (present !== undefined && !isInitial)) continue;
+    await unlessRefused(`config ${section} ${name}`, () => ceph.configSet(section, name, value, call));
+  }
+  return { given, refused };
+}

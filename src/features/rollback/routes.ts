@@ -1,8 +1,0 @@
-import type { Routes } from "../../api/route.ts";
-import type { rollbackEndpoints } from "./contract.ts";
-
-export const routes: Routes<typeof rollbackEndpoints> = {
-  planRollbackRecovery: { method: "GET", path: "/1.0/cluster/recovery/rollback" },
-  recoverFromRollback: { method: "POST", path: "/1.0/cluster/recovery/rollback" },
-  osdEpochs: { method: "GET", path: "/1.0/cluster/recovery/osd-epochs" },
-};

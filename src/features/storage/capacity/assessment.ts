@@ -1,0 +1,232 @@
+import { applyChanges, ruleNamed } from "../../../ceph/placement/changes.ts";
+import { domainsOf } from "../../../ceph/placement/crush-tree.ts";
+import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
+import type { Forecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
+import { hasRacks } from "../../../ceph/placement/roles.ts";
+import { rackOf } from "../../../ceph/plan/topology.ts";
+import type { Finding } from "../../monitoring/doctor/contract.ts";
+import { autoscalerFinding } from "./autoscaler.ts";
+import type { Capacity, PoolCapacity, Space, Survival } from "./contract.ts";
+import { fullnessFindings } from "./fullness.ts";
+import { overflowFindings } from "./overflow.ts";
+import {
+  hostPlaceFindings,
+  missingZoneFindings,
+  rackExposureFindings,
+  strayHostsOf,
+} from "./rack-findings.ts";
+import type { Reading } from "./reading.ts";
+import { estimateSnapshotBytes } from "./snapshot-space.ts";
+import { SpaceView } from "./space.ts";
+import type { Daemons } from "./survival.ts";
+import { type HostNames, type Monitors, survivalOf, unknownSurvival } from "./survival.ts";
+import { listed, percent, poolList } from "./words.ts";
+
+/** What this member knows now, which may be newer than the reading. */
+export interface LiveFacts {
+  /** Why the reading cannot be trusted; null if it can. */
+  readonly doubt: string | null;
+  readonly monitors: Monitors;
+  readonly downOsds: readonly number[];
+  /** The members, by the name of their CRUSH bucket. */
+  readonly members: readonly {
+    readonly handle: string;
+    readonly name: string;
+    readonly alive: boolean;
+    readonly zone?: string | null;
+  }[];
+  /** True if an operator has set a failure domain that is narrower than racks. */
+  readonly ignoresRacks?: boolean;
+}
+
+export interface Assessment {
+  readonly report: Capacity;
+  readonly findings: readonly Finding[];
+}
+
+/** Long enough to order and install a disk. */
+const warningDays = 14;
+
+export function unknownAssessment(reason: string): Assessment {
+  const survives = unknownSurvival(reason);
+  return { report: { asOf: null, survives, space: null, osds: [], pools: [], hosts: [] }, findings: [] };
+}
+
+export function hostNames({ members }: Pick<LiveFacts, "members">): HostNames {
+  const names = new Map(members.map(({ handle, name }) => [handle, name]));
+  return (bucket) => names.get(bucket) ?? bucket;
+}
+
+/** Derives every promise and every capacity finding from the placement model. */
+export function assess(
+  reading: Reading,
+  live: LiveFacts,
+  growthPerDay: (pool: number) => number | null,
+): Assessment {
+  const { snapshot, hasUsage } = reading;
+  const nameOf = hostNames(live);
+  const now = new SpaceView(snapshot, evaluateNow(snapshot, live.downOsds, racksOf(live)), nameOf);
+  const settled =
+    reading.settled && new SpaceView(applyChanges(snapshot, reading.newPool), reading.settled, nameOf);
+  const usageDoubt =
+    live.doubt ?? doubtAboutQuorum(live.monitors) ?? (hasUsage ? null : "no Ceph manager is reachable");
+  const view = reading.newPool.length > 0 && settled !== null ? settled : now;
+  const doubt = usageDoubt ?? doubtAboutOsds(view, now, live) ?? doubtAboutRacks(now);
+
+  const spaceOf = (from: SpaceView, pool: PoolForecast): Space => {
+    const current = { ...from.spaceOf(pool), fullAt: from.fullAt(pool, growthPerDay, reading.at) };
+    if (usageDoubt !== null) return { ...current, writableBytes: null, limit: usageDoubt, fullAt: null };
+    // While data moves, an OSD may be about to receive more than it holds now.
+    const later = settled?.forecast.pools.find(({ id }) => id === pool.id);
+    const { writableBytes = null, limit = "" } = (later && settled?.spaceOf(later)) ?? {};
+    const isLess = writableBytes !== null && writableBytes < (current.writableBytes ?? 0);
+    return isLess ? { ...current, writableBytes, limit: `after data has moved, ${limit}` } : current;
+  };
+  const promise = (pools: readonly PoolForecast[], daemons: Daemons | null): Survival =>
+    doubt === null ? survivalOf(pools, daemons, nameOf) : unknownSurvival(doubt);
+
+  const existing = now.clientPools();
+  const pools = now.forecast.pools.map((pool): PoolCapacity => {
+    const domain = domainsOf(ruleNamed(snapshot, pool.rule)).at(-1) ?? "osd";
+    const storedBytes = hasUsage ? (now.factsOf(pool)?.storedBytes ?? null) : null;
+    return {
+      ...spaceOf(now, pool),
+      pool: pool.name,
+      size: pool.size,
+      erasure: pool.erasure,
+      failure_domain: domain,
+      places: new Set(now.osdsOf(pool).flatMap(({ id }) => now.tree.above(id, domain) ?? [])).size,
+      internal: !existing.includes(pool),
+      storedBytes,
+      snapshotBytes: estimateSnapshotBytes(storedBytes, reading.snapshotFractions?.get(pool.id)),
+      growthBytesPerDay: growthPerDay(pool.id),
+      survives: promise([pool], null),
+    };
+  });
+  const promised = view.clientPools();
+  const [main] = promised;
+  const report: Capacity = {
+    asOf: new Date(reading.at).toISOString(),
+    survives:
+      main === undefined
+        ? unknownSurvival(doubt ?? "there is no pool")
+        : promise(promised, daemonsOf(reading, live, view.forecast)),
+    space: main === undefined ? null : spaceOf(view, main),
+    osds: (hasUsage ? now.forecast.osds : []).map(({ id, sizeBytes, usedBytes, groups }) => ({
+      osd: id,
+      size_bytes: sizeBytes,
+      used_bytes: usedBytes,
+      pgs: groups,
+    })),
+    pools,
+    hosts: usageDoubt === null ? (settled ?? now).hosts() : [],
+  };
+  const isWhole =
+    promised.every(({ degraded }) => degraded === 0) && live.members.every(({ alive }) => alive);
+  const isQuorumWhole = live.monitors.inQuorum.length === live.monitors.total;
+  const findings = [
+    ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions) : []),
+    ...raiseFindings(reading),
+    ...hostPlaceFindings(now, live.members),
+    ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),
+    ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(report.survives, view) : []),
+    ...(isWhole ? exposureFindings(report.survives, view, live) : []),
+    ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),
+    ...growthFindings(pools, reading.at),
+    ...(reading.autoscaler === null ? [] : [autoscalerFinding(reading.autoscaler)]),
+  ];
+  return { report, findings };
+}
+
+/** The zone says in which rack a host stands, even while its move in the CRUSH map is waiting for consent. */
+function racksOf({ members }: Pick<LiveFacts, "members">): Map<string, string> {
+  return new Map(members.flatMap(({ handle, zone }) => (zone == null ? [] : [[handle, rackOf(zone)]])));
+}
+
+export function daemonsOf(
+  { metadataServers }: Reading,
+  live: Pick<LiveFacts, "members" | "monitors">,
+  forecast: Forecast,
+): Daemons {
+  const isOnline = (host: string): boolean =>
+    !live.members.some(({ handle, alive }) => handle === host && !alive);
+  const inCrush = forecast.osds.flatMap(({ host, rack }) =>
+    host === null || rack === null ? [] : [[host, rack] as const],
+  );
+  return {
+    ...live.monitors,
+    metadataServers: metadataServers && { ...metadataServers, hosts: metadataServers.hosts.filter(isOnline) },
+    racks: hasRacks(forecast) ? new Map([...inCrush, ...racksOf(live)]) : undefined,
+  };
+}
+
+/** A placement group for which CRUSH finds no OSD has no primary, so Ceph keeps showing its last state. */
+function doubtAboutRacks(view: SpaceView): string | null {
+  const hosts = strayHostsOf(view).map(view.nameOf);
+  return hosts.length === 0
+    ? null
+    : `Ceph cannot place all copies while ${listed(hosts)} is outside the racks`;
+}
+
+/** The members notice silent hosts some seconds before a request to the monitors times out. */
+function doubtAboutQuorum({ total, inQuorum }: Monitors): string | null {
+  return inQuorum.length * 2 > total ? null : "too many of the hosts that run a monitor do not answer";
+}
+
+/** Ceph notices a failed host later than the members do, and the forecast for a new pool cannot be updated here. */
+function doubtAboutOsds(view: SpaceView, now: SpaceView, { members, downOsds }: LiveFacts): string | null {
+  if (now.forecast.osds.length === 0) return "the cluster has no disks yet";
+  if (now.snapshot.flags.some((flag) => flag.startsWith("pause")))
+    return "all I/O is paused by Ceph's pause flag";
+  const silent = members.filter(
+    ({ handle, alive }) => !alive && now.forecast.osds.some(({ host, up }) => up && host === handle),
+  );
+  if (silent.length > 0) {
+    return `there is no answer from ${listed(silent.map(({ name }) => name))}, although Ceph still counts the OSDs there as up`;
+  }
+  return view.forecast.osds.some(({ id, up }) => up && downOsds.includes(id))
+    ? "an OSD has just stopped"
+    : null;
+}
+
+function raiseFindings({ raise }: Reading): Finding[] {
+  if (raise === null) return [];
+  const text = `the full ratio is raised from ${percent(raise.original)} to ${percent(raise.raised)} until ${raise.until.slice(11, 19)} UTC, so that data can be deleted`;
+  const remedy = "delete data now; to restore the ratio early, run `microceph capacity restore-full-ratio`";
+  return [{ code: "FULL_RATIO_RAISED", severity: "warning", text, remedy }];
+}
+
+/** The owner of three machines expects that one may fail. With fewer, or while something is down, this is no news. */
+function exposureFindings(survives: Survival, view: SpaceView, { members, monitors }: LiveFacts): Finding[] {
+  const exposed = view.clientPools().filter(({ tolerates }) => tolerates.hosts < 1);
+  if (members.length < 3 || survives.hosts !== 0 || exposed.length === 0) return [];
+  if (monitors.inQuorum.length < monitors.total) return [];
+  const storageHosts = new Set(view.forecast.osds.flatMap(({ host }) => host ?? []));
+  const diskless = members.filter(({ handle }) => !storageHosts.has(handle)).map(({ name }) => name);
+  return [
+    {
+      code: "FAILURE_NOT_SURVIVED",
+      severity: "warning",
+      text: `the cluster has ${members.length} nodes, but the failure of a single node can stop it: ${survives.reasons.join("; ")}`,
+      remedy:
+        storageHosts.size < 3
+          ? `add a disk on ${listed(diskless, "or")} so that three hosts have disks, or give two hosts at least two disks each and run \`microceph pool convert\`; \`microceph capacity --add NODE=SIZE\` shows the effect of a disk`
+          : `check the replica count and the CRUSH rule of ${poolList(exposed)} with \`microceph pool list\`; three replicas on three hosts survive the failure of one host`,
+    },
+  ];
+}
+
+function growthFindings(pools: readonly PoolCapacity[], now: number): Finding[] {
+  const [first] = pools
+    .filter(({ internal, writableBytes, fullAt }) => !internal && writableBytes !== 0 && fullAt !== null)
+    .toSorted(
+      (a, b) =>
+        Date.parse(a.fullAt ?? "") - Date.parse(b.fullAt ?? "") ||
+        (b.storedBytes ?? 0) - (a.storedBytes ?? 0),
+    );
+  if (!first?.fullAt || Date.parse(first.fullAt) - now > warningDays * 86_400_000) return [];
+  const text = `at the current rate of growth, pool ${first.pool} will be full on ${first.fullAt.slice(0, 10)}; ${first.limit}`;
+  const remedy =
+    "delete data, or add a disk; `microceph capacity --add NODE=SIZE` shows how much space a disk would add";
+  return [{ code: "FULL_SOON", severity: "warning", text, remedy }];
+}

@@ -1,0 +1,109 @@
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import type { Change } from "../../../ceph/placement/changes.ts";
+import type { Forecast } from "../../../ceph/placement/forecast.ts";
+import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
+import { readSnapshot } from "../../../ceph/placement/read-snapshot.ts";
+import type { Role } from "../../../ceph/placement/roles.ts";
+import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
+import { isCephsOwn, minSizeFor } from "../../../ceph/plan/pool-profile.ts";
+import { poolDefault } from "../../../control/crush/crush-facts.ts";
+import { readMetadataServers } from "../../../node/member/expected-roles.ts";
+import { readStalledAutoscaler, type StalledAutoscaler } from "./autoscaler.ts";
+import { readRaises } from "./full-ratio.ts";
+import { activeRaise, type Raise } from "./full-ratio-plan.ts";
+import { type Overflow, predictOverflow } from "./overflow.ts";
+import { readSnapshotFractions } from "./snapshot-space.ts";
+import { newPoolName } from "./words.ts";
+
+/** Everything that the capacity reports need from Ceph and from `crushtool`. The rest is pure. */
+export interface Reading {
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  readonly snapshot: PlacementSnapshot;
+  /** False if no manager was available. The snapshot then has only the maps. */
+  readonly hasUsage: boolean;
+  /** The state that Ceph is working towards; null if it equals the current state. */
+  readonly settled: Forecast | null;
+  /** While there is no pool for clients, the pool that they would get. It is part of `settled`. */
+  readonly newPool: readonly Change[];
+  /** A disk failure from which Ceph could not recover for lack of space; null if none was found. */
+  readonly overflow: Overflow | null;
+  readonly raise: Raise | null;
+  readonly metadataServers?: Role;
+  readonly autoscaler: StalledAutoscaler | null;
+  /** How much of each pool only snapshots hold, by the pool's ID; absent if that is not known. */
+  readonly snapshotFractions?: ReadonlyMap<number, number> | undefined;
+}
+
+export interface ReadingOptions extends CallOptions {
+  readonly at: number;
+  readonly brief: boolean;
+  /** A command to a manager on a failed host would block all other commands until its deadline. */
+  readonly isManagerReachable: (name: string) => boolean;
+}
+
+/** With fewer groups, the chance of the hash would dominate the prediction. The autoscaler gives a pool this many. */
+const newPoolGroups = 32;
+
+export async function takeReading(
+  ceph: CephCommands,
+  model: Pick<PlacementModel, "predict">,
+  { at, brief, isManagerReachable, ...call }: ReadingOptions,
+): Promise<Reading> {
+  const manager = await ceph.mgrStat(call);
+  const hasUsage = manager.available && isManagerReachable(manager.activeName ?? "");
+  const snapshot = await readSnapshot(ceph, { ...call, brief, withoutUsage: !hasUsage });
+  const raise = activeRaise({ fullRatio: snapshot.ratios.full, raises: await readRaises(ceph, call) });
+  const metadataServers = await readMetadataServers(ceph, snapshot, call);
+  if (!hasUsage)
+    return {
+      at,
+      snapshot,
+      hasUsage,
+      raise,
+      metadataServers,
+      settled: null,
+      newPool: [],
+      autoscaler: null,
+      overflow: null,
+    };
+
+  const isUnused = snapshot.pools.every(({ name, applications }) => isCephsOwn(name, applications));
+  const newPool = isUnused && snapshot.osds.length > 0 ? await defaultPool(ceph, snapshot, call) : [];
+  const isMoving = snapshot.pools.some(({ groups }) =>
+    groups.some(({ up, acting }) => up.join() !== acting.join()),
+  );
+  const settled = isMoving || newPool.length > 0 ? await model.predict(snapshot, newPool, call.signal) : null;
+  const autoscaler = await readStalledAutoscaler(ceph, model, snapshot, call);
+  const overflow = await predictOverflow(model, snapshot, call.signal);
+  // The other figures do not depend on this one, which is then shown as unknown.
+  const snapshotFractions = await readSnapshotFractions(ceph, call).catch(() => undefined);
+  return {
+    at,
+    snapshot,
+    hasUsage,
+    settled,
+    newPool,
+    raise,
+    metadataServers,
+    autoscaler,
+    overflow,
+    snapshotFractions,
+  };
+}
+
+async function defaultPool(
+  ceph: CephCommands,
+  { crush }: PlacementSnapshot,
+  call: CallOptions,
+): Promise<Change[]> {
+  const [ruleId, size] = await Promise.all([
+    poolDefault(ceph, "osd_pool_default_crush_rule", call),
+    poolDefault(ceph, "osd_pool_default_size", call),
+  ]);
+  const configured = Number(await ceph.configGet("global", "osd_pool_default_min_size", call));
+  const minSize = configured > 0 ? Math.min(size, configured) : minSizeFor(size);
+  const rule = crush.rules.find(({ id, type }) => (ruleId === -1 ? type === "replicated" : id === ruleId));
+  if (rule === undefined) return [];
+  return [{ kind: "add-pool", pool: newPoolName, rule: rule.name, size, minSize, groups: newPoolGroups }];
+}

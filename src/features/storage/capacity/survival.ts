@@ -1,0 +1,130 @@
+import type { PoolForecast, Tolerance } from "../../../ceph/placement/forecast.ts";
+import { majorityOf, type Role, type RoleTolerance, roleTolerances } from "../../../ceph/placement/roles.ts";
+import { zoneOfRack } from "../../../ceph/plan/topology.ts";
+import type { Survival } from "./contract.ts";
+import { countOf, listed, poolList } from "./words.ts";
+
+export interface Monitors {
+  readonly total: number;
+  /** A monitor has the name of its host's CRUSH bucket. */
+  readonly inQuorum: readonly string[];
+}
+
+/** The daemons besides the OSDs on which I/O depends. */
+export interface Daemons extends Monitors {
+  readonly metadataServers?: Role | undefined;
+  /** The rack of each host. Omitted unless every host with data is in a rack, and there are several racks. */
+  readonly racks?: ReadonlyMap<string, string> | undefined;
+}
+
+/** Turns the name of a CRUSH host bucket into the name of the node. */
+export type HostNames = (bucket: string) => string;
+
+const blockedText = "no failure: some I/O is blocked already";
+const lossWords = "has no usable copy left";
+
+export function isBlocked({ text }: Survival): boolean {
+  return text === blockedText;
+}
+
+/** Whether one of the failures that the cluster does not survive would also lose data. */
+export function risksData({ reasons }: Survival): boolean {
+  return reasons.some((reason) => reason.endsWith(lossWords));
+}
+
+export function unknownSurvival(reason: string): Survival {
+  return { hosts: null, disks: null, text: `unknown: ${reason}`, reasons: [] };
+}
+
+/** The further failures after which the I/O of these pools continues. Without `daemons`, only the OSDs count. */
+export function survivalOf(
+  pools: readonly PoolForecast[],
+  daemons: Daemons | null,
+  nameOf: HostNames,
+): Survival {
+  const unreported = pools.filter(({ unknown }) => unknown > 0);
+  if (unreported.length > 0)
+    return unknownSurvival(`Ceph has no current report on parts of ${poolList(unreported)}`);
+  const blocked = pools.filter(({ belowMinSize }) => belowMinSize > 0);
+  if (blocked.length > 0) {
+    const reason = `too few copies of some data in ${poolList(blocked)} are available`;
+    return { hosts: 0, disks: 0, text: blockedText, reasons: [reason] };
+  }
+  const { hosts: running = [], needed = 0 } = daemons?.metadataServers ?? {};
+  if (running.length < needed) {
+    return { hosts: 0, disks: 0, text: blockedText, reasons: ["a file system has no metadata server"] };
+  }
+  const roles = daemons === null ? [] : tolerancesOf(daemons);
+  const all = [...roles, ...pools.map(({ tolerates }) => tolerates)];
+  const least = (level: "hosts" | "racks"): number => Math.max(0, Math.min(...all.map((one) => one[level])));
+  const hosts = least("hosts");
+  const disks = Math.min(...pools.map(({ tolerates }) => tolerates.osds));
+  const racks = daemons?.racks === undefined ? null : least("racks");
+  const counts = { hosts, disks, ...(racks !== null && { racks }) };
+  const reasonsFor = (criticalOf: (tolerance: Tolerance) => string[]): string[] =>
+    roles.flatMap((role) =>
+      criticalOf(role).length > 0 ? `if ${either(criticalOf(role))} fails, ${role.effect}` : [],
+    );
+  if (hosts > 0) {
+    const text = `any ${countOf(hosts, "host")}`;
+    if (racks !== 0) {
+      return {
+        ...counts,
+        text: racks === null ? text : `${text}, or any ${countOf(racks, "rack")}`,
+        reasons: [],
+      };
+    }
+    const racksOf = ({ criticalRacks }: Tolerance): string[] =>
+      criticalRacks.map((rack) => `rack ${zoneOfRack(rack)}`);
+    const reasons = [...consequences(pools, racksOf), ...reasonsFor(racksOf)];
+    return { ...counts, text: `${text}, but not ${either(all.flatMap(racksOf))}`, reasons };
+  }
+
+  const hostsOf = ({ criticalHosts }: Tolerance): string[] => criticalHosts.map(nameOf);
+  const osdsOf = ({ criticalOsds }: Tolerance): string[] => criticalOsds.map((id) => `osd.${id}`);
+  const reasons = [...consequences(pools, disks > 0 ? hostsOf : osdsOf), ...reasonsFor(hostsOf)];
+  if (disks === 0) {
+    const osds = pools.flatMap(({ tolerates }) => osdsOf(tolerates));
+    return { ...counts, text: `no failure of ${either(osds)}`, reasons };
+  }
+  return {
+    ...counts,
+    text: `any ${countOf(disks, "disk")}, but not host ${either(all.flatMap(hostsOf))}`,
+    reasons,
+  };
+}
+
+function tolerancesOf({ total, inQuorum, metadataServers, racks }: Daemons): RoleTolerance[] {
+  return roleTolerances({
+    monitors: { hosts: inQuorum, needed: majorityOf(total) },
+    metadataServers: metadataServers ?? { hosts: [], needed: 0 },
+    racks: racks ?? new Map(),
+  });
+}
+
+/** One sentence for the failures that lose data, and one for the failures that only block I/O. */
+function consequences(
+  pools: readonly PoolForecast[],
+  criticalOf: (tolerance: Tolerance) => string[],
+): string[] {
+  const sentence = (
+    namesOf: (pool: PoolForecast) => string[],
+    effect: (pools: string) => string,
+  ): string[] => {
+    const affected = pools.filter((pool) => namesOf(pool).length > 0);
+    return affected.length === 0
+      ? []
+      : [`if ${either(affected.flatMap(namesOf))} fails, ${effect(poolList(affected))}`];
+  };
+  const losing = (pool: PoolForecast): string[] => criticalOf(pool.keepsData);
+  const blocking = (pool: PoolForecast): string[] =>
+    criticalOf(pool.tolerates).filter((name) => !losing(pool).includes(name));
+  return [
+    ...sentence(losing, (names) => `some data in ${names} ${lossWords}`),
+    ...sentence(blocking, (names) => `I/O to parts of ${names} stops, but no data is lost`),
+  ];
+}
+
+function either(names: readonly string[]): string {
+  return listed([...new Set(names)].sort(), "or");
+}

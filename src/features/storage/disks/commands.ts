@@ -1,0 +1,81 @@
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { changeClass, consentOption } from "../pools/class-command.ts";
+import { deviceClasses } from "../pools/storage-values.ts";
+import { addCommand } from "./add-command.ts";
+import { adoptCommand } from "./adopt-command.ts";
+import { diskList, diskListText } from "./disk-lists.ts";
+import { osdClient } from "./osd-client.ts";
+import { osdNumber } from "./osd-number.ts";
+import { removeCommands } from "./remove-command.ts";
+
+const osdCommand = (
+  action: string,
+  call: "restartOsd" | "stopOsd" | "startOsd" | "rotateOsdKey",
+  text: string,
+) =>
+  command(`disk ${action}`, text)
+    .argument("<osd>", "the OSD, as osd.N or N; it can be on any node", osdNumber)
+    .option("--target <node>", "node that hosts the OSD (default: detected automatically)")
+    .run(async (session, osd, options) => {
+      const client = await osdClient(session, osd, options.target);
+      const { result } = await session.finish(await client[call]({ osdid: osd }), client);
+      const { warning } = (result ?? {}) as { readonly warning?: string };
+      if (warning !== undefined) session.tell(warning, (text) => `Warning: ${text}\n`);
+      await session.print({ osd, action }, () => "");
+    });
+
+export const commands: CliCommand[] = [
+  command("disk", "Add, list, replace and remove disks (OSDs)"),
+
+  addCommand,
+  adoptCommand,
+  ...removeCommands,
+
+  command("disk set-class", "Correct the device class of OSDs, after showing how much data moves")
+    .argument("<osd...>", "the OSDs, as osd.N or N; they can be on any nodes")
+    .requiredOption("--class <class>", "device class", deviceClasses)
+    .option("--dry-run", "show the effect without changing anything")
+    .option(...consentOption)
+    .run((session, osds, options) => {
+      const request = { osds: osds.map(osdNumber), class: options.class, consent: options.yes };
+      return changeClass(session, options.dryRun, {
+        plan: () => session.client.planDiskClass(request),
+        start: () => session.client.setDiskClass(request),
+      });
+    }),
+
+  // Where it is not supported it fails with the reason, as in MicroCeph.
+  command("disk encryption-support", "Check whether a node can encrypt disks")
+    .option("--target <node>", "node to check (default: this node)")
+    .run(async ({ client, format, print }) => {
+      const support = await client.encryptionSupport();
+      if (support.supported || format !== "table") {
+        await print(support, () => "supported\n");
+      }
+      if (support.supported) return;
+      throw new MicrocephError(
+        "ENCRYPTION_UNSUPPORTED",
+        `Encryption is not supported on this node: ${support.reason_unsupported}`,
+      );
+    }),
+
+  command(
+    "disk list",
+    "List the OSDs, the available disks, and the unavailable disks with the reason for each",
+  )
+    .option("--json", "same as --format json")
+    .option("--host-only", "do not list the disks of other nodes")
+    .option("--target <node>", "node whose available disks are listed first (default: this node)")
+    .run(async ({ client, print, printLine }, options) => {
+      const [configured, inventory] = await Promise.all([client.disks(), client.diskInventory()]);
+      const list = diskList(configured, inventory, options.hostOnly ?? false);
+      if (options.json) printLine(list);
+      else await print(list, diskListText);
+    }),
+
+  osdCommand("restart", "restartOsd", "Restart one OSD and wait until it is up"),
+  osdCommand("stop", "stopOsd", "Stop an OSD; it stays stopped until you start it, even after a reboot"),
+  osdCommand("start", "startOsd", "Start a stopped OSD and wait until it is up"),
+  osdCommand("rotate-key", "rotateOsdKey", "Rotate the encryption key of an OSD without stopping it"),
+];

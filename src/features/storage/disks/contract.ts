@@ -1,0 +1,247 @@
+import { z } from "zod";
+import {
+  availableDisk,
+  configuredDisk,
+  type InventoryDisk,
+  nodeInventory,
+} from "../../../api/contract/disks.ts";
+import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { outlook } from "../../../api/contract/outlook.ts";
+import { type DeepReadonly, flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import { classPlan } from "../pools/contract.ts";
+import { deviceClass } from "../pools/storage-contract.ts";
+import { checkDiskRequest } from "./disk-request.ts";
+
+/** MicroCeph's keys. */
+export const encryptionSupport = z.object({
+  supported: z.boolean(),
+  reason_unsupported: text.describe("why encryption is not supported; empty if it is supported"),
+});
+
+const match = z.string().max(10_240);
+const size = z.string().max(32);
+const device = z.string().max(1024).nullable();
+
+/** MicroCeph's body keys, and `all_available`. The job's result is a `DiskReport`. */
+export const diskRequestFields = z.strictObject({
+  path: z
+    .union(
+      [z.string(), z.array(z.string().min(1)).max(1000)],
+      "must be a path, or a list of up to 1000 paths",
+    )
+    .default([])
+    .describe("paths of block devices, or a single loop file specification (loop,SIZE,COUNT)"),
+  all_available: flag("use every available disk"),
+  wipe: flag("erase existing data on the devices; refused for devices in use"),
+  encrypt: z.boolean().default(false),
+  waldev: device.default(null).describe("device for the write-ahead log (WAL); requires a single OSD"),
+  walwipe: z.boolean().default(false),
+  walencrypt: z.boolean().default(false),
+  dbdev: device.default(null).describe("device for the metadata database (DB); requires a single OSD"),
+  dbwipe: z.boolean().default(false),
+  dbencrypt: z.boolean().default(false),
+  osd_match: match.default("").describe("expression that chooses the disks"),
+  wal_match: match
+    .default("")
+    .describe("expression that chooses the disks on which write-ahead log (WAL) partitions are created"),
+  wal_size: size.default("").describe("size of each WAL partition, for example 4GiB"),
+  db_match: match
+    .default("")
+    .describe("expression that chooses the disks on which database (DB) partitions are created"),
+  db_size: size.default("").describe("size of each DB partition, for example 60GiB"),
+  dry_run: flag("report what would be created, without changing anything"),
+  class: deviceClass.optional().describe("device class of the new OSDs (default: Ceph's guess, hdd or ssd)"),
+});
+const addDisksRequest = diskRequestFields.superRefine((request, context) => {
+  try {
+    checkDiskRequest(request);
+  } catch (error) {
+    context.addIssue({ code: "custom", message: messageOf(error) });
+  }
+});
+
+export type PlannedPartition = Readonly<{
+  kind: "wal" | "db";
+  parent: string;
+  number: number;
+  sizeBytes: number;
+  /** What becomes of the disk's partition table. */
+  action: "new" | "append" | "reset";
+}>;
+
+/** What became of each disk; `error` is empty on success. */
+export type DiskReport = DeepReadonly<{
+  report: { path: string; report: "Success" | "Failure"; error: string }[];
+  /** What is made otherwise than it was asked for. */
+  warnings?: string[];
+  /** Of a dry run: what would be made. */
+  dryRun?: {
+    devices: Pick<InventoryDisk, "path" | "model" | "vendor" | "type" | "sizeBytes">[];
+    plan: { path: string; wal: PlannedPartition | null; db: PlannedPartition | null }[];
+    /** True if the request had a WAL or DB expression, even one that matched no disk. */
+    hasAuxMatch?: boolean;
+  };
+}>;
+
+export const osdParams = z.strictObject({
+  osdid: z.coerce
+    .number<number>()
+    .int()
+    .min(0)
+    .max(2 ** 31 - 1),
+});
+/** MicroCeph's fields. */
+const removeDiskRequest = z.strictObject({
+  bypass_safety_checks: flag("remove the OSD immediately; data that has no other replica is lost"),
+  confirm_crush_downgrade: flag("change the failure domain to osd if too few hosts or racks would have OSDs"),
+  prohibit_crush_scaledown: flag(
+    "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",
+  ),
+});
+export const replaceDiskRequest = z.strictObject({
+  path: z.string().min(1).max(4096).describe("the new disk"),
+  wipe: flag("erase existing data on the new disk"),
+  encrypt: z.boolean().default(false).describe("encrypt the new OSD even if the old one was not encrypted"),
+  // These two have no default, so that a request without them can be relayed to a member of an earlier version.
+  without_encryption: z
+    .boolean()
+    .optional()
+    .describe("do not encrypt the new OSD, although the old one was encrypted"),
+  without_db: z
+    .boolean()
+    .optional()
+    .describe("keep the DB and the WAL on the new disk, although the old OSD had them on another device"),
+  bypass_safety_checks: flag("replace the disk immediately; data that has no other replica is lost"),
+  confirm_no_redundancy: flag(
+    "accept that some pools have no redundancy until Ceph has copied the data to the new disk, or that they survive fewer failures afterwards",
+  ),
+});
+/** What the removal or replacement of an OSD would lead to. */
+const diskPlan = z.object({ osd: z.int(), outlook, warnings: z.array(text), refused: refusal });
+export type DiskPlan = Shape<typeof diskPlan>;
+const adoptDisksRequest = z.strictObject({
+  dry_run: flag("list the OSDs found, without starting them"),
+  without_monitors: flag(
+    "adopt the OSDs without checking them with Ceph's monitors; encrypted OSDs stay locked",
+  ),
+});
+/** An OSD of this cluster that was found on a disk. */
+const adoptedDisk = z.object({
+  osd: z.int(),
+  path: z.string(),
+  report: z.enum(["Success", "Failure", "Found"]),
+  error: text,
+});
+export type AdoptedDisk = Shape<typeof adoptedDisk>;
+
+export const diskClassRequest = z.strictObject({
+  osds: z.array(z.int().min(0)).min(1).max(1000),
+  class: deviceClass,
+  consent: flag("accept the data movement"),
+});
+
+const osdActionRequest = z.strictObject({});
+
+export const diskEndpoints = {
+  disks: {
+    summary: "All OSDs with their disks",
+    reply: z.array(configuredDisk),
+  },
+  availableDisks: {
+    summary: "List the empty block devices of this node",
+    reply: z.array(availableDisk),
+  },
+  diskInventory: {
+    summary: "The last reported disks of every member, with the reasons why a disk is unavailable",
+    reply: z.array(nodeInventory),
+  },
+  removeDisk: {
+    summary:
+      "Move the data off an OSD on any member, then remove the OSD. The job's result is {osd, uuid, cleaned}",
+    params: osdParams,
+    body: removeDiskRequest,
+  },
+  planDiskRemoval: {
+    summary: "Predict the effect of removing an OSD without changing anything",
+    params: osdParams,
+    body: removeDiskRequest,
+    reply: diskPlan,
+  },
+  planDiskReplacement: {
+    summary: "Predict the effect of replacing an OSD's disk without changing anything",
+    params: osdParams,
+    body: replaceDiskRequest,
+    reply: diskPlan,
+  },
+  planDiskClass: {
+    summary: "Estimate the effect of a new device class for OSDs without changing anything",
+    body: diskClassRequest,
+    reply: classPlan,
+  },
+  setDiskClass: {
+    summary: "Change the device class of OSDs on any members. The job's result is a ClassPlan object",
+    body: diskClassRequest,
+  },
+  adoptDisks: {
+    summary:
+      "Start this cluster's OSDs found on the disks of this node. The job's result is {report: [{osd, path, report, error}]}",
+    body: adoptDisksRequest,
+  },
+  replaceDisk: {
+    summary:
+      "Move an OSD to another disk of this node, keeping its ID and weight. The job's result is {osd, path}",
+    params: osdParams,
+    body: replaceDiskRequest,
+  },
+  vacateDisk: {
+    summary:
+      "Stop using the disk of an OSD on any member, and keep the OSD's ID and weight for a replacement disk (see replaceDisk). The job's result is {osd}",
+    params: osdParams,
+    body: replaceDiskRequest.pick({ bypass_safety_checks: true }),
+  },
+  wipeDisk: {
+    summary: "Erase an unused disk of this node to make it available; its data is lost",
+    body: z.strictObject({ path: z.string().min(1).max(4096), confirmed: z.literal(true) }),
+    reply: z.object({ path: z.string() }),
+  },
+  cancelDiskRemoval: {
+    summary: "Cancel the removal of an OSD; its data moves back",
+    params: osdParams,
+    body: osdActionRequest,
+    reply: z.object({ osd: z.int() }),
+  },
+  restartOsd: {
+    summary: "Restart one OSD of this node",
+    params: osdParams,
+    body: osdActionRequest,
+  },
+  stopOsd: {
+    summary: "Stop an OSD of this node; it stays stopped after a reboot",
+    params: osdParams,
+    body: osdActionRequest,
+  },
+  startOsd: {
+    summary: "Start an OSD of this node that was stopped",
+    params: osdParams,
+    body: osdActionRequest,
+  },
+  rotateOsdKey: {
+    summary: "Rotate the encryption key of an OSD of this node",
+    params: osdParams,
+    body: osdActionRequest,
+  },
+  rekeyOsd: {
+    summary: "Rotate the CephX key of an OSD of this node, and restart the OSD",
+    params: osdParams,
+    body: osdActionRequest,
+  },
+  encryptionSupport: {
+    summary: "Whether this node can encrypt disks, or what is missing",
+    reply: encryptionSupport,
+  },
+  addDisks: {
+    summary: "Create OSDs on disks of this node",
+    body: addDisksRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

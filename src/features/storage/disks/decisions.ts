@@ -1,0 +1,18 @@
+import type { Decisions } from "../../../node/member/member-context.ts";
+import { ownerOf } from "../../../node/member/planned-members.ts";
+import { DrainGuard } from "./drain-guard.ts";
+import { removalExecutors, removalPlanner } from "./osd-removal.ts";
+
+/** OSDs that are to go are drained and purged. */
+export const diskDecisions: Decisions = (member, holder) => ({
+  planners: {
+    removals: removalPlanner({
+      ...holder,
+      specs: holder.removals,
+      ownerOf: (uuid) => ownerOf(member, uuid),
+      guard: new DrainGuard(member.deps.cephNode.placement, holder.now),
+      forget: (uuid) => member.document.setRemoval(uuid, null),
+    }),
+  },
+  executors: (deps, tools) => removalExecutors({ ...deps, ...tools, specs: deps.removals }),
+});

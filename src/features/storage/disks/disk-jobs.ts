@@ -1,0 +1,154 @@
+import { randomUUID } from "node:crypto";
+import { hostname } from "node:os";
+import { z } from "zod";
+import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { controlOsd, type OsdAction, rotateOsdKey } from "../../../ceph/daemons/osd-control.ts";
+import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../../ceph/disks/disks.ts";
+import { guessedClass } from "../../../ceph/disks/guessed-class.ts";
+import { systemRoots } from "../../../ceph/disks/inventory.ts";
+import { patternTest } from "../../../ceph/disks/match/pattern-test.ts";
+import { readTable } from "../../../ceph/disks/partitions.ts";
+import { renewKey } from "../../../control/renew-key.ts";
+import { type OsdId, osdId } from "../../../ids/ids.ts";
+import { untilCephAnswers } from "../../../node/ceph-wait.ts";
+import { defineJob, type JobKind, type MemberWork } from "../../../node/define-job.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
+import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import { MemoryReconciler } from "../../cluster/memory/memory-reconciler.ts";
+import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
+import { addDisks } from "./add-disks.ts";
+import { type AddRequestDraft, addRequest } from "./add-request.ts";
+import { createHostBucket, type HostPlan } from "./host-place.ts";
+import { prepareForDisks } from "./joining-disks.ts";
+
+/** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
+const lookMs = 1_000;
+const okMs = 5_000;
+/** How long a disk may take to answer before `--all-available` and `--osd-match` skip it. It may be asleep. */
+const spinUpMs = 45_000;
+
+/** The job of `disk add` on this node. */
+export const addDisksJob = defineJob({
+  kind: "disk.add",
+  request: addRequest,
+  needs: "member",
+  run: async (request, tools) => {
+    const { cluster, daemon } = tools;
+    // Taken up again after a crash, Ceph itself may be starting still.
+    if (tools.memory !== null) await untilCephAnswers(cluster, tools);
+    await commandsOnceKnown(cluster, tools);
+    const node = cluster.deps.cephNode;
+    const call = { deadlineMs: request.dryRun ? 10_000 : 60_000, signal: tools.signal };
+    let plan: HostPlan | undefined;
+    const result = await addDisks(
+      request as AddRequestDraft,
+      {
+        daemons: node.deps,
+        ceph: () => commandsOf(cluster),
+        newUuid: randomUUID,
+        inspect: (path) => statDisk(path),
+        survey: async () => surveyDisks(await daemon.diskOwners(), systemDeps, spinUpMs),
+        readTable: (path) => readTable(path, { run: runProgram }),
+        patternTest: patternTest(),
+        host: hostname().split(".")[0] ?? "",
+        guard: node.deps.guard,
+        wipe: (device) => wipeDisk(device),
+        roots: systemRoots,
+        run: runProgram,
+        exclusive: (keys, act) => daemon.diskTurns.run(keys, act),
+        beforeJoining: async (osds) => {
+          const disks = osds.map(async ({ source }) => ({
+            sizeBytes: source.bytes,
+            deviceClass:
+              request.deviceClass ??
+              (await guessedClass(source.kind === "device" ? source.path : node.deps.paths.data)),
+          }));
+          const { replaces, dryRun } = request;
+          plan = await prepareForDisks(cluster, { disks: await Promise.all(disks), replaces, dryRun }, call);
+          return [...plan.warnings];
+        },
+        // A leader of an earlier version removes the empty bucket while the disk is being formatted.
+        beforeStart: async () => {
+          if (plan?.location)
+            await createHostBucket(commandsOf(cluster), cluster.handle, plan.location, call);
+        },
+        warningsFor: async (newOsds) => {
+          if (newOsds === 0) return [];
+          // The reconciler logs its own failures, and none of them is a reason to refuse a disk.
+          const memory = await daemon
+            .resident(MemoryReconciler)
+            .reconcile()
+            .catch(() => null);
+          return memory === null ? [] : newOsdWarnings(memory, newOsds);
+        },
+        onUp: () => {
+          cluster.upkeep.publishFacts();
+          cluster.cephView.refresh();
+        },
+      },
+      tools,
+    );
+    await daemon.disks.look();
+    await shown(cluster);
+    return result;
+  },
+});
+
+/** Who asks once the job has ended sees what it did, by the word of this node and of Ceph. */
+async function shown({ upkeep, cephView }: Pick<MemberContext, "cephView" | "upkeep">): Promise<void> {
+  await Promise.all([upkeep.settleFacts(), cephView.renewed(lookMs)]);
+}
+
+/** Whether data is out of reach while this one is stopped; it is stopped all the same, also where Ceph cannot say. */
+async function isNeeded(cluster: RunsCephCommands, osd: OsdId, signal: AbortSignal): Promise<boolean> {
+  const { commands } = cluster.deps.cephNode;
+  const mayStop = await commands?.okToStop([osd], { deadlineMs: okMs, signal }).catch(() => null);
+  return mayStop === false;
+}
+
+/**
+ * The jobs of `disk restart`, `disk stop`, `disk start` and `disk rotate-key` on this node, and the one that gives an OSD
+ * another key to Ceph.
+ */
+const controlJob = (action: OsdAction | "rotate-key" | "rekey"): JobKind<{ readonly osd: number }> =>
+  defineJob({
+    kind: `disk.${action}`,
+    request: z.object({ osd: z.int().min(0) }),
+    needs: "member",
+    run: ({ osd }, tools) => controlOsdHere(action, osdId(osd), tools),
+  });
+export const osdJobs = {
+  restart: controlJob("restart"),
+  stop: controlJob("stop"),
+  start: controlJob("start"),
+  "rotate-key": controlJob("rotate-key"),
+  rekey: controlJob("rekey"),
+} as const;
+
+async function controlOsdHere(action: keyof typeof osdJobs, osd: OsdId, tools: MemberWork): Promise<object> {
+  const { cluster, daemon } = tools;
+  tools.report(10, `osd.${osd}: ${action}`);
+  const { deps } = cluster.deps.cephNode;
+  const needed = action === "stop" && (await isNeeded(cluster, osd, tools.signal));
+  const wait = { signal: tools.signal, onProgress: (text: string): void => tools.report(50, text) };
+  if (action === "rotate-key") {
+    // Two changes of one key at a time would each undo the other's half.
+    await daemon.diskTurns.run([`key of osd.${osd}`], () => rotateOsdKey(deps, osd));
+  } else if (action === "rekey") {
+    await renewKey(cluster.deps.cephNode, osd, tools.signal);
+    // One that was stopped stays so, and has the key for its next start.
+    const own = (await listLocalOsds(deps)).find((one) => one.osd === osd);
+    if (own?.stopped === false) await controlOsd(deps, osd, "restart", wait);
+  } else {
+    await controlOsd(deps, osd, action, wait);
+  }
+  await shown(cluster);
+  return needed
+    ? {
+        osd,
+        warning: `some data is unavailable while osd.${osd} is stopped; to start it again, run: microceph disk start ${osd}`,
+      }
+    : { osd };
+}

@@ -1,0 +1,247 @@
+import { z } from "zod";
+import type { Job } from "../../../api/contract/jobs.ts";
+import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
+import { wholeWithout } from "../../../ceph/command/served-without.ts";
+import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { purgedOsds } from "../../../control/purged-osds.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Json } from "../../../ids/json.ts";
+import { type Call, shown } from "../../../node/call.ts";
+import { untilCephAnswers } from "../../../node/ceph-wait.ts";
+import { DecisionWait } from "../../../node/decision-wait.ts";
+import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import type { JobTools } from "../../../node/jobs.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
+import type { AddRequestDraft } from "./add-request.ts";
+import type { DiskReport } from "./contract.ts";
+import { addDisksJob } from "./disk-jobs.ts";
+import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
+import { DrainProgress } from "./drain-progress.ts";
+import { forgetTraits, inheritedFields, storedTraits, storeTraits, traitsOf } from "./inherited-parts.ts";
+import {
+  checkNewDisk,
+  type DiskReplacementRequest,
+  predictReplacement,
+  replacementRequest,
+} from "./replacement-check.ts";
+
+/** Long enough for the monitors to find each other again after a host died. */
+const callMs = 60_000;
+
+const memorySchema = z.object({
+  /** Of the OSD that goes; null when it was destroyed before. */
+  uuid: z.uuid().nullable(),
+  /** Whether the request that it goes has been said. */
+  wished: z.boolean(),
+  mode: z.enum(["replace", "replace-now"]),
+  /** What `disk add` remembers, once the old one is out. */
+  add: z.custom<Json>(),
+});
+type Memory = Readonly<z.infer<typeof memorySchema>>;
+
+/** What a replacement is made of; each part may be done again. */
+export interface ReplacementParts {
+  check(): Promise<Memory>;
+  /** Request the OSD's removal. */
+  requestRemoval(uuid: string, mode: Memory["mode"]): void;
+  /** Wait until it is out of Ceph and its disk, where it is this node's, emptied. */
+  gone(uuid: string): Promise<void>;
+  /** Make the new one, as `disk add` does. */
+  add(tools: Pick<JobTools, "signal" | "memory" | "remember" | "report">): Promise<Json>;
+}
+
+/** One part after the other, each remembered before the next: taken up again after a crash it goes on where it was. */
+export async function replaceInTurn(parts: ReplacementParts, tools: JobTools): Promise<Json> {
+  let memory = memorySchema.safeParse(tools.memory).data;
+  if (memory === undefined) {
+    memory = await parts.check();
+    tools.remember({ ...memory });
+  }
+  const { uuid, mode } = memory;
+  if (uuid !== null && !memory.wished) {
+    parts.requestRemoval(uuid, mode);
+    tools.remember({ ...memory, wished: true });
+  }
+  if (uuid !== null) await parts.gone(uuid);
+  return parts.add({
+    signal: tools.signal,
+    memory: memory.add,
+    remember: (add) => tools.remember({ uuid, mode, wished: true, add }),
+    report: (progress, step) => tools.report(50 + Math.floor(progress / 2), step),
+  });
+}
+
+/**
+ * The job of `disk replace` on the node with the new disk: the OSD goes once all other copies of its data are
+ * whole, and the new one takes its number and its weight, so the CRUSH map stays as it is and data is copied once.
+ */
+export const replaceDiskJob = defineJob({
+  kind: "disk.replace",
+  request: replacementRequest,
+  needs: "member",
+  run: async (asked, tools) => {
+    const { daemon } = tools;
+    const call = { deadlineMs: callMs, signal: tools.signal };
+    const parts: ReplacementParts = {
+      check: () => check(runtimeOf(daemon), asked, tools.signal),
+      ...leavingParts(asked.osd, tools),
+      add: async (addTools) => {
+        const cluster = runtimeOf(daemon);
+        await untilCephAnswers(cluster, tools);
+        const traits = await storedTraits(commandsOf(cluster), asked.osd, call);
+        const add: AddRequestDraft = {
+          specs: [{ kind: "device", spec: asked.disk, path: asked.disk }],
+          wipe: asked.wipe,
+          replaces: asked.osd,
+          ...(await inheritedFields(traits, cluster.handle, asked)),
+        };
+        return addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id });
+      },
+    };
+    const result = await replaceInTurn(parts, tools);
+    const {
+      report: [line],
+      warnings,
+    } = result as unknown as DiskReport;
+    if (line === undefined || line.report === "Failure") {
+      const why = line?.error ?? "the disk was not found";
+      throw new MicrocephError(
+        "PROGRAM_FAILED",
+        `osd.${asked.osd} keeps its ID and is waiting for a replacement disk: ${why}`,
+        { data: { osd: asked.osd, path: asked.disk } },
+      );
+    }
+    await forgetTraits(commandsOf(runtimeOf(daemon)), asked.osd, call);
+    return { osd: asked.osd, path: asked.disk, ...(warnings && { warnings }) };
+  },
+});
+
+/** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
+export function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Job {
+  for (const job of daemon.jobs.list()) {
+    if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
+    const { osd, disk } = replacementRequest.parse(job.request);
+    if (osd !== asked.osd) continue;
+    if (disk === asked.disk) return shown(job);
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
+    );
+  }
+  return start(replaceDiskJob, asked);
+}
+
+/** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
+export const vacateDiskJob = defineJob({
+  kind: "disk.vacate",
+  request: replacementRequest.pick({ osd: true, bypass: true }),
+  needs: "ceph",
+  cancellable: true,
+  run: ({ osd, bypass }, tools) => {
+    const check = async (): Promise<Memory> => {
+      const call = { deadlineMs: callMs, signal: tools.signal };
+      const entry = await entryOf(tools.ceph, osd, call);
+      // With no new disk at hand its copies could be missing for long.
+      if (entry.up && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
+        throw new MicrocephError(
+          "OSD_NEEDED",
+          `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\``,
+        );
+      }
+      const memory = await checkLeaving(tools.ceph, entry, bypass, call);
+      const traits = await traitsOf(tools.cluster, entry, call);
+      if (traits !== null) await storeTraits(tools.ceph, osd, traits, call);
+      return memory;
+    };
+    return replaceInTurn({ check, ...leavingParts(osd, tools), add: async () => ({ osd }) }, tools);
+  },
+});
+
+function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "requestRemoval" | "gone"> {
+  return {
+    requestRemoval: (uuid, mode) => {
+      const cluster = runtimeOf(tools.daemon);
+      cluster.document.setRemoval(uuid, { osd, mode });
+      cluster.wake("disk replacement");
+    },
+    gone: (uuid) => gone(tools.daemon, osd, uuid, tools),
+  };
+}
+
+/** Refuse what cannot be while the old OSD still serves. */
+async function check(
+  cluster: MemberContext,
+  request: DiskReplacementRequest,
+  signal: AbortSignal,
+): Promise<Memory> {
+  const call: CallOptions = { deadlineMs: callMs, signal };
+  const entry = await entryOf(commandsOf(cluster), request.osd, call);
+  const traits = await traitsOf(cluster, entry, call);
+  const disk = await checkNewDisk(cluster, request, traits);
+  try {
+    const { verdict } = await predictReplacement(cluster, request, disk, call);
+    if (verdict.refusal !== null) throw verdict.refusal;
+  } catch (error) {
+    // The bypass is the last resort, so it must also work when no prediction is possible.
+    const isBypassed =
+      request.bypass && isMicrocephError(error) && !["DISK_TOO_SMALL", "ZONE_NEEDED"].includes(error.code);
+    if (!isBypassed || signal.aborted) throw error;
+  }
+  const memory = await checkLeaving(commandsOf(cluster), entry, request.bypass, call);
+  if (traits !== null) await storeTraits(commandsOf(cluster), request.osd, traits, call);
+  return memory;
+}
+
+/** Throws OSD_NEEDED if the OSD is down and Ceph reports data that only this OSD has. */
+export async function checkLeaving(
+  ceph: CephCommands,
+  entry: OsdDumpEntry,
+  bypass: boolean,
+  call: CallOptions,
+): Promise<Memory> {
+  if (entry.destroyed) return { uuid: null, wished: true, mode: "replace", add: null };
+  const osd = entry.id;
+  const mode: OsdRemoval["mode"] = bypass ? "replace-now" : "replace";
+  if (!bypass && !entry.up && (await wholeWithout(osd, ceph, call)) === false) {
+    throw new MicrocephError(
+      "OSD_NEEDED",
+      `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --bypass-safety-checks to accept the loss of data that has no other replica`,
+      { data: { osd } },
+    );
+  }
+  return { uuid: entry.uuid, wished: false, mode, add: null };
+}
+
+/** Wait until the old OSD is out of Ceph and its disk, where it is this node's, emptied. */
+async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTools): Promise<void> {
+  const wait = new DecisionWait(daemon, tools, `the replacement of osd.${osd}`);
+  const progress = new DrainProgress();
+  for (;;) {
+    const cluster = runtimeOf(daemon);
+    const { removals } = cluster.document.view();
+    const isAsked = removals[uuid] !== undefined;
+    if (purgedOsds(cluster.journal.entries()).has(uuid)) {
+      if (!(await listLocalOsds(cluster.deps.cephNode.deps)).some((one) => one.uuid === uuid)) return;
+      wait.report(40, `erasing the old disk of osd.${osd}`);
+    } else if (!isAsked && (await isThere(cluster, uuid, tools.signal))) {
+      throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);
+    } else if (tools.isCancelled?.() && isAsked) {
+      await cancelDiskRemoval(cluster, osd);
+    } else {
+      const { text, isStalled } = await progress.poll(
+        cluster.deps.cephNode.placement,
+        [osd],
+        removals,
+        tools.signal,
+      );
+      wait.report(
+        10,
+        isStalled ? text : `waiting until all other replicas of the data on osd.${osd} are complete`,
+      );
+    }
+    await wait.next();
+  }
+}

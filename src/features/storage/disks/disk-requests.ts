@@ -1,0 +1,75 @@
+import type { Job } from "../../../api/contract/jobs.ts";
+import { encryptedOsd } from "../../../ceph/daemons/osd-control.ts";
+import { parseMatch } from "../../../ceph/disks/match/parse.ts";
+import { parseSize } from "../../../ceph/disks/match/size.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { osdId } from "../../../ids/ids.ts";
+import type { Call } from "../../../node/call.ts";
+import type { Handler } from "../../../node/feature.ts";
+import { configuredDisks, inventories } from "../../../node/member/cluster-report.ts";
+import type { AddRequestDraft, AuxRequest } from "./add-request.ts";
+import { osdJobs } from "./disk-jobs.ts";
+import { type DiskRequest, pathsOf } from "./disk-request.ts";
+import { parseDiskSpecs } from "./disk-spec.ts";
+
+/** The request of a job of `disk add`. Throws USAGE for an expression or a size that cannot be read. */
+export function addRequestOf(request: DiskRequest): AddRequestDraft {
+  const paths = pathsOf(request);
+  const specs = paths.length === 0 ? [] : parseDiskSpecs(paths);
+  if (request.osd_match) parseMatch(request.osd_match);
+  return {
+    specs: specs.map((spec, n) =>
+      spec.kind === "loop"
+        ? { kind: "loop", spec: paths[n] ?? "", bytes: spec.sizeBytes, count: spec.count }
+        : { kind: "device", spec: paths[n] ?? "", path: spec.path },
+    ),
+    allAvailable: request.all_available ?? false,
+    osdMatch: request.osd_match || null,
+    wipe: request.wipe ?? false,
+    encrypt: request.encrypt ?? false,
+    wal: auxOf("wal", request),
+    db: auxOf("db", request),
+    dryRun: request.dry_run ?? false,
+    ...(request.class && { deviceClass: request.class }),
+  };
+}
+
+function auxOf(kind: "wal" | "db", request: DiskRequest): AuxRequest | null {
+  const [device, match, size] = [request[`${kind}dev`], request[`${kind}_match`], request[`${kind}_size`]];
+  const [wipe = false, encrypt = false] = [request[`${kind}wipe`], request[`${kind}encrypt`]];
+  if (device) return { from: { kind: "device", path: device }, wipe, encrypt };
+  if (!match) return null;
+  parseMatch(match);
+  const bytes = parseSize(size ?? "");
+  if (bytes === undefined) throw new MicrocephError("USAGE", `invalid --${kind}-size: ${size}`);
+  if (bytes <= 0) throw new MicrocephError("USAGE", `--${kind}-size must be greater than 0`);
+  return { from: { kind: "match", expression: match, bytes: Math.ceil(bytes) }, wipe, encrypt };
+}
+
+/** The members' disks: this node's as they are now, the others' as each last said. */
+export const diskInventory: Handler<"diskInventory"> = async (_, { cluster, daemon }) => {
+  const disks = await daemon.disks.scan();
+  const own = cluster.document.view().labels[cluster.self]?.name ?? daemon.settings.name;
+  const asOf = new Date(daemon.now()).toISOString();
+  return [{ location: own, asOf, disks }, ...inventories(cluster).filter(({ location }) => location !== own)];
+};
+
+/** Begin to restart, stop or start one OSD of this node, or to change its key. Throws NOT_FOUND, naming the node that has it. */
+export async function startOsdJob(
+  { cluster, start }: Call,
+  action: keyof typeof osdJobs,
+  osd: number,
+): Promise<Job> {
+  const own = await cluster.deps.cephNode.osds();
+  if (!own.some((one) => one.osd === osd)) {
+    const location = configuredDisks(cluster).find((one) => one.osd === osd)?.location;
+    throw new MicrocephError(
+      "NOT_FOUND",
+      location === undefined ? `there is no osd.${osd}` : `osd.${osd} is on ${location}, not on this node`,
+      { data: { osd, location: location ?? null } },
+    );
+  }
+  // A revocation asks this of every OSD: NOT_ENCRYPTED must not leave a failed job.
+  if (action === "rotate-key") await encryptedOsd(cluster.deps.cephNode.deps, osdId(osd));
+  return start(osdJobs[action], { osd });
+}

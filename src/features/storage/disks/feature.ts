@@ -1,0 +1,86 @@
+import { statDisk, wipeDisk } from "../../../ceph/disks/disks.ts";
+import { encryptionSupport } from "../../../ceph/disks/luks.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { configuredDisks } from "../../../node/member/cluster-report.ts";
+import { leavingNow } from "../../../node/member/member-labels.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import { cleanOsds } from "./clean-osds.ts";
+import { osdConditions } from "./conditions.ts";
+import { diskEndpoints } from "./contract.ts";
+import { diskDecisions } from "./decisions.ts";
+import { adoptDisksJob } from "./disk-adoption.ts";
+import { previewDiskClass, setDiskClassJob } from "./disk-class.ts";
+import { addDisksJob, osdJobs } from "./disk-jobs.ts";
+import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
+import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacement.ts";
+import { pathsOf } from "./disk-request.ts";
+import { addRequestOf, diskInventory, startOsdJob } from "./disk-requests.ts";
+import { planDiskRemoval, planDiskReplacement } from "./dry-runs.ts";
+import { replacementOf } from "./replacement-check.ts";
+import { spareConsent } from "./spare-consent.ts";
+import { startWaitingOsds } from "./waiting-osds.ts";
+
+/** Disks, and the OSDs on them. */
+export const feature: Feature<typeof diskEndpoints> = {
+  endpoints: diskEndpoints,
+  jobs: [
+    addDisksJob,
+    adoptDisksJob,
+    removeDiskJob,
+    replaceDiskJob,
+    vacateDiskJob,
+    setDiskClassJob,
+    ...Object.values(osdJobs),
+  ],
+  conditions: osdConditions,
+  upkeep: (member) => [...cleanOsds(member), ...startWaitingOsds(member)],
+  decisions: diskDecisions,
+  handlers: {
+    disks: (_, { cluster }) => configuredDisks(cluster),
+    availableDisks: (_, { daemon }) => daemon.availableDisks(),
+    diskInventory,
+    encryptionSupport: async () => {
+      const support = await encryptionSupport({ run: runProgram });
+      return { supported: support.supported, reason_unsupported: support.supported ? "" : support.reason };
+    },
+    addDisks: (request, { cluster, daemon, start, join }) => {
+      if (!request.dry_run && leavingNow(cluster)(cluster.self) !== null) {
+        throw new MicrocephError(
+          "MEMBER_LEAVING",
+          `${daemon.settings.name} is being removed from the cluster`,
+        );
+      }
+      const wanted = addRequestOf(request);
+      // Asked for again after Ctrl-C, a disk may be being added. Loop specs and expressions may be meant twice.
+      const isNamed = pathsOf(request).some((path) => path.startsWith("/"));
+      return isNamed ? join(addDisksJob, wanted) : start(addDisksJob, wanted);
+    },
+    removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { start }) =>
+      start(removeDiskJob, { osd: osdid, bypass: bypass_safety_checks, ...spareConsent(consent) }),
+    planDiskClass: async (request, { cluster, signal }) =>
+      (await previewDiskClass(cluster, request, { deadlineMs: 20_000, signal })).plan,
+    setDiskClass: (request, { start }) => start(setDiskClassJob, request),
+    planDiskRemoval,
+    planDiskReplacement,
+    cancelDiskRemoval: ({ osdid }, { cluster }) => cancelDiskRemoval(cluster, osdid),
+    adoptDisks: ({ dry_run, without_monitors }, { start }) =>
+      start(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
+    replaceDisk: (request, call) => startReplacement(call, replacementOf(request)),
+    vacateDisk: ({ osdid, bypass_safety_checks }, { start }) =>
+      start(vacateDiskJob, { osd: osdid, bypass: bypass_safety_checks }),
+    wipeDisk: async ({ path }, { daemon, cluster }) => {
+      const { guard } = cluster.deps.cephNode.deps;
+      await daemon.diskTurns.run([`disk ${(await statDisk(path)).disk}`], async () =>
+        wipeDisk(await guard.toWipe(path)),
+      );
+      await daemon.disks.look();
+      return { path };
+    },
+    restartOsd: ({ osdid }, call) => startOsdJob(call, "restart", osdid),
+    stopOsd: ({ osdid }, call) => startOsdJob(call, "stop", osdid),
+    startOsd: ({ osdid }, call) => startOsdJob(call, "start", osdid),
+    rekeyOsd: ({ osdid }, call) => startOsdJob(call, "rekey", osdid),
+    rotateOsdKey: ({ osdid }, call) => startOsdJob(call, "rotate-key", osdid),
+  },
+};

@@ -1,0 +1,17 @@
+import type { Session } from "../../../cli/session.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+
+/** The API of the node that has an OSD, or of `target`. Throws NOT_FOUND. */
+export async function osdClient(
+  { client }: Pick<Session, "client">,
+  osd: number,
+  target?: string,
+): Promise<Session["client"]> {
+  const location = target ?? (await client.disks()).find((one) => one.osd === osd)?.location;
+  if (location === undefined) {
+    throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
+      hint: "Run `microceph disk list` to see the OSDs.",
+    });
+  }
+  return client.withTarget(location);
+}

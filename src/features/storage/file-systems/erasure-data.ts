@@ -1,0 +1,59 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { setRootPool } from "../../../ceph/command/cephfs-layout.ts";
+import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
+import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
+import { addDataPool } from "../../../control/monitors/file-systems.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+
+/** The tag of an erasure-coded pool that the file system's root directory has been pointed at. */
+const attachedTag = "microceph_root_layout";
+const mdsTimeoutMs = 120_000;
+const retryPauseMs = 1_000;
+
+export function erasurePoolOf(fileSystem: string): string {
+  return `cephfs.${fileSystem}.erasure`;
+}
+
+/** Whether `fs create --erasure` was interrupted after it had created this file system. */
+export function awaitsErasurePool(fileSystem: string, pools: readonly Pool[]): boolean {
+  return pools.some(
+    ({ name, tags }) => name === erasurePoolOf(fileSystem) && tags?.[attachedTag] === undefined,
+  );
+}
+
+/**
+ * Makes new files go to the erasure-coded pool. The first data pool stays replicated, because CephFS keeps a small
+ * object for every file there. Idempotent. Throws MDS_NEEDED.
+ */
+export async function attachErasurePool(
+  ceph: Pick<CephCommands, "run">,
+  paths: Pick<CephPaths, "cephConf" | "adminKeyring">,
+  fileSystem: string,
+  call: CallOptions,
+): Promise<void> {
+  const pool = erasurePoolOf(fileSystem);
+  await addDataPool(ceph, fileSystem, pool, call);
+  // The metadata server may still be starting, or may not know the pool yet.
+  const deadline = performance.now() + mdsTimeoutMs;
+  for (;;) {
+    try {
+      await setRootPool(paths, fileSystem, pool, call);
+      break;
+    } catch (error) {
+      if (!isMicrocephError(error, "PROGRAM_FAILED") && !isMicrocephError(error, "DEADLINE_EXCEEDED"))
+        throw error;
+      if (performance.now() < deadline) {
+        await delay(retryPauseMs, undefined, { signal: call.signal });
+        continue;
+      }
+      throw new MicrocephError(
+        "MDS_NEEDED",
+        `the file system ${fileSystem} exists, but its files are not erasure-coded yet, because the file system could not be mounted: ${messageOf(error)}`,
+        {
+          hint: "Check `microceph status` for a running metadata server, and then run the same command again.",
+        },
+      );
+    }
+  }
+  await ceph.run(["osd", "pool", "application", "set", pool, "cephfs", attachedTag, "set"], call);
+}

@@ -1,0 +1,172 @@
+import type { Shape } from "../../../api/contract/shape.ts";
+import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
+import { summarize, unmappableText } from "../../../ceph/placement/obstacles.ts";
+import { fullSize } from "../../../ceph/plan/pool-profile.ts";
+import { layoutSetting, targetForSize, twoHostTarget } from "../../../ceph/plan/two-hosts.ts";
+import { leaveTwoHostDefaults, readLayoutFacts } from "../../../control/crush/pool-layout.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { outlookOf } from "../../../node/outlook.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { type ReplicasPlan, replicasRequest } from "./contract.ts";
+import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
+import { layoutContextOf, resizePool, targetChanges } from "./pool-target.ts";
+import { checkSize, noPool } from "./pools.ts";
+
+const callMs = 30_000;
+
+type ReplicasRequest = Shape<typeof replicasRequest>;
+
+export interface ReplicasPreview {
+  readonly plan: ReplicasPlan;
+  readonly obstacles: readonly string[];
+  readonly unplaceablePool: string | undefined;
+  /** True if new pools use the two-host layout now, and would no longer use it. */
+  readonly leavesLayout: boolean;
+  readonly unconfirmedLosses: readonly string[];
+}
+
+/** What another number of replicas would mean. It changes nothing. Throws NOT_FOUND, USAGE. */
+export async function previewReplicas(
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
+  request: ReplicasRequest,
+  signal: AbortSignal,
+): Promise<ReplicasPreview> {
+  const { placement } = cluster.deps.cephNode;
+  const call = { deadlineMs: callMs, signal };
+  const { snapshot, hasUsage } = await readWithAnyUsage(placement, call);
+  const facts = await readLayoutFacts(commandsOf(cluster), layoutContextOf(cluster), call);
+  const named = request.pools.filter((name) => name !== "" && name !== "*");
+  const missing = named.find((name) => !snapshot.pools.some((pool) => pool.name === name));
+  if (missing !== undefined) throw noPool(missing);
+  const everything = request.pools.includes("*");
+  const chosen = snapshot.pools.filter(
+    ({ name, erasure }) => (everything && !erasure) || named.includes(name),
+  );
+  const coded = chosen.find(({ erasure }) => erasure);
+  if (coded !== undefined) {
+    throw new MicrocephError("USAGE", `${coded.name} is erasure-coded, so its size cannot be changed`);
+  }
+
+  const { size } = request;
+  const changes = chosen.flatMap(({ name, rule }) =>
+    targetChanges(name, targetForSize(rule, size, facts.osds)),
+  );
+  const forecast = await forecastChanges(placement, snapshot, changes, call);
+  const { after } = forecast;
+  // A single replica has its own warning and its own confirmation.
+  const losses = size > 1 ? forecast.losses : [];
+  const running = snapshot.osds.filter(({ up, reweight }) => up && reweight > 0);
+  const tree = new CrushTree(snapshot.crush);
+  const runningDomains = (type: string): number =>
+    new Set(running.flatMap(({ id }) => tree.above(id, type) ?? [])).size;
+  const rows = after.pools.flatMap((pool): ReplicasPlan["pools"][number][] => {
+    const current = chosen.find(({ name }) => name === pool.name);
+    if (current === undefined) return [];
+    return [
+      {
+        pool: pool.name,
+        from: current.size,
+        to: size,
+        crush_rule: pool.rule,
+        failure_domain: pool.failureDomain,
+        places: runningDomains(pool.failureDomain),
+        pg_num: pool.mapping.length,
+        bytes: hasUsage ? current.storedBytes * (size - current.size) : null,
+      },
+    ];
+  });
+
+  // MicroCloud names pools as it grows; as it shrinks it sends the number of disks, which no new pool could place.
+  const follows = request.follow_default === true;
+  const isTooWide = follows && !everything && size > Math.max(fullSize, runningDomains("host"));
+  const isRaised = follows && size <= fullSize && size > facts.defaultSize;
+  const isDefault =
+    request.follow_default !== false && !isTooWide && (everything || named.length === 0 || isRaised);
+  const defaults = targetForSize(facts.defaultRule ?? "", size, facts.osds);
+  const leavesLayout = isDefault && facts.defaultRule === twoHostTarget.rule && size !== twoHostTarget.size;
+  const warnings = [
+    ...(isTooWide
+      ? [`the cluster has fewer than ${size} hosts, so the default for new pools is unchanged`]
+      : []),
+    ...rows.filter(({ to }) => to === 1).map(({ pool }) => `${pool} would have a single copy`),
+    ...rows
+      .filter(({ from, to }) => to === 2 && from > 2)
+      .map(({ pool }) => `while one disk or host is down, ${pool} would keep only one copy of new data`),
+    ...losses,
+    ...(leavesLayout
+      ? [
+          "new pools would no longer keep two copies on each host; `microceph pool convert` restores that layout",
+        ]
+      : []),
+    ...(isDefault && rows.length === 0 && running.length < size
+      ? [`only ${running.length} OSDs are running, but new pools would need ${size}`]
+      : []),
+    ...(!hasUsage && rows.some(({ from, to }) => to > from)
+      ? ["no Ceph manager is active, so the free space was not checked"]
+      : []),
+  ];
+  const changed = after.pools.filter(({ name }) => rows.some(({ pool }) => pool === name));
+  const plan: ReplicasPlan = {
+    size,
+    min_size: defaults.minSize,
+    default: isDefault,
+    pools: rows,
+    warnings,
+    ...(hasUsage && { outlook: outlookOf({ ...after, pools: changed }) }),
+  };
+  // A pool that already lacks replicas must not be raised either.
+  const short = changed.filter(
+    ({ name, unmappable }) => unmappable > 0 && rows.some(({ pool, from, to }) => pool === name && to > from),
+  );
+  const limits = await groupLimitObstacles(commandsOf(cluster), forecast, call);
+  const obstacles = [...new Set([...short.map(unmappableText), ...forecast.obstacles, ...limits])];
+  // MicroCloud adapts the size to the number of disks by itself, and cannot confirm anything.
+  const unconfirmedLosses = request.confirmed || request.follow_default !== undefined ? [] : losses;
+  return { plan, obstacles, unplaceablePool: short[0]?.name, leavesLayout, unconfirmedLosses };
+}
+
+/** Throws OSD_NEEDED or DATA_LOSS_UNCONFIRMED if the change must not be made. */
+export function checkReplicas(
+  { plan, obstacles, unplaceablePool, unconfirmedLosses }: ReplicasPreview,
+  confirmed: boolean,
+): void {
+  refuseObstacles(obstacles, unplaceablePool);
+  // Scripts ask this of a new cluster, whose only pool holds the managers' device metrics.
+  const single = plan.pools.find(({ pool, to, from }) => to === 1 && from > 1 && pool !== ".mgr");
+  if (single !== undefined) checkSize(1, confirmed, `${single.pool} would have`);
+  if (unconfirmedLosses.length > 0) {
+    throw new MicrocephError(
+      "DATA_LOSS_UNCONFIRMED",
+      `with ${plan.size} copies, ${summarize(unconfirmedLosses)}`,
+    );
+  }
+}
+
+/** The job of `pool set-rf`. If it runs again, it does what is left. */
+export const setReplicasJob = defineJob({
+  kind: "pool.replicas",
+  request: replicasRequest,
+  needs: "ceph",
+  run: async (request, { cluster, ceph, signal, report }) => {
+    const call = { deadlineMs: callMs, signal };
+    const { plan, leavesLayout } = await previewReplicas(cluster, request, signal);
+    const { size, pools } = plan;
+    if (size === 1) await ceph.configSet("global", "mon_allow_pool_size_one", "true", call);
+    if (leavesLayout) {
+      cluster.document.setSetting(layoutSetting, "manual");
+      await leaveTwoHostDefaults(ceph, call);
+    }
+    if (plan.default) {
+      await ceph.configSet("global", "osd_pool_default_size", String(size), call);
+      await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
+    }
+    for (const [index, { pool }] of pools.entries()) {
+      report(Math.floor((100 * index) / pools.length), `setting ${pool} to ${size} copies`);
+      await resizePool(ceph, pool, size, call);
+    }
+    return plan;
+  },
+});

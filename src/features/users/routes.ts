@@ -1,9 +1,0 @@
-import type { Routes } from "../../api/route.ts";
-import type { userEndpoints } from "./contract.ts";
-
-export const routes: Routes<typeof userEndpoints> = {
-  users: { method: "GET", path: "/1.0/users" },
-  addUser: { method: "POST", path: "/1.0/users", deadline: "ceph" },
-  setUserPassword: { method: "PUT", path: "/1.0/users/{name}/password", deadline: "ceph" },
-  removeUser: { method: "DELETE", path: "/1.0/users/{name}", deadline: "ceph" },
-};

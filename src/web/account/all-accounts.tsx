@@ -1,0 +1,132 @@
+import { KeyRound, Plus, Trash2, UserCog } from "lucide";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { Role } from "../../features/admin/page-server/call-rule.ts";
+import type { AccountRow, ChangedAccount } from "../../features/admin/page-server/contract.ts";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import { call, callConfirmed } from "../api.ts";
+import { useAnswer } from "../hooks.ts";
+import { DialogButton, Menu } from "../kit/button.tsx";
+import { Shown } from "../kit/feedback.tsx";
+import { Choice, Field, type Fields } from "../kit/form.tsx";
+import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
+import { Card, Empty } from "../kit/layout.tsx";
+import { Table } from "../kit/table.tsx";
+import { localTime } from "../model/words.ts";
+import { useViewer } from "../session.tsx";
+import { NewPasswordFields, newPassword } from "./new-password.tsx";
+import { roleNames, TwoStepBadge } from "./own-account.tsx";
+
+const roleOptions = [
+  {
+    value: "viewer",
+    label: roleNames.viewer,
+    hint: "Sees the cluster's state, but no keys or files, and changes nothing.",
+  },
+  { value: "administrator", label: roleNames.administrator, hint: "Can change and delete everything." },
+] as const;
+
+export function AllAccounts(): VNode {
+  const accounts = useAnswer(() => call("accounts", {}), 10);
+  const viewer = useViewer();
+  const add = (
+    <DialogButton label="New account" icon={Plus} tone="primary">
+      <NewAccount initialRole={viewer.has_accounts ? "viewer" : "administrator"} />
+    </DialogButton>
+  );
+  return (
+    <Card title="All accounts" actions={add}>
+      <Shown answer={accounts}>
+        {(all) => (
+          <Table
+            label="All accounts"
+            rows={all}
+            keyOf={({ name }) => name}
+            columns={[
+              { title: "Account", cell: ({ name }) => <b>{name}</b> },
+              { title: "Role", cell: ({ role }) => roleNames[role] },
+              { title: "Two-step sign-in", cell: ({ two_step }) => <TwoStepBadge isOn={two_step} /> },
+              { title: "Password set", class: "number", cell: (one) => localTime(one.password_set_at) },
+            ]}
+            // Administrators cannot lock themselves out here.
+            actions={(account) => account.name !== viewer.name && <AccountMenu account={account} />}
+            empty={
+              <Empty icon={UserCog} title="No accounts yet">
+                With an account, you can sign in on every node, and you need no terminal.
+              </Empty>
+            }
+          />
+        )}
+      </Shown>
+    </Card>
+  );
+}
+
+function NewAccount({ initialRole }: { readonly initialRole: Role }): VNode {
+  const [role, setRole] = useState(initialRole);
+  const submit = async (fields: Fields): Promise<string> => {
+    const added = await call("addAccount", {
+      name: fields.text("name"),
+      password: newPassword(fields),
+      role,
+    });
+    return success(`Added the account ${added.name}.`, added);
+  };
+  return (
+    <FormDialog title="New account" submit="Add account" onSubmit={submit}>
+      <Field label="Name" name="name" hint="Up to 20 letters and digits, such as alice." />
+      <NewPasswordFields />
+      <Choice label="Role" name="role" options={roleOptions} value={role} onChange={setRole} />
+    </FormDialog>
+  );
+}
+
+function AccountMenu({ account }: { readonly account: AccountRow }): VNode {
+  const { name } = account;
+  const reset = async (fields: Fields): Promise<string> =>
+    success(
+      `${name} has a new password.`,
+      await call("resetAccount", { name, password: newPassword(fields) }),
+    );
+  const remove = async (typed: string): Promise<string> =>
+    success(`Removed the account ${name}.`, await callConfirmed("removeAccount", { name }, typed));
+  return (
+    <Menu label={`Actions for ${name}`}>
+      <DialogButton label="Change role" icon={UserCog}>
+        <ChangeRole account={account} />
+      </DialogButton>
+      <DialogButton label="Reset password" icon={KeyRound}>
+        <FormDialog title={`Reset the password of ${name}`} submit="Reset password" onSubmit={reset}>
+          <p>This also turns two-step sign-in off, and signs {name} out everywhere.</p>
+          <NewPasswordFields label="New password" />
+        </FormDialog>
+      </DialogButton>
+      <DialogButton label="Remove" icon={Trash2} tone="danger">
+        <ConfirmDialog
+          title={`Remove the account ${name}`}
+          submit="Remove account"
+          phrase={confirmationOf("removeAccount", { name })}
+          onConfirm={remove}
+        >
+          <p>{name} is signed out everywhere and can no longer sign in. Shares and files are not affected.</p>
+        </ConfirmDialog>
+      </DialogButton>
+    </Menu>
+  );
+}
+
+function ChangeRole({ account: { name, role: before } }: { readonly account: AccountRow }): VNode {
+  const [role, setRole] = useState(before);
+  const submit = async (): Promise<string> =>
+    success(`The role of ${name} is now ${role}.`, await call("setAccountRole", { name, role }));
+  return (
+    <FormDialog title={`Change the role of ${name}`} submit="Change role" onSubmit={submit}>
+      <Choice label="Role" name="role" options={roleOptions} value={role} onChange={setRole} />
+    </FormDialog>
+  );
+}
+
+function success(sentence: string, { pending_on }: ChangedAccount): string {
+  if (pending_on.length === 0) return sentence;
+  return `${sentence} The change reaches ${pending_on.join(", ")} when contact is restored.`;
+}

@@ -1,0 +1,30 @@
+import type { ActivityRow } from "../../features/admin/page-server/contract.ts";
+
+/** The history names an action after its API route. These names differ too much from the page's buttons. */
+const buttonNames: Readonly<Record<string, string>> = {
+  "adopt disks": "find disks",
+  "archive crashes": "acknowledge crash reports",
+  bootstrap: "start a cluster",
+  "cancel shutdown": "start the cluster again",
+  "create page authority": "create the cluster's certificate",
+  "enable gateway": "turn S3 on",
+  "enable ingress": "add virtual IP",
+  "raise full ratio": "use the reserve",
+  "remove member": "remove node",
+  "replace page authority": "replace the cluster's certificate",
+  "restore full ratio": "restore the reserve",
+  "set admission": "set who may join",
+  "set share": "change share",
+  "vacate disk": "prepare to replace disk",
+};
+
+type Described = Pick<ActivityRow, "action" | "subject">;
+
+export function activityWords({ action, subject }: Described): Described {
+  if (action === "maintenance") {
+    const verb = subject.endsWith(" non-maintenance") ? "End" : "Start";
+    return { action: `${verb} maintenance of`, subject: subject.replace(/ (?:non-)?maintenance$/, "") };
+  }
+  const name = buttonNames[action] ?? action;
+  return { action: name.charAt(0).toUpperCase() + name.slice(1), subject };
+}

@@ -1,0 +1,101 @@
+import type { DraftOf } from "../../api/contract/endpoint.ts";
+import type { ShareRow } from "../../features/access/shares/contract.ts";
+import { allowedClients } from "../../features/access/shares/share-text.ts";
+import type { Endpoints } from "../../features/routes.ts";
+
+/** What the form for a share contains. */
+export interface ShareForm {
+  readonly smb: boolean;
+  readonly nfs: boolean;
+  readonly allUsers: boolean;
+  /** The two lists apply only if `allUsers` is false. */
+  readonly writers: readonly string[];
+  readonly readers: readonly string[];
+  /** Empty means all computers. */
+  readonly smbClients: readonly string[];
+  readonly nfsClients: readonly string[];
+  /** Null: no limit; undefined: unchanged. */
+  readonly quota: number | null | undefined;
+  readonly timeMachine: boolean;
+}
+
+export function offers({ endpoints }: ShareRow, wanted: "smb" | "nfs"): boolean {
+  return endpoints.some(({ protocol }) => protocol === wanted);
+}
+
+/** Null if the form is complete. The API reads an empty list as "everybody", which must never happen by accident. */
+export function shareFormProblem({
+  smb,
+  nfs,
+  allUsers,
+  writers,
+  readers,
+  nfsClients,
+}: ShareForm): string | null {
+  if (!smb && !nfs) return "Choose SMB, NFS or both";
+  if (smb && !allUsers && writers.length + readers.length === 0) return "Give at least one user access";
+  return nfs && nfsClients.length === 0
+    ? "Enter the computers that may use NFS, or * to allow all computers"
+    : null;
+}
+
+export function createRequest(name: string, form: ShareForm): DraftOf<Endpoints["createShare"]> {
+  const namesUsers = form.smb && !form.allUsers;
+  return {
+    name,
+    smb: form.smb,
+    nfs: form.nfs,
+    users: namesUsers ? [...form.writers] : [],
+    read_only_users: namesUsers ? [...form.readers] : [],
+    ...(form.smb && form.smbClients.length > 0 && { smb_clients: [...form.smbClients] }),
+    ...(form.nfs && { nfs_clients: [...form.nfsClients] }),
+    time_machine: form.timeMachine,
+    ...(typeof form.quota === "number" && { quota_bytes: form.quota }),
+  };
+}
+
+interface ListsRequest {
+  readonly smb_clients?: readonly string[] | undefined;
+  readonly nfs_clients?: readonly string[] | undefined;
+}
+
+/**
+ * The same request with one list for both protocols, which members of an earlier version support. Null unless the share
+ * has only one protocol, because the list would otherwise also change who may use the other one.
+ */
+export function withCommonList<Request extends ListsRequest>(
+  { smb_clients: smbClients, nfs_clients: nfsClients, ...rest }: Request,
+  { smb, nfs }: ShareForm,
+): (Omit<Request, keyof ListsRequest> & { clients: readonly string[] }) | null {
+  const clients = smb ? smbClients : nfsClients;
+  return smb === nfs || clients === undefined ? null : { ...rest, clients };
+}
+
+/** Contains only what the user has changed, so that it does not undo another administrator's change. */
+export function changeRequest(before: ShareRow, form: ShareForm): DraftOf<Endpoints["setShare"]> {
+  const without = (names: readonly string[], others: readonly string[]): string[] =>
+    names.filter((name) => !others.includes(name));
+  const smbClients = form.smbClients.length === 0 ? ["*"] : [...form.smbClients];
+  const setsList = (protocol: "smb" | "nfs", clients: readonly string[]): boolean =>
+    form[protocol] &&
+    (!offers(before, protocol) || clients.join() !== (allowedClients(before, protocol).join() || "*"));
+  return {
+    name: before.name,
+    ...(form.smb !== offers(before, "smb") && { smb: form.smb }),
+    ...(form.nfs !== offers(before, "nfs") && { nfs: form.nfs }),
+    ...(form.smb && form.allUsers !== before.all_users && { all_users: form.allUsers }),
+    ...(form.smb &&
+      !form.allUsers && {
+        add_users: without(form.writers, before.users),
+        add_read_only_users: without(form.readers, before.read_only_users),
+        remove_users: without(
+          [...before.users, ...before.read_only_users],
+          [...form.writers, ...form.readers],
+        ),
+      }),
+    ...(setsList("smb", smbClients) && { smb_clients: smbClients }),
+    ...(setsList("nfs", form.nfsClients) && { nfs_clients: [...form.nfsClients] }),
+    ...(form.quota !== undefined && { quota_bytes: form.quota }),
+    ...(form.timeMachine !== before.time_machine && { time_machine: form.timeMachine }),
+  };
+}

@@ -1,0 +1,60 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { AdmissionMode } from "../../api/contract/mesh-status.ts";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import { callConfirmed } from "../api.ts";
+import { useStatus } from "../context.ts";
+import { DialogButton } from "../kit/button.tsx";
+import { Choice } from "../kit/form.tsx";
+import { ConfirmDialog } from "../kit/form-dialog.tsx";
+import { Card, Notice } from "../kit/layout.tsx";
+import { localTime } from "../model/words.ts";
+
+const openSeconds = 3600;
+const modes = [
+  { value: "approve", label: "Ask for approval", hint: "New nodes wait until you approve them." },
+  { value: "closed", label: "Admit no nodes", hint: "New nodes cannot join." },
+  {
+    value: "auto",
+    label: "Admit every node for one hour",
+    hint: "Any new machine on this network can join and read all data.",
+  },
+] as const;
+
+export function Admission(): VNode | null {
+  const admission = useStatus().cluster?.admission;
+  if (admission === undefined) return null;
+  const { mode, until } = admission;
+  const text = modes.find(({ value }) => value === mode)?.hint;
+  const change = (
+    <DialogButton label="Change" name="Change who may join">
+      <ChangeAdmission initial={mode === "auto" ? "approve" : mode} />
+    </DialogButton>
+  );
+  return (
+    <Card title="New nodes" actions={change}>
+      <p class="quiet">To add a node, install MicroCeph Mesh on another machine in this network.</p>
+      <Notice tone={mode === "auto" ? "warning" : "info"}>
+        {text}{" "}
+        {mode === "auto" && until !== null && `From ${localTime(until)}, new nodes need your approval.`}
+      </Notice>
+    </Card>
+  );
+}
+
+function ChangeAdmission({ initial }: { readonly initial: AdmissionMode }): VNode {
+  const [mode, setMode] = useState(initial);
+  const request = mode === "auto" ? { mode, forSeconds: openSeconds } : { mode };
+  return (
+    <ConfirmDialog
+      title="Who may join"
+      submit="Save"
+      phrase={confirmationOf("setAdmission", request)}
+      onConfirm={(typed) =>
+        callConfirmed("setAdmission", request, typed).then(() => "Saved the rule for new nodes.")
+      }
+    >
+      <Choice label="When a new node appears" name="mode" options={modes} value={mode} onChange={setMode} />
+    </ConfirmDialog>
+  );
+}

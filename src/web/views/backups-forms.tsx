@@ -1,0 +1,222 @@
+import type { VNode } from "preact";
+import { useId, useState } from "preact/hooks";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import type { BackupPlan, BackupTarget } from "../../features/protection/backup/contract.ts";
+import { counted } from "../../ids/counted.ts";
+import { call, callConfirmed, Refusal } from "../api.ts";
+import { shortRate } from "../charts/format.ts";
+import { useStatus } from "../context.ts";
+import type { Report } from "../hooks.ts";
+import { Check, Choice, Field, type Fields, Select } from "../kit/form.tsx";
+import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
+import { Notice } from "../kit/layout.tsx";
+import { KeepFields, keepRuleOf } from "./keep-rule.tsx";
+
+type Kind = BackupTarget["kind"];
+
+const hourSeconds = 3600;
+const daySeconds = 24 * hourSeconds;
+const mebibyte = 1024 ** 2;
+
+function intervalText(seconds: number | null): string {
+  if (seconds === null) return "Only on request";
+  const units = [
+    ["week", 7 * daySeconds],
+    ["day", daySeconds],
+    ["hour", hourSeconds],
+    ["minute", 60],
+  ] as const;
+  const [unit, length] = units.find(([, length]) => seconds % length === 0) ?? ["second", 1];
+  return `Every ${seconds === length ? unit : counted(seconds / length, unit)}`;
+}
+
+export function planText({ every_seconds: every, at, limit_bytes: limit }: BackupPlan): string {
+  const time = every !== null && every % daySeconds === 0 ? ` at ${at}` : "";
+  return `${intervalText(every)}${time}${limit === null ? "" : `, with at most ${shortRate(limit)}`}`;
+}
+
+export function AddTarget(): VNode {
+  const [kind, setKind] = useState<Kind>("directory");
+  const add = async (fields: Fields, report: Report): Promise<string> => {
+    const [name, passphrase] = [fields.text("name"), fields.raw("passphrase")];
+    if (passphrase !== fields.raw("repeated")) throw new Refusal("USAGE", "the two passphrases differ");
+    if (!fields.checked("kept")) {
+      throw new Refusal(
+        "USAGE",
+        "write the passphrase down first, and tick the box to confirm that you have",
+      );
+    }
+    report("checking the target");
+    const request = { name, passphrase, ...locationOf(kind, fields) };
+    const { created, plan } = await call("addBackupTarget", request, fields.text("node") || undefined);
+    return `Added ${name}${created ? "" : ", which already contains backups"}. Schedule: ${planText(plan).toLowerCase()}.`;
+  };
+  return (
+    <FormDialog title="Add a backup target" submit="Add target" onSubmit={add}>
+      <Choice<Kind>
+        label="Where to store the backups"
+        name="kind"
+        value={kind}
+        onChange={setKind}
+        options={[
+          { value: "directory", label: "A USB disk on a node" },
+          { value: "sftp", label: "Another server, by SFTP" },
+          { value: "s3", label: "An S3 service" },
+        ]}
+      />
+      <Field label="Name" name="name" placeholder="offsite" hint="Lowercase letters, digits and hyphens." />
+      <LocationFields key={kind} kind={kind} />
+      <Field
+        label="Passphrase"
+        name="passphrase"
+        type="password"
+        autocomplete="new-password"
+        hint="The passphrase encrypts the backups."
+      />
+      <Field label="Repeat the passphrase" name="repeated" type="password" autocomplete="new-password" />
+      <Check
+        label="I have stored the passphrase outside this cluster"
+        name="kept"
+        hint="If the cluster is lost, nobody can read the backups without the passphrase."
+      />
+    </FormDialog>
+  );
+}
+
+function LocationFields({ kind }: { readonly kind: Kind }): VNode {
+  const { members, self } = useStatus();
+  const keyId = useId();
+  if (kind === "directory") {
+    return (
+      <>
+        <Select
+          label="Node"
+          name="node"
+          options={members.map(({ name }) => [name, name])}
+          value={self.name}
+        />
+        <Field
+          label="Folder"
+          name="location"
+          placeholder="/mnt/usb/backup"
+          hint="The disk must be mounted below /mnt or /media."
+        />
+      </>
+    );
+  }
+  if (kind === "sftp") {
+    return (
+      <>
+        <Field
+          label="User, server and folder"
+          name="location"
+          placeholder="backup@nas.example.org:/srv/backup"
+        />
+        <div class="field">
+          <label for={keyId}>Private SSH key</label>
+          <textarea id={keyId} name="ssh_key" rows={3} required spellcheck={false} autocomplete="off" />
+          <small>The key must have no passphrase of its own.</small>
+        </div>
+      </>
+    );
+  }
+  return (
+    <>
+      <Field
+        label="Address of the bucket"
+        name="location"
+        type="url"
+        placeholder="https://s3.example.org/my-backups"
+      />
+      <Field label="Access key" name="access_key" />
+      <Field label="Secret key" name="secret_key" type="password" autocomplete="new-password" />
+      <Field label="Region" name="region" optional />
+    </>
+  );
+}
+
+interface Location {
+  readonly url: string;
+  readonly ssh_key?: string;
+  readonly access_key?: string;
+  readonly secret_key?: string;
+  readonly region?: string;
+}
+
+function locationOf(kind: Kind, fields: Fields): Location {
+  const location = fields.text("location");
+  if (kind === "directory") {
+    if (/^\/(?:mnt|media)\/./.test(location)) return { url: location };
+    throw new Refusal("USAGE", "the folder must be below /mnt or /media");
+  }
+  if (kind === "sftp") {
+    // Forms send line ends as CR LF, and OpenSSH refuses such a key.
+    return {
+      url: `sftp:${location.replace(/^sftp:/, "")}`,
+      ssh_key: `${fields.text("ssh_key").replaceAll("\r", "")}\n`,
+    };
+  }
+  const region = fields.text("region");
+  const keys = { access_key: fields.text("access_key"), secret_key: fields.text("secret_key") };
+  return { url: `s3:${location.replace(/^s3:/, "")}`, ...keys, ...(region !== "" && { region }) };
+}
+
+export function ChangePlan({ target: { name, plan } }: { readonly target: BackupTarget }): VNode {
+  const intervals = new Set([
+    hourSeconds,
+    6 * hourSeconds,
+    daySeconds,
+    7 * daySeconds,
+    plan.every_seconds,
+    null,
+  ]);
+  const limitText =
+    plan.limit_bytes === null ? "" : String(Number((plan.limit_bytes / mebibyte).toPrecision(3)));
+  const save = async (fields: Fields): Promise<string> => {
+    const limit = fields.text("limit");
+    if (Number.isNaN(Number(limit)))
+      throw new Refusal("USAGE", "the speed limit must be a number, such as 2.5");
+    await call("setBackupPlan", {
+      name,
+      every_seconds: Number(fields.text("every")) || null,
+      at: fields.text("at").padStart(5, "0"),
+      ...(limit !== limitText && { limit_bytes: Math.round(Number(limit) * mebibyte) || null }),
+    });
+    return `Saved the plan of ${name}.`;
+  };
+  return (
+    <FormDialog title={`Plan of ${name}`} submit="Save plan" onSubmit={save}>
+      <Select
+        label="Back up"
+        name="every"
+        options={[...intervals].map((seconds) => [String(seconds ?? 0), intervalText(seconds)])}
+        value={String(plan.every_seconds ?? 0)}
+      />
+      <Field
+        label="Time of day"
+        name="at"
+        value={plan.at}
+        hint="For example 02:00, in the time zone of the nodes."
+      />
+      <Field label="Speed limit in MiB/s" name="limit" inputMode="decimal" value={limitText} optional />
+    </FormDialog>
+  );
+}
+
+export function ChangeRetention({ target: { name, plan } }: { readonly target: BackupTarget }): VNode {
+  const save = async (typed: string, _: Report, fields: Fields): Promise<string> => {
+    await callConfirmed("setBackupPlan", { name, keep: keepRuleOf(fields) }, typed);
+    return `Saved the plan of ${name}.`;
+  };
+  return (
+    <ConfirmDialog
+      title={`Backups to keep in ${name}`}
+      submit="Save plan"
+      phrase={confirmationOf("setBackupPlan", { keep: plan.keep })}
+      onConfirm={save}
+    >
+      <KeepFields rule={plan.keep} units={["d", "w", "mo", "y"]} />
+      <Notice tone="info">After the next backup, older backups that exceed these limits are deleted.</Notice>
+    </ConfirmDialog>
+  );
+}

@@ -1,0 +1,127 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { BackupContents, RestoreResult } from "../../features/protection/backup/contract.ts";
+import { call, finish, Refusal } from "../api.ts";
+import { type Report, useAnswer } from "../hooks.ts";
+import { Dialog } from "../kit/dialog.tsx";
+import { Shown } from "../kit/feedback.tsx";
+import { Field, type Fields, Select } from "../kit/form.tsx";
+import { FormDialog, type Outcome } from "../kit/form-dialog.tsx";
+import { Notice } from "../kit/layout.tsx";
+import { localTime, size } from "../model/words.ts";
+
+type Source = BackupContents["sources"][number];
+
+/** Each request opens the repository, and a backup never changes. */
+const rarelySeconds = 3600;
+const kindNames: Readonly<Record<string, string>> = {
+  share: "Share",
+  bucket: "Bucket",
+  image: "Virtual disk",
+  fs: "File system",
+};
+
+/** Restores one share, bucket, image or file system of the target `name` under a new name. */
+export function RestoreBackup({ name }: { readonly name: string }): VNode {
+  const backups = useAnswer(() => call("backups", { name }), rarelySeconds);
+  const [chosenId, setId] = useState<string>();
+  const id = chosenId ?? backups.value?.[0]?.id;
+  const contents = useAnswer(
+    async () => (id === undefined ? undefined : call("backupContents", { name, id })),
+    rarelySeconds,
+    id,
+  );
+  const sources = contents.value?.sources.filter(({ source }) => kindOf(source) in kindNames) ?? [];
+  const [chosenSource, setSource] = useState<string>();
+  const selected = sources.find(({ source }) => source === chosenSource) ?? sources[0];
+  const restore = async (fields: Fields, report: Report): Promise<Outcome> => {
+    const request = { name, id, sources: [fields.raw("source")], as: fields.text("as") };
+    const { result } = await finish(await call("restoreBackup", request), report);
+    const { restored, skipped } = result as unknown as RestoreResult;
+    if (restored[0] === undefined)
+      throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
+    return (
+      <Dialog title="Restored">
+        <Notice tone="ok">
+          The restore has finished: <b>{titleOf(restored[0].to)}</b>
+        </Notice>
+        {skipped.map(({ reason }) => (
+          <Notice key={reason} tone="warning">
+            {reason}.
+          </Notice>
+        ))}
+      </Dialog>
+    );
+  };
+  return (
+    <FormDialog
+      title={`Restore from ${name}`}
+      submit="Restore"
+      ready={selected !== undefined && !backups.refusal && !contents.refusal}
+      onSubmit={restore}
+    >
+      <Shown answer={backups}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <p>{name} contains no backup yet.</p>
+          ) : (
+            <>
+              <Select
+                label="Backup"
+                name="id"
+                options={rows.map(({ id, at, own, complete }) => [
+                  id,
+                  `${localTime(at)}${own ? "" : ", of another cluster"}${complete ? "" : " (incomplete)"}`,
+                ])}
+                value={id}
+                onChange={setId}
+              />
+              <Shown answer={contents}>
+                {() => <SourceFields sources={sources} selected={selected} onChange={setSource} />}
+              </Shown>
+            </>
+          )
+        }
+      </Shown>
+    </FormDialog>
+  );
+}
+
+interface SourceFieldsProps {
+  readonly sources: readonly Source[];
+  readonly selected: Source | undefined;
+  readonly onChange: (source: string) => void;
+}
+
+function SourceFields({ sources, selected, onChange }: SourceFieldsProps): VNode {
+  if (selected === undefined) return <p>This backup contains no share, bucket or virtual disk.</p>;
+  return (
+    <>
+      <Select
+        label="What to restore"
+        name="source"
+        options={sources.map(({ source }) => [source, titleOf(source)])}
+        value={selected.source}
+        onChange={onChange}
+        hint={`You get ${size(selected.bytes)} of data back as it was on ${localTime(selected.at)}.`}
+      />
+      <Field
+        key={selected.source}
+        label="New name"
+        name="as"
+        value={`${selected.source.split(/[:/]/).at(-1)}-restored`}
+        hint="The restored copy gets this name. Nothing is overwritten."
+      />
+    </>
+  );
+}
+
+function kindOf(source: string): string {
+  return source.split(":")[0] ?? "";
+}
+
+/** `share:photos` becomes "Share photos". */
+function titleOf(source: string): string {
+  const kind = kindOf(source);
+  return `${kindNames[kind] ?? kind} ${source.slice(kind.length + 1)}`;
+}

@@ -1,0 +1,110 @@
+import { WifiOff } from "lucide";
+import type { ComponentChildren, VNode } from "preact";
+import type { Verdict } from "../../features/admin/page-server/sentences.ts";
+import type { Incident } from "../../features/monitoring/incidents/contract.ts";
+import { counted } from "../../ids/counted.ts";
+import { Copy } from "../kit/copy.tsx";
+import { Icon, toneIcons } from "../kit/icon.tsx";
+import { Details, Lines, Notice, Prose } from "../kit/layout.tsx";
+import { plainTitle } from "../model/incident-title.ts";
+import { adviceOf } from "../model/remedies.ts";
+import { plainWords } from "../model/words.ts";
+import { linkTo } from "../router.ts";
+import { RemedyButton } from "./remedy-button.tsx";
+
+interface HealthProps {
+  readonly verdict: Verdict;
+  readonly children?: ComponentChildren;
+}
+
+/** The top of the overview: every incident with its buttons, or else the cluster's state in one sentence. */
+export function Health({ verdict: { tone, sentence, more, incidents = [] }, children }: HealthProps): VNode {
+  return (
+    <section class="stack" aria-label="Health">
+      {incidents.length === 0 && (
+        <div class={`card health ${tone}`}>
+          <span class="emblem">
+            <Icon of={tone === "unknown" ? WifiOff : toneIcons[tone]} />
+          </span>
+          <div>
+            <h2>{sentence}</h2>
+            {more.map((line) => (
+              <p key={line} class="quiet">
+                <Prose text={line} />
+              </p>
+            ))}
+            {children}
+          </div>
+        </div>
+      )}
+      {incidents.map((incident, at) => (
+        <IncidentCard key={incident.id} incident={incident} above={incidents.slice(0, at)} />
+      ))}
+    </section>
+  );
+}
+
+interface IncidentCardProps {
+  readonly incident: Incident;
+  readonly above: readonly Incident[];
+}
+
+function IncidentCard({ incident, above }: IncidentCardProps): VNode {
+  const { severity, title, data, services, automatic, evidence, symptoms, action } = incident;
+  const headline = plainTitle(incident);
+  const advice = adviceOf(incident);
+  // The state of the data is the same for all incidents, so it is not repeated.
+  const dataText = above.some((one) => one.data?.text === data?.text) ? undefined : data?.text;
+  const effects = [dataText ?? [], services, automatic ?? []].flat().join(" ");
+  const details = headline === title ? evidence : [title, ...evidence];
+  return (
+    <article class={`card health incident ${severity}`} aria-label={headline}>
+      <span class="emblem">
+        <Icon of={toneIcons[severity]} />
+      </span>
+      <div>
+        <h2>
+          <Prose text={headline} />
+        </h2>
+        {effects && (
+          <p class="quiet">
+            <Prose text={plainWords(effects)} />
+          </p>
+        )}
+        <p>
+          <Prose text={advice.text} />
+        </p>
+        {advice.command !== null && <Copy block label="the command" text={advice.command} />}
+        <div class="row">
+          {advice.remedies.map((remedy) => (
+            <RemedyButton key={remedy.kind} remedy={remedy} />
+          ))}
+        </div>
+        <Details>
+          {details.length > 0 && <Lines lines={details} />}
+          <p>
+            In a terminal: <Prose text={action.text} />
+          </p>
+          {action.command !== null && <Copy block label="the terminal command" text={action.command} />}
+          <small>{[...new Set([incident.code, ...symptoms])].join(" · ")}</small>
+        </Details>
+      </div>
+    </article>
+  );
+}
+
+/** Keeps the worst incident in sight on all other views. */
+export function HealthBanner({ verdict: { tone, sentence, incidents = [] } }: HealthProps): VNode | null {
+  if (tone === "ok" || tone === "unknown") return null;
+  return (
+    <section aria-label="Health">
+      <Notice tone={tone}>
+        <b>
+          <Prose text={incidents[0] ? plainTitle(incidents[0]) : plainWords(sentence)} />
+        </b>{" "}
+        {incidents.length > 1 && `The cluster has ${counted(incidents.length - 1, "more problem")}. `}
+        {incidents.length > 0 && <a href={linkTo("overview")}>See what to do</a>}
+      </Notice>
+    </section>
+  );
+}

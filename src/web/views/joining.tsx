@@ -1,0 +1,112 @@
+import type { VNode } from "preact";
+import type { PendingNode } from "../../api/contract/mesh-status.ts";
+import { call, finish } from "../api.ts";
+import { useStatus } from "../context.ts";
+import { useAnswer } from "../hooks.ts";
+import { DialogButton } from "../kit/button.tsx";
+import { Form } from "../kit/form.tsx";
+import { FormDialog } from "../kit/form-dialog.tsx";
+import { Card, Notice } from "../kit/layout.tsx";
+import { Table } from "../kit/table.tsx";
+
+/** What a node without a cluster shows. */
+export function Fresh(): VNode {
+  const { self } = useStatus();
+  const clusters = useAnswer(() => call("fingerprint", {}), 3).value?.fingerprints ?? [];
+  if (clusters.length > 0) {
+    return (
+      <Card title="Join a cluster">
+        {clusters.map(({ cluster, words }) => (
+          <p key={cluster.id}>
+            Open the web page of the cluster {cluster.name}. Approve {self.name} there if that page shows
+            these words: <code>{words}</code>
+          </p>
+        ))}
+      </Card>
+    );
+  }
+  return (
+    <Card title="Start a cluster">
+      <Form
+        submit="Start a cluster on this node"
+        onSubmit={async (_, report) => finish(await call("bootstrap", {}), report)}
+      >
+        <p class="quiet">
+          Three nodes that discover each other form a cluster automatically. If you have only one or two
+          nodes, start the cluster here. More nodes can join later.
+        </p>
+      </Form>
+    </Card>
+  );
+}
+
+export function Pending(): VNode | null {
+  const { pending } = useStatus();
+  if (pending.length === 0) return null;
+  return (
+    <Card title="Waiting to join">
+      <Table
+        label="Nodes that are waiting to join"
+        rows={pending}
+        keyOf={({ id }) => id}
+        columns={[
+          {
+            title: "Node",
+            cell: ({ name }) => (
+              <b>
+                <bdi>{name}</bdi>
+              </b>
+            ),
+          },
+          { title: "Address", cell: ({ address }) => address },
+          { title: "Four words", cell: ({ fingerprint }) => <code>{fingerprint}</code> },
+        ]}
+        actions={(node) => (
+          <>
+            <DialogButton label="Deny" name={`Deny ${node.name}`}>
+              <Deny node={node} />
+            </DialogButton>
+            <DialogButton label="Approve" name={`Approve ${node.name}`} tone="primary">
+              <Approve node={node} />
+            </DialogButton>
+          </>
+        )}
+      />
+    </Card>
+  );
+}
+
+/** The requests name the PeerId, because another node may take the same name meanwhile. */
+function Approve({ node: { id, name, fingerprint, windowOpen } }: { readonly node: PendingNode }): VNode {
+  return (
+    <FormDialog
+      title={`Approve ${name}`}
+      submit="Approve"
+      onSubmit={() => call("approve", { nodes: [id] }).then(() => `Approved ${name}.`)}
+    >
+      <p>
+        Every node has full control of the cluster and its data. Open the new node's web page, or run{" "}
+        <code>microceph mesh fingerprint</code> on it, and check that it shows these words:
+      </p>
+      <p class="figure">{fingerprint}</p>
+      {!windowOpen && (
+        <Notice tone="info">
+          The new node joins only after you also run <code>microceph mesh join</code> on it.
+        </Notice>
+      )}
+    </FormDialog>
+  );
+}
+
+function Deny({ node: { id, name } }: { readonly node: PendingNode }): VNode {
+  return (
+    <FormDialog
+      title={`Deny ${name}`}
+      submit="Deny"
+      tone="danger"
+      onSubmit={() => call("deny", { node: id }).then(() => `Denied ${name}.`)}
+    >
+      <p>The node cannot join, and is no longer listed. You can undo this only in a terminal.</p>
+    </FormDialog>
+  );
+}

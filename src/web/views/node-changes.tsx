@@ -1,0 +1,132 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
+import type { MaintenanceReport } from "../../features/cluster/maintenance/contract.ts";
+import type { RemovalReply } from "../../features/lifecycle/members/contract.ts";
+import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import { useStatus } from "../context.ts";
+import { type Report, useAnswer } from "../hooks.ts";
+import { Shown } from "../kit/feedback.tsx";
+import { ConfirmDialog } from "../kit/form-dialog.tsx";
+import { Notice } from "../kit/layout.tsx";
+import { useToast } from "../kit/toast.tsx";
+import { fewestRedundantNodes, lossObstacle, remainingNodesText } from "../model/node-loss.ts";
+import { Plan } from "./plan.tsx";
+
+interface Named {
+  readonly name: string;
+}
+
+interface MaintenanceRequest {
+  readonly node: string;
+  readonly status: "maintenance" | "non-maintenance";
+  readonly dry_run?: boolean;
+}
+
+/** The job succeeds even if one of its steps fails, so this throws the error of that step. */
+async function runMaintenance(request: MaintenanceRequest, report: Report): Promise<MaintenanceReport> {
+  const { result } = await finish(await call("maintenance", request), report);
+  const outcome = result as unknown as MaintenanceReport;
+  if (outcome.done) return outcome;
+  const reason = outcome.steps.find(({ error }) => error !== "")?.error ?? "a step has failed";
+  throw new Refusal(
+    "MAINTENANCE_FAILED",
+    `Maintenance of ${request.node} cannot ${request.status === "maintenance" ? "start" : "end"}: ${reason}`,
+  );
+}
+
+export async function endMaintenance(node: string, report: Report): Promise<string> {
+  await runMaintenance({ node, status: "non-maintenance" }, report);
+  return `${node} is back in service.`;
+}
+
+export function StartMaintenance({ name }: Named): VNode {
+  const request = { node: name, status: "maintenance" } as const;
+  // Each dry run is a job, so it is rarely repeated. The real run checks again.
+  const plan = useAnswer(() => runMaintenance({ ...request, dry_run: true }, () => undefined), 600);
+  return (
+    <ConfirmDialog
+      title={`Start maintenance of ${name}`}
+      submit="Start maintenance"
+      phrase={null}
+      ready={plan.value !== undefined && !plan.refusal}
+      onConfirm={async (_, report) => {
+        await runMaintenance(request, report);
+        return `You can now restart ${name} or switch it off. End the maintenance when the node is back.`;
+      }}
+    >
+      <p class="quiet">
+        The other nodes take over, and the cluster waits for {name} instead of moving its data. You can then
+        restart the node or switch it off.
+      </p>
+      <Shown answer={plan}>
+        {({ outlook, warnings, steps }) => (
+          <Plan
+            when={`While ${name} is off`}
+            outlook={outlook}
+            warnings={warnings}
+            steps={steps.map((step) => step.name)}
+          />
+        )}
+      </Shown>
+    </ConfirmDialog>
+  );
+}
+
+export function RemoveNode({ name }: Named): VNode {
+  const { members, self, incidents = [] } = useStatus();
+  const toast = useToast();
+  // The kind of removal must not change while the user reads its plan. The daemon refuses it if the node has returned.
+  const [dead] = useState(() => members.some((one) => one.name === name && one.presence !== "alive"));
+  const request = { node: name, dead };
+  const plan = useAnswer(() => call("planRemoval", request), 30);
+  const isSelf = name === self.name;
+  const obstacle = dead && plan.value ? lossObstacle(plan.value.osds.length, incidents) : null;
+  const staying = members.filter((one) => one.name !== name);
+  const isInMaintenance = members.some((one) => one.name === name && one.maintenance);
+  return (
+    <ConfirmDialog
+      title={`Remove ${name}`}
+      submit="Remove node"
+      phrase={confirmationOf("removeMember", request)}
+      ready={plan.value !== undefined && !plan.value.refused && !plan.refusal && !isSelf && obstacle === null}
+      onConfirm={async (typed, report) => {
+        const { result } = await finish(await callConfirmed("removeMember", request, typed), report);
+        const { warning } = result as RemovalReply;
+        if (warning) toast(refusalSentence(warning), "warning");
+        return `Removed ${name} from the cluster.`;
+      }}
+    >
+      <p class="quiet">
+        {dead
+          ? `Remove ${name} only if it is permanently lost. The cluster stops using the copies on the node's disks, and the node cannot return without being set up again.`
+          : `The cluster moves the data of ${name} to the other nodes, and then erases the node's disks.`}
+      </p>
+      {isSelf && (
+        <Notice tone="info">{name} serves this page. To remove it, open the page of another node.</Notice>
+      )}
+      {dead && isInMaintenance && (
+        <Notice tone="warning">{name} is off for maintenance, so it might come back.</Notice>
+      )}
+      <Shown answer={plan}>
+        {({ outlook, steps, refused, osds }) => (
+          <>
+            {!refused && <p>{remainingNodesText(staying)}</p>}
+            {!outlook && osds.length > 0 && (
+              <Notice tone="warning">The effect on your data is unknown.</Notice>
+            )}
+            <Plan
+              when="Your data afterwards"
+              outlook={outlook}
+              dependsOnOneNode={staying.length < fewestRedundantNodes}
+              steps={steps}
+              refused={obstacle === null ? refused : { code: "DATA_AT_RISK", message: obstacle }}
+              ifNeeded="The other nodes cannot hold all copies of your data. Add a node with a disk first."
+            />
+          </>
+        )}
+      </Shown>
+    </ConfirmDialog>
+  );
+}

@@ -1,0 +1,132 @@
+import type { VNode } from "preact";
+import type { DraftOf } from "../../api/contract/endpoint.ts";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import type { Endpoints } from "../../features/routes.ts";
+import type { AdoptedDisk } from "../../features/storage/disks/contract.ts";
+import { counted } from "../../ids/counted.ts";
+import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import type { Report } from "../hooks.ts";
+import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";
+import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
+import type { Remedy } from "../model/remedies.ts";
+import { localTime } from "../model/words.ts";
+import { linkTo } from "../router.ts";
+import { AddDisk } from "./disk-add.tsx";
+import { RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
+import { Explanation } from "./explanation.tsx";
+import { endMaintenance, RemoveNode } from "./node-changes.tsx";
+import { PurgeSnapshots } from "./snapshots-purge.tsx";
+import { Upgrade } from "./system.tsx";
+
+export function RemedyButton({ remedy }: { readonly remedy: Remedy }): VNode {
+  const { kind, label, subject, node, isRecommended } = remedy;
+  const look = { label, tone: isRecommended ? "primary" : undefined } as const;
+  const osd = Number(subject);
+  const opens = (dialog: VNode): VNode => <DialogButton {...look}>{dialog}</DialogButton>;
+  const sends = (request: () => Promise<unknown>, success: string): VNode => (
+    <ActionButton {...look} run={() => request().then(() => success)} />
+  );
+  switch (kind) {
+    case "replaceDisk":
+      return opens(<ReplaceDisk osd={osd} />);
+    case "removeDisk":
+      return opens(<RemoveDisk osd={osd} />);
+    case "startDisk":
+      return <ActionButton {...look} run={(report) => runDisk("startOsd", osd, report)} />;
+    case "restartDisk":
+      return <ActionButton {...look} run={(report) => runDisk("restartOsd", osd, report)} />;
+    case "restartService":
+      return <ActionButton {...look} run={(report) => restartService(remedy, report)} />;
+    case "adoptDisks":
+      return <ActionButton {...look} run={(report) => adoptDisks(node, report)} />;
+    case "addDisk":
+      return opens(<AddDisk />);
+    case "endMaintenance":
+      return <ActionButton {...look} run={(report) => endMaintenance(node, report)} />;
+    case "removeNode":
+      return opens(<RemoveNode name={node} />);
+    case "cancelShutdown":
+      return sends(
+        async () => finish(await call("cancelShutdown", {}), () => undefined),
+        "The cluster is starting.",
+      );
+    case "upgrade":
+      return opens(<Upgrade />);
+    case "useReserve":
+      return opens(<UseReserve />);
+    case "restoreReserve":
+      return sends(() => call("restoreFullRatio", {}), "Restored the reserve.");
+    case "purgeSnapshots":
+      return opens(<PurgeSnapshots />);
+    case "acknowledgeCrashes":
+      return sends(() => call("archiveCrashes", {}), "Acknowledged the crash reports.");
+    case "repairCopies":
+      return opens(<RepairCopies />);
+    case "explain":
+      return (
+        <DialogButton {...look} forViewers>
+          <Explanation title="What the cluster has tried" subject={subject} />
+        </DialogButton>
+      );
+    case "backups":
+    case "snapshots":
+    case "alerts":
+      return <LinkButton {...look} href={linkTo(kind)} />;
+    case "checks":
+      return <LinkButton {...look} href={linkTo("doctor")} />;
+    case "work":
+      return <LinkButton {...look} href={linkTo("disks")} />;
+  }
+}
+
+async function restartService({ subject, node }: Remedy, report: Report): Promise<string> {
+  // The daemon has named the service, and validates the name again.
+  const service = subject as DraftOf<Endpoints["restartService"]>["service"];
+  await finish(await call("restartService", { service }, node), report, node);
+  return `Restarted the service on ${node}.`;
+}
+
+async function adoptDisks(node: string, report: Report): Promise<string> {
+  const { result } = await finish(await call("adoptDisks", {}, node), report, node);
+  const found = (result as { readonly report: readonly AdoptedDisk[] }).report;
+  const failed = found.find((disk) => disk.report === "Failure");
+  if (failed !== undefined) throw new Refusal("", failed.error);
+  return `Found ${counted(found.length, "disk")} of this cluster in ${node}.`;
+}
+
+function UseReserve(): VNode {
+  return (
+    <ConfirmDialog
+      title="Allow deleting from the full cluster"
+      submit="Allow for 30 minutes"
+      phrase={confirmationOf("raiseFullRatio", {})}
+      onConfirm={async (typed) => {
+        const { until } = await callConfirmed("raiseFullRatio", { seconds: 1800 }, typed);
+        return `You can delete data until ${localTime(until)}.`;
+      }}
+    >
+      <p>
+        Deleting data needs a little free space, so this releases the disks' reserve for 30 minutes. Stop all
+        programs that write to the cluster first, or they will fill the reserve too.
+      </p>
+    </ConfirmDialog>
+  );
+}
+
+function RepairCopies(): VNode {
+  return (
+    <FormDialog
+      title="Repair damaged copies"
+      submit="Repair copies"
+      onSubmit={async () => {
+        const { groups } = await call("repairCopies", {});
+        return groups.length === 0 ? "No damaged copies are known." : "The repair has started.";
+      }}
+    >
+      <p>
+        The cluster compares all copies of the affected data, and overwrites the damaged copies with intact
+        ones. The data stays available. The warning ends when the repair has finished.
+      </p>
+    </FormDialog>
+  );
+}

@@ -1,0 +1,100 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { ShareEndpoint, ShareRow } from "../../features/access/shares/contract.ts";
+import { connectionFields } from "../../features/access/shares/share-text.ts";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import { call, callConfirmed, finish } from "../api.ts";
+import { useAnswer } from "../hooks.ts";
+import { Copy } from "../kit/copy.tsx";
+import { Dialog } from "../kit/dialog.tsx";
+import { Shown } from "../kit/feedback.tsx";
+import { Choice } from "../kit/form.tsx";
+import { ConfirmDialog } from "../kit/form-dialog.tsx";
+import { Notice } from "../kit/layout.tsx";
+import { plainWords, size } from "../model/words.ts";
+
+const instructions: Readonly<Record<string, string>> = {
+  Windows: "Paste this into the address bar of File Explorer.",
+  macOS: "In the Finder, choose Go, Connect to Server, and paste this.",
+};
+
+export function ConnectShare({ name }: { readonly name: string }): VNode {
+  const answer = useAnswer(() => call("share", { name }), 3);
+  return (
+    <Dialog title={`Connect to ${name}`}>
+      <Shown answer={answer}>
+        {(share) => (
+          <>
+            {share.endpoints.map(
+              ({ protocol, problem }) =>
+                problem && (
+                  <Notice key={protocol} tone="warning">
+                    {protocol.toUpperCase()} is not available right now: {plainWords(problem)}.
+                  </Notice>
+                ),
+            )}
+            {share.endpoints
+              .flatMap((endpoint) => connectionFields(share, endpoint))
+              .map(([system = "", text = ""]) => (
+                <div key={system} class="field">
+                  <b>{system}</b>
+                  <Copy block label={`the address for ${system}`} text={text} />
+                  <small>{/^(?:mount|net) /.test(text) ? "Run this command." : instructions[system]}</small>
+                </div>
+              ))}
+            {[...new Set(share.endpoints.flatMap(fallbackHint))].map((hint) => (
+              <small key={hint}>{hint}</small>
+            ))}
+            {!share.gateways_fail_over && (
+              <Notice tone="info">
+                No other node is ready to take over. If the node that serves this share fails, the share is
+                unavailable at this address.
+              </Notice>
+            )}
+          </>
+        )}
+      </Shown>
+    </Dialog>
+  );
+}
+
+function fallbackHint({ host_name, address }: ShareEndpoint): string[] {
+  return host_name && address ? [`If a computer cannot find ${host_name}, use ${address} instead.`] : [];
+}
+
+export function RemoveShare({ share: { name, used_bytes } }: { readonly share: ShareRow }): VNode {
+  const [files, setFiles] = useState<"keep" | "delete">("keep");
+  const deletes = files === "delete";
+  const request = { name, delete_files: deletes, confirmed: deletes };
+  return (
+    <ConfirmDialog
+      title={`Remove the share ${name}`}
+      submit={deletes ? "Delete share and files" : "Remove share"}
+      phrase={confirmationOf("removeShare", request)}
+      onConfirm={async (typed, report) => {
+        await finish(await callConfirmed("removeShare", request, typed), report);
+        return deletes ? `Deleted ${name} and its files.` : `Removed ${name}. Its files are kept.`;
+      }}
+    >
+      <p class="quiet">Connected computers lose access to the share.</p>
+      <Choice
+        label={used_bytes === null ? "Its files" : `Its files (${size(used_bytes)})`}
+        name="files"
+        value={files}
+        onChange={setFiles}
+        options={[
+          {
+            value: "keep",
+            label: "Keep the files",
+            hint: "The files still use space. They reappear if you create a share with the same name.",
+          },
+          {
+            value: "delete",
+            label: "Delete the files",
+            hint: "The snapshots are deleted too. This cannot be undone.",
+          },
+        ]}
+      />
+    </ConfirmDialog>
+  );
+}

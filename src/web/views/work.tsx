@@ -1,0 +1,94 @@
+import type { VNode } from "preact";
+import { duration } from "../../cli/render/words.ts";
+import { call } from "../api.ts";
+import { useStatus } from "../context.ts";
+import { useAnswer } from "../hooks.ts";
+import { type RunningJob, runningJobs } from "../jobs.ts";
+import { DialogButton } from "../kit/button.tsx";
+import { ProgressBar } from "../kit/feedback.tsx";
+import { FormDialog } from "../kit/form-dialog.tsx";
+import { Card } from "../kit/layout.tsx";
+import { plainWords } from "../model/words.ts";
+
+const jobTitles: Readonly<Record<string, string>> = {
+  "disk.add": "Adding a disk",
+  "disk.remove": "Removing a disk",
+  "disk.replace": "Replacing a disk",
+  "cluster.remove": "Removing a node",
+  "cluster.upgrade": "Upgrading Ceph",
+  "cluster.shutdown": "Shutting down",
+  "cluster.maintenance": "Checking or changing maintenance",
+  "share.create": "Creating a share",
+  "share.set": "Changing a share",
+  "share.remove": "Removing a share",
+  "s3.bucket.remove": "Deleting a bucket",
+  "snapshot.purge": "Deleting snapshots",
+  "snapshot.restore": "Restoring from a snapshot",
+  "backup.run": "Backing up",
+  "backup.verify": "Checking a backup",
+  "backup.restore": "Restoring from a backup",
+  "backup.relay": "Waiting for a backup task on another node",
+  "service.place": "Starting or stopping a service",
+};
+const cancellableKinds = ["disk.remove", "cluster.remove", "cluster.upgrade"];
+
+export function useRunningJobs(): readonly RunningJob[] {
+  const status = useStatus();
+  return useAnswer(() => runningJobs(status), 3).value ?? [];
+}
+
+/** All long work, also what another browser or a terminal has started. */
+export function Work({ jobs }: { readonly jobs: readonly RunningJob[] }): VNode | null {
+  const recovery = useStatus().health?.recovery;
+  const decisions = useAnswer(() => call("plan", {}), 5);
+  const open = decisions.refusal === undefined ? (decisions.value?.open ?? []) : [];
+  // Copies that have nowhere to go are an incident, and not work in progress.
+  const secondsLeft = recovery?.secondsLeft ?? null;
+  if (jobs.length + open.length === 0 && secondsLeft === null) return null;
+  return (
+    <Card title="In progress">
+      <ul class="lines work">
+        {recovery && secondsLeft !== null && (
+          <li>
+            <ProgressBar
+              step={`${recovery.degraded > 0 ? "Restoring missing copies" : "Moving data between disks"}: about ${duration(secondsLeft * 1000)} left`}
+              percent={recovery.percent}
+            />
+          </li>
+        )}
+        {jobs.map((job) => (
+          <JobRow key={job.id} job={job} />
+        ))}
+        {open.map(({ id, reason, trouble }) => (
+          <li key={id}>
+            <ProgressBar
+              step={`Adjusting the cluster: ${plainWords(trouble ? `${reason} (${trouble})` : reason)}`}
+            />
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function JobRow({ job: { id, kind, node, step, progress } }: { readonly job: RunningJob }): VNode {
+  const title = jobTitles[kind] ?? `Running “${kind.replaceAll(".", " ")}”`;
+  return (
+    <li>
+      <ProgressBar step={`${title} (${node}): ${plainWords(step)}`} percent={progress} />
+      {cancellableKinds.includes(kind) && (
+        <DialogButton label="Stop">
+          <FormDialog
+            title={`Stop: ${title}`}
+            submit="Stop"
+            onSubmit={() =>
+              call("cancelJob", { id }, node).then(() => "The work stops at the next safe point.")
+            }
+          >
+            <p>The work stops at the next safe point. Steps that have finished are not undone.</p>
+          </FormDialog>
+        </DialogButton>
+      )}
+    </li>
+  );
+}

@@ -1,0 +1,63 @@
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
+import { prepareNfs } from "../../../../../src/features/access/nfs/ganesha.ts";
+import { MissingExports, missingExports } from "../../../../../src/features/access/nfs/missing-exports.ts";
+import { handle } from "../../../../../src/ids/ids.ts";
+import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
+
+const self = handle("n1");
+const started = "main :MAIN :EVENT :nfs-ganesha Starting: Ganesha Version 9.14";
+const reloaded =
+  "sigmgr_thread :MAIN :EVENT :SIGHUP_HANDLER: Received SIGHUP.... initiating export list reload";
+const failed = (pseudo: string): string =>
+  `fsal_cfg_commit :CONFIG :CRIT :Could not create export for (${pseudo}) to (/a)`;
+let fake: FakeNode;
+
+beforeEach(async () => {
+  fake = await fakeNode(async () => nothing);
+  const exports = ["/home", "/home2"].map((pseudo, index) => ({
+    ...{
+      id: index + 1,
+      pseudo,
+      fs: "home",
+      path: "/a",
+      readOnly: false,
+      squash: "none" as const,
+      clients: [],
+    },
+  }));
+  const told = { settings: { cluster: "share", port: 2049, bind: null, minVersion: 1 }, rank: 0, exports };
+  await prepareNfs(fake.deps, {
+    handle: self,
+    key: makeCephKey((size) => new Uint8Array(size), 0),
+    stored: told,
+  });
+});
+afterEach(() => fake.remove());
+
+it("a gateway without a log lacks nothing", async () => {
+  expect(await missingExports(fake.deps, self)).toEqual([]);
+});
+
+it.each([
+  ["what it could not mount at its start", [started, failed("/home2")], ["/home2"]],
+  ["the same behind a long log", ["x".repeat(2 ** 20), reloaded, failed("/home")], ["/home"]],
+  ["nothing of an earlier run", [started, failed("/home"), started], []],
+  ["nothing that it has read again since", [started, failed("/home"), reloaded], []],
+  ["nothing that is no longer exported", [started, failed("/gone")], []],
+])("a gateway lacks %s", async (_, lines, missing) => {
+  const folder = join(fake.deps.paths.supervisors, "nfs.n1");
+  await mkdir(folder, { recursive: true });
+  await writeFile(join(folder, "log"), `${lines.join("\n")}\n`);
+  expect(await missingExports(fake.deps, self)).toEqual(missing);
+});
+
+it("keeps a missing export through a retry, and drops it once the log no longer lists it", () => {
+  const list = new MissingExports();
+  expect(list.note(["/a", "/b"], 0)).toEqual(["/a", "/b"]);
+  expect(list.note([], 10_000)).toEqual(["/a", "/b"]);
+  expect(list.note(["/a"], 10_400)).toEqual(["/a", "/b"]);
+  expect(list.note(["/a"], 20_000)).toEqual(["/a"]);
+});

@@ -1,0 +1,268 @@
+import { beforeEach, describe, expect, it } from "vitest";
+import { refusedError } from "../../../../../src/ceph/command/words.ts";
+import { daemonBody } from "../../../../../src/control/decisions.ts";
+import { isStillWanted } from "../../../../../src/control/services/still-wanted.ts";
+import { nfsKind } from "../../../../../src/features/access/nfs/kind.ts";
+import {
+  configureNfsGateways,
+  createExport,
+  disableNfsGateways,
+  exportConditions,
+  listExports,
+  refuseExported,
+  removeExport,
+} from "../../../../../src/features/access/nfs/nfs.ts";
+import { shownExports } from "../../../../../src/features/access/nfs/stored-exports.ts";
+import { peerId } from "../../../../../src/ids/ids.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import type { Daemon } from "../../../../../src/node/daemon.ts";
+import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
+import { exportKey } from "../../../../support/entry-keys.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { registeredKinds } from "../../../control/registered.ts";
+
+const { signal } = new AbortController();
+const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
+let services: Record<string, Json>;
+let woken: string[];
+/** Whether the metadata server answers. */
+let silent: boolean;
+let cluster: MemberContext;
+let daemon: Daemon;
+const state = () => ({ services, virtualIp: registeredKinds.virtualIp(services) });
+
+beforeEach(() => {
+  services = {};
+  woken = [];
+  silent = false;
+  const info = { gid_1: { name: "n1", state: "up:active" } };
+  const fileSystems = [
+    { id: 1, mdsmap: { fs_name: "home", metadata_pool: 1, data_pools: [2], info } },
+    { id: 2, mdsmap: { fs_name: "other", metadata_pool: 3, data_pools: [4], info: {} } },
+  ];
+  cluster = partialMember({
+    self,
+    addressesOf: () => ["10.0.0.1"],
+    document: {
+      view: () => ({ services, labels: {}, nodes: {} }),
+      setService: (name: string, value: Json) => {
+        const { [name]: _, ...rest } = services;
+        services = value === null ? rest : { ...rest, [name]: value };
+      },
+    },
+    journal: { members: () => new Map([[self, { handle: "n1" }]]), head: () => ({ revision: 7 }) },
+    wake: (subject: string) => void woken.push(subject),
+    deps: {
+      cephNode: {
+        kinds: registeredKinds,
+        commands: {
+          run: async (words: readonly string[]) => {
+            if (words[0] !== "tell") return { standbys: [], filesystems: fileSystems };
+            if (silent) throw new Error("no answer");
+            if (words[3] === "/on-20") throw refusedError(words, { errno: "ENOENT", message: "" });
+            return { return_code: words.join(" ") === "tell mds.n1 flush_path /my photos" ? 0 : -2 };
+          },
+          pools: async () => [],
+          mgrStat: async () => ({ available: false }),
+          poolUsage: async () => new Map(),
+        },
+      },
+    },
+  });
+  daemon = { cluster, settings: { name: "n1" } } as unknown as Daemon;
+});
+
+const asked = {
+  pseudo_path: "/home",
+  fs: "home",
+  path: "/",
+  read_only: false,
+  squash: "none" as const,
+  clients: [] as string[],
+};
+
+describe("exports", () => {
+  it("that got one number on two nodes at once are named, but for the one that is shown", async () => {
+    for (const pseudo_path of ["/a", "/b", "/c"])
+      await createExport(cluster, { ...asked, pseudo_path }, signal);
+    expect(exportConditions(state())).toEqual([]);
+    const number = (pseudo: string): number => (services[exportKey(pseudo)] as { id: number }).id;
+    const same = services[exportKey("/c")] as Record<string, Json>;
+    services = { ...services, [exportKey("/c")]: { ...same, id: number("/b") } };
+    expect(exportConditions(state())).toEqual([
+      {
+        code: "NFS_EXPORT_HIDDEN",
+        severity: "warning",
+        text: expect.stringMatching(
+          /^no NFS gateway serves \/c: this export has the same ID as the export \/b,/,
+        ),
+      },
+    ]);
+    // As the text says.
+    removeExport(cluster, "/c");
+    await createExport(cluster, { ...asked, pseudo_path: "/c" }, signal);
+    expect(exportConditions(state())).toEqual([]);
+  });
+
+  it("that are for some clients only are not shown at a common address, and named", async () => {
+    await createExport(cluster, { ...asked, pseudo_path: "/all" }, signal);
+    await createExport(cluster, { ...asked, pseudo_path: "/few", clients: ["192.0.2.7"] }, signal);
+    const paths = (): string[] => shownExports(state()).map(({ pseudo }) => pseudo);
+    expect([paths(), exportConditions(state())]).toEqual([["/all", "/few"], []]);
+    // Another node put NFS behind the ingress before it had heard of the second one.
+    const ingress = { vip: "192.0.2.10", prefix: 24, port: 80, targets: [], count: 2 };
+    services = { ...services, ingress };
+    expect(paths()).toEqual(["/all", "/few"]);
+    services = { ...services, ingress: { ...ingress, nfsPort: 2049 } };
+    expect(paths()).toEqual(["/all"]);
+    expect(exportConditions(state())).toEqual([
+      {
+        code: "NFS_EXPORT_HIDDEN",
+        severity: "warning",
+        text: expect.stringMatching(
+          /^no NFS gateway serves \/few: the export is restricted to certain clients,/,
+        ),
+      },
+    ]);
+  });
+
+  it("are of folders that are there", async () => {
+    const of = (path: string) =>
+      createExport(cluster, { ...asked, path, clients: ["10.0.0.1", "*"] }, signal);
+    await expect(of("/nowhere")).rejects.toThrow("has no directory /nowhere");
+    await expect(of("/on-20")).rejects.toThrow("has no directory /on-20");
+    expect(services).toEqual({});
+    expect(await of("/my photos")).toMatchObject({ path: "/my photos", clients: [] });
+    removeExport(cluster, "/home");
+    silent = true;
+    await of("/nowhere");
+  });
+
+  it("are made once, whoever asks again, and never become another", async () => {
+    const made = await createExport(cluster, asked, signal);
+    expect(made).toEqual(asked);
+    const kept = services[exportKey("/home")];
+    expect(await createExport(cluster, asked, signal)).toEqual(asked);
+    expect(services).toEqual({ [exportKey("/home")]: kept });
+    await expect(createExport(cluster, { ...asked, read_only: true }, signal)).rejects.toMatchObject({
+      code: "NAME_TAKEN",
+    });
+    expect(listExports(cluster)).toEqual([asked]);
+  });
+
+  it("are of file systems that there are, and keep those from being removed", async () => {
+    await expect(createExport(cluster, { ...asked, fs: "none" }, signal)).rejects.toMatchObject({
+      code: "NOT_FOUND",
+    });
+    await createExport(cluster, asked, signal);
+    refuseExported(cluster, "other");
+    expect(() => refuseExported(cluster, "home")).toThrow("home is exported by NFS as /home");
+    expect(removeExport(cluster, "/home")).toEqual(asked);
+    refuseExported(cluster, "home");
+    expect(() => removeExport(cluster, "/home")).toThrow("there is no NFS export /home");
+  });
+});
+
+describe("NFS gateways", () => {
+  const nothing = { targets: [], cluster_id: "share" };
+
+  it("are wanted under one name, here when nobody says where; what was said before stays", () => {
+    configureNfsGateways(daemon, { ...nothing, bind_port: 2050, v4_min_version: 0 });
+    const first = { cluster: "share", port: 2050, bind: null, minVersion: 0, targets: [self], count: 0 };
+    expect(services.nfs).toEqual(first);
+    configureNfsGateways(daemon, { ...nothing, count: 2, bind_address: "10.0.0.1" });
+    expect(services.nfs).toEqual({ ...first, targets: [], binds: { [self]: "10.0.0.1" }, count: 2 });
+    configureNfsGateways(daemon, { ...nothing, bind_address: "0.0.0.0" });
+    expect(services.nfs).toEqual({ ...first, targets: [], count: 2 });
+    expect(woken).toEqual(["nfs", "nfs", "nfs"]);
+    expect(() => configureNfsGateways(daemon, { ...nothing, cluster_id: "second" })).toThrow(
+      "there can be only one",
+    );
+  });
+
+  it("are wanted no more by their name only", () => {
+    configureNfsGateways(daemon, nothing);
+    const all = { targets: [], all: true };
+    expect(() => disableNfsGateways(daemon, { ...all, cluster_id: "second" })).toThrow(
+      "there can be only one",
+    );
+    expect(services.nfs).toBeDefined();
+    disableNfsGateways(daemon, { ...all, cluster_id: "share" });
+    expect(services.nfs).toBeUndefined();
+    expect(() => disableNfsGateways(daemon, all)).toThrow("the nfs service is not enabled");
+  });
+});
+
+describe("two NFS clusters", () => {
+  const second = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
+  /** What each named host's gateway is told. */
+  const told = (): string[] => {
+    const spec = nfsKind.spec.parse(services.nfs);
+    return spec.targets
+      .map((peer) => nfsKind.configFor(spec, peer))
+      .map(({ cluster: id, port }) => `${id} ${port}`)
+      .sort();
+  };
+
+  beforeEach(() => {
+    const members = new Map([
+      [self, { handle: "n1", name: "n1" }],
+      [second, { handle: "n2", name: "n2" }],
+    ]);
+    Object.assign(cluster.journal, { members: () => members });
+    Object.assign(cluster, { presence: { stateOf: () => undefined } });
+    configureNfsGateways(daemon, { cluster_id: "one", targets: ["n1"], bind_port: 2050 });
+    configureNfsGateways(daemon, { cluster_id: "two", targets: ["n2"] });
+  });
+
+  it("have settings of their own", () => {
+    expect(told()).toEqual(["one 2050", "two 2049"]);
+    configureNfsGateways(daemon, { cluster_id: "two", targets: ["n2"], bind_port: 2051 });
+    expect(told()).toEqual(["one 2050", "two 2051"]);
+  });
+
+  it("are placed with what each host is told", () => {
+    const body = daemonBody.parse({
+      type: "nfs",
+      handle: "n2",
+      cluster: "two",
+      port: 2049,
+      bind: null,
+      minVersion: 1,
+      rank: 1,
+    });
+    expect(
+      [second, self].map((host) => isStillWanted(registeredKinds, body, peerId(host), services)),
+    ).toEqual([true, false]);
+  });
+
+  it("take no host from each other", () => {
+    expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: ["n2"] })).toThrow(
+      "only one NFS cluster on n2",
+    );
+    expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: [], count: 1 })).toThrow(
+      "--count",
+    );
+    expect(() => disableNfsGateways(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow(
+      /one has no gateway on n2; its gateways are on n1$/,
+    );
+    expect(() => disableNfsGateways(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
+      "no NFS cluster six",
+    );
+    expect(told()).toEqual(["one 2050", "two 2049"]);
+  });
+
+  it("end one by one; the last is stored as a single one is", () => {
+    disableNfsGateways(daemon, { cluster_id: "one", targets: [], all: true });
+    expect(told()).toEqual(["two 2049"]);
+    configureNfsGateways(daemon, { cluster_id: "two", targets: [], count: 2 });
+    expect(services.nfs).toEqual({
+      cluster: "two",
+      port: 2049,
+      bind: null,
+      minVersion: 1,
+      targets: [],
+      count: 2,
+    });
+  });
+});

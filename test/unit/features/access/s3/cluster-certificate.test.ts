@@ -1,0 +1,45 @@
+import { X509Certificate } from "node:crypto";
+import { expect, it } from "vitest";
+import { parseCertificate } from "../../../../../src/control/services/given-certificate.ts";
+import {
+  authorityIn,
+  issueGatewayCertificate,
+  needsRenewal,
+} from "../../../../../src/features/access/s3/cluster-certificate.ts";
+import { createAuthority } from "../../../../../src/features/admin/page-server/tls/authority.ts";
+import { issueServerCertificate } from "../../../../../src/features/admin/page-server/tls/issue.ts";
+
+const dayMs = 86_400_000;
+const now = Date.now();
+const hosts = ["nas.local", "192.0.2.5"];
+const scope = { hosts, networks: ["192.0.2.0/24"] };
+const authority = createAuthority(scope, null, now);
+const pair = issueGatewayCertificate([...hosts, "other.example"], authority, now);
+const leaf = new X509Certificate(pair.certificate);
+
+it("omits a name that the authority does not cover, for which clients would reject the whole certificate", () => {
+  expect(leaf.subjectAltName).toBe("DNS:nas.local, IP Address:192.0.2.5");
+  expect(needsRenewal(leaf, [...hosts, "other.example"], authority, now)).toBe(false);
+});
+
+it("recognises its own certificates, and no others", () => {
+  expect(authorityIn(parseCertificate(pair, now).certificate)).toBe(authority.certificate);
+  const foreign = issueServerCertificate(hosts, authority, now);
+  expect(authorityIn(`${foreign.certificate}${authority.certificate}`)).toBeNull();
+});
+
+it("renews a certificate 30 days before it expires", () => {
+  expect(needsRenewal(leaf, hosts, authority, now + 789 * dayMs)).toBe(false);
+  expect(needsRenewal(leaf, hosts, authority, now + 791 * dayMs)).toBe(true);
+});
+
+it("renews a certificate for a new address, and for a new authority", () => {
+  expect(needsRenewal(leaf, [...hosts, "192.0.2.200"], authority, now)).toBe(true);
+  expect(needsRenewal(leaf, hosts, createAuthority(scope, null, now), now)).toBe(true);
+});
+
+it("replaces a certificate from a clock that was ahead, and issues none with a clock that was reset", () => {
+  const early = new X509Certificate(issueGatewayCertificate(hosts, authority, now + 9 * dayMs).certificate);
+  expect(needsRenewal(early, hosts, authority, now)).toBe(true);
+  expect(needsRenewal(leaf, hosts, authority, 0)).toBe(false);
+});

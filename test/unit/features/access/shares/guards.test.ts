@@ -1,0 +1,57 @@
+import { expect, it } from "vitest";
+import {
+  refuseConflictingExports,
+  refuseExposure,
+  refuseSecondWriter,
+  refuseSharedFileSystem,
+} from "../../../../../src/features/access/shares/guards.ts";
+import { shareToRemove } from "../../../../../src/features/access/shares/jobs.ts";
+import { exportKey } from "../../../../support/entry-keys.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { sampleShare, servicesWith } from "./samples.ts";
+
+const photos = sampleShare();
+const writable = { id: 1, pseudo: "/x", fs: "shares", readOnly: false, squash: "none", clients: [] };
+
+it.each(["/", "/volumes", photos.path, `${photos.path}/2026`])(
+  "refuses a writable export of %s beside an SMB share, whichever comes first",
+  (path) => {
+    const exported = { ...writable, path };
+    expect(() => refuseSecondWriter(servicesWith(photos), exported)).toThrow("writable only through SMB");
+    expect(() => refuseConflictingExports({ [exportKey("/x")]: exported }, photos)).toThrow(
+      "the existing export /x",
+    );
+  },
+);
+
+it.each([
+  { path: "/", readOnly: true },
+  { path: "/", fs: "home" },
+  { path: "/volumes/microceph-shares/photos-old" },
+])("allows the export %j beside an SMB share", (changes) => {
+  expect(() => refuseSecondWriter(servicesWith(photos), { ...writable, ...changes })).not.toThrow();
+});
+
+it("refuses a new share that a read-only export of the whole file system would expose", () => {
+  const exporting = (path: string) => ({ [exportKey("/x")]: { ...writable, path, readOnly: true } });
+  expect(() => refuseExposure(exporting("/"), photos)).toThrow("could read the files of the share photos");
+  expect(() => refuseExposure(exporting("/public"), photos)).not.toThrow();
+});
+
+it("does not take over another export with the share's name", () => {
+  const services = { [exportKey("/photos")]: { ...writable, pseudo: "/photos", path: "/photos" } };
+  expect(() => refuseConflictingExports(services, sampleShare({ nfs: true }))).toThrow("already exists");
+});
+
+it("keeps a file system that holds a share", () => {
+  expect(() => refuseSharedFileSystem(servicesWith(photos), "shares")).toThrow("photos");
+  expect(() => refuseSharedFileSystem(servicesWith(photos), "home")).not.toThrow();
+});
+
+it("does not let a resumed removal delete a later share with the same name", () => {
+  const cluster = partialMember({ document: { view: () => ({ services: servicesWith(photos) }) } });
+  const removal = { name: "photos", fs: "shares", deleteFiles: true };
+  expect(shareToRemove(cluster, { ...removal, createdAt: photos.createdAt })).toEqual(photos);
+  for (const createdAt of ["2025-01-01T00:00:00.000Z", null])
+    expect(() => shareToRemove(cluster, { ...removal, createdAt })).toThrow("was created again");
+});

@@ -1,0 +1,75 @@
+// A deletion that resumes on a member whose document knows nothing of what has happened meanwhile.
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
+import { refusedError } from "../../../../../src/ceph/command/words.ts";
+import { checkRemoval } from "../../../../../src/features/access/shares/checks.ts";
+import { runRemoval } from "../../../../../src/features/access/shares/jobs.ts";
+import { ensureSubvolume } from "../../../../../src/features/access/shares/subvolumes.ts";
+import * as gateway from "../../../../../src/features/access/smb/applied.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { sampleShare, servicesWith } from "./samples.ts";
+
+beforeEach(() => void vi.spyOn(gateway, "untilApplied").mockResolvedValue(true));
+afterEach(() => vi.restoreAllMocks());
+
+const signal = new AbortController().signal;
+const photos = sampleShare();
+
+async function interruptedDeletion() {
+  const state = {
+    now: 0,
+    path: photos.path as string | null,
+    memory: null as Json,
+    whileListingSnapshots: async (): Promise<unknown> => undefined,
+  };
+  const metadata: Record<string, string> = {};
+  const services = { ...servicesWith(photos) };
+  const run = async (words: readonly string[]): Promise<Json> => {
+    const [, , noun, verb, , , key = "", value = ""] = words;
+    if (state.path === null) throw refusedError(words, { errno: "ENOENT", message: "no subvolume" });
+    if (noun === "info") return { path: state.path, bytes_used: 1 };
+    if (noun === "rm") state.path = null;
+    if (noun === "snapshot") await state.whileListingSnapshots();
+    if (verb === "set") metadata[key] = value;
+    return noun === "metadata" ? metadata : [];
+  };
+  const ceph = { run } as Pick<CephCommands, "run"> as CephCommands;
+  const cluster = partialMember({
+    deps: { now: () => state.now },
+    document: { view: () => ({ services }), setService: (key) => delete services[key] },
+  });
+  const call = { cluster, ceph, signal };
+  const removal = await checkRemoval({ name: "photos", delete_files: true, confirmed: true }, call);
+  const remember = (memory: Json): void => {
+    state.memory = memory;
+  };
+  const resume = (report = (): void => undefined) =>
+    runRemoval(removal, { ...call, id: "job", memory: state.memory, remember, report });
+  await expect(resume(() => expect.fail("killed"))).rejects.toThrow("killed");
+  return { state, ceph, resume };
+}
+
+it("completes after a restart, even if the subvolume is already deleted", async () => {
+  const { state, resume } = await interruptedDeletion();
+  state.now += 60_000;
+  await resume();
+  expect(state.path).toBeNull();
+  expect(await resume()).toMatchObject({ name: "photos" });
+});
+
+it.each(["replaced", "taken over", "left for a day"])("keeps a subvolume that was %s", async (event) => {
+  const { state, ceph, resume } = await interruptedDeletion();
+  if (event === "replaced") state.path = `${photos.path}2`;
+  else if (event === "taken over") await ensureSubvolume(ceph, photos, signal);
+  else state.now += 86_400_000;
+  await expect(resume()).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
+  expect(state.path).not.toBeNull();
+});
+
+it("keeps a subvolume that a new share takes over while the deletion is running", async () => {
+  const { state, ceph, resume } = await interruptedDeletion();
+  state.whileListingSnapshots = () => ensureSubvolume(ceph, photos, signal);
+  await expect(resume()).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
+  expect(state.path).not.toBeNull();
+});

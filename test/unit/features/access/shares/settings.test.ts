@@ -1,0 +1,106 @@
+import { expect, it } from "vitest";
+import { clientListsOf } from "../../../../../src/features/access/shares/client-lists.ts";
+import { createShareRequest, setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
+import { shareName } from "../../../../../src/features/access/shares/names.ts";
+import { changedSettings, newSettings } from "../../../../../src/features/access/shares/settings.ts";
+import type { Share } from "../../../../../src/features/access/shares/share-schema.ts";
+import { shareId } from "../../../../../src/features/access/shares/stored-shares.ts";
+import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
+import { shareKey } from "../../../../support/entry-keys.ts";
+import { sampleShare } from "./samples.ts";
+
+const created = (request: object) => newSettings(createShareRequest.parse({ name: "a", ...request }), "fs");
+const changed = (before: Partial<Share>, change: object): Share =>
+  changedSettings(sampleShare(before), setShareRequest.parse(change));
+
+it.each([
+  "100%U",
+  "a]",
+  "a\n[global]",
+  "a\\",
+  "a;b",
+  "Glo bal",
+  "homes",
+  "IPC$",
+  "a ",
+  "a  b",
+  "..",
+  "-a",
+  "",
+])("rejects the share name %j", (name) => expect(shareName.safeParse(name).success).toBe(false));
+
+it("gives names the same ID only if clients cannot tell them apart", () => {
+  expect(shareId("Photos")).toBe("photos");
+  expect(shareId(shareName.parse("BU\u0308RO"))).toBe(shareId("büro"));
+  const names = ["büro", "bäro", "b-ro", "b ro", "写真", "音楽", "ß".repeat(60)];
+  expect(new Set(names.map(shareId)).size).toBe(names.length);
+  for (const name of names) expect(serviceName.safeParse(shareKey(name)).success, name).toBe(true);
+});
+
+it("offers a new share by SMB to all users, unless users are named", () => {
+  expect(created({})).toMatchObject({ smb: true, nfs: false, writer: "smb", allUsers: true });
+  expect(created({ read_only_users: ["Bob"] })).toMatchObject({ allUsers: false, readOnlyUsers: ["bob"] });
+  expect(created({ nfs: true, clients: ["*"] })).toMatchObject({ smb: false, writer: "nfs", clients: [] });
+});
+
+it.each([
+  [{ nfs: true }, "requires a list of clients"],
+  [{ nfs: true, clients: ["*"], users: ["alice"] }, "users apply only to SMB"],
+  [{ nfs: true, clients: ["*"], time_machine: true }, "--time-machine requires"],
+  [{ writer: "nfs" }, "requires --nfs"],
+  [{ users: ["bob"], read_only_users: ["bob"] }, "two options that contradict each other"],
+])("refuses to create %j", (request, message) => expect(() => created(request)).toThrow(message));
+
+it("moves a user between the lists, and keeps the other settings", () => {
+  expect(changed({ users: ["alice", "bob"], quotaBytes: 1 }, { add_read_only_users: ["bob"] })).toEqual(
+    sampleShare({ users: ["alice"], readOnlyUsers: ["bob"], quotaBytes: 1 }),
+  );
+});
+
+it("does not open a share to everybody when its last user is removed", () => {
+  expect(changed({}, { remove_users: ["alice"] })).toMatchObject({ allUsers: false, users: [] });
+});
+
+it.each([
+  [{}, { nfs: true }, "requires a list of clients"],
+  [{}, { smb: false }, "needs SMB or NFS"],
+  [{ allUsers: true, readOnlyUsers: ["bob"] }, { remove_users: ["bob"] }, "would still have access"],
+])("refuses to change %j with %j", (before, change, message) =>
+  expect(() => changed(before, change)).toThrow(message),
+);
+
+const lan = "192.0.2.0/24";
+const server = "192.0.2.7";
+
+it("stores one list for both protocols as earlier versions do", () => {
+  const both = changed({ clients: [lan] }, { nfs: true });
+  expect(both).toEqual(sampleShare({ nfs: true, clients: [lan] }));
+  const separate = changed(both, { nfs_clients: [server] });
+  expect(clientListsOf(separate)).toEqual({ smb: [lan], nfs: [server] });
+  expect(changed(separate, { clients: [lan] })).toEqual(both);
+});
+
+it.each([
+  [["*"], [server], [server]],
+  [[lan], ["*"], [lan]],
+  [
+    [lan, "2001:db8::1"],
+    [server, "198.51.100.1", "2001:db8::/32"],
+    [server, "2001:db8::1"],
+  ],
+  [[lan], ["198.51.100.1"], ["100::1"]],
+  [["0.0.0.0/0"], ["::/0"], ["100::1"]],
+])("shows earlier versions only the clients that both %j and %j admit", (smb, nfs, common) => {
+  expect(created({ smb: true, nfs: true, smb_clients: smb, nfs_clients: nfs }).clients).toEqual(common);
+});
+
+it("never lets NFS inherit a list that is for SMB", () => {
+  const restricted = changed({ clients: [server] }, { smb_clients: [lan] });
+  expect(() => changed(restricted, { nfs: true })).toThrow("requires a list of clients");
+  expect(restricted.clients).toEqual(["100::1"]);
+});
+
+it("refuses a list for a protocol that the share does not offer", () => {
+  expect(() => created({ nfs_clients: [server] })).toThrow("--nfs-client requires");
+  expect(() => created({ nfs: true, clients: [lan], smb_clients: [lan] })).toThrow("--smb-client requires");
+});

@@ -1,0 +1,55 @@
+import { expect, it } from "vitest";
+import type { Share } from "../../../../../src/features/access/shares/share-schema.ts";
+import { readLogins } from "../../../../../src/features/access/smb/logins.ts";
+import { sambaConfig } from "../../../../../src/features/access/smb/samba-config.ts";
+import { servedShares, sharesToClose } from "../../../../../src/features/access/smb/served.ts";
+import { alice, bob, sampleShare } from "../shares/samples.ts";
+
+const served = (changes: Partial<Share>) => servedShares([sampleShare(changes)], [alice, bob]);
+
+it("omits a share without users, which Samba would open to everybody", () => {
+  expect(served({ users: [] })).toEqual([]);
+  expect(served({ users: ["removed"] })).toEqual([]);
+});
+
+it("lets nobody write through SMB to a share that NFS writes", () => {
+  expect(served({ writer: "nfs", allUsers: true })).toMatchObject([
+    { writers: [], readers: ["alice", "bob"] },
+  ]);
+});
+
+const lan = "192.0.2.0/24";
+it.each<[Partial<Share>, Partial<Share>, boolean]>([
+  [{}, { users: ["alice", "bob"], quotaBytes: 1 }, false],
+  [{ readOnlyUsers: ["bob"] }, { allUsers: true }, false],
+  [{ clients: [lan] }, { clients: [lan, "198.51.100.1"] }, false],
+  [{ clients: [lan] }, {}, false],
+  [{ readOnlyUsers: ["bob"] }, {}, true],
+  [{}, { readOnlyUsers: ["alice"] }, true],
+  [{}, { clients: [lan] }, true],
+  [{}, { users: [] }, true],
+  [{}, { path: "/volumes/other" }, true],
+])("a change from %j to %j closes the connections: %s", (before, after, closes) => {
+  expect(sharesToClose(served(before), served(after))).toEqual(closes ? ["photos"] : []);
+});
+
+it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j into smb.conf", (work) => {
+  const host = {
+    cephUser: "smb.n1",
+    cephConf: "/ceph.conf",
+    smbpasswd: "/smbpasswd",
+    work,
+    hasShadowCopy: true,
+    log: "/log",
+    signInPipe: "/pipe",
+    maxConnections: 20,
+  };
+  expect(() => sambaConfig({ serverName: "A", port: 445 }, [], host)).toThrow("not valid");
+});
+
+it("does not accept an old password while the new one cannot be read", async () => {
+  const known = [alice, bob].map((account) => ({ ...account, hash: "A".repeat(32) }));
+  const accounts = [{ ...alice, passwordSetAt: "2026-02-01T00:00:00.000Z" }, bob];
+  const unreachable = { secret: () => Promise.reject(new Error("no monitor answers")) };
+  expect(await readLogins(unreachable, accounts, known)).toEqual({ logins: [known[1]], missing: ["alice"] });
+});

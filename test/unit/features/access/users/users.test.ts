@@ -1,0 +1,77 @@
+import { expect, it } from "vitest";
+import { sharesOf } from "../../../../../src/features/access/shares/stored-shares.ts";
+import { uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
+import { userName } from "../../../../../src/features/access/users/names.ts";
+import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
+import {
+  addUser,
+  listUsers,
+  removeUser,
+  type UserDeps,
+} from "../../../../../src/features/access/users/users.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { alice, bob, sampleShare, servicesWith } from "../shares/samples.ts";
+
+// RFC 1320, appendix A.5. The last two inputs need a second block.
+it.each([
+  ["", "31d6cfe0d16ae931b73c59d7e0c089c0"],
+  ["abc", "a448017aaf21d8525fc10ae87aa6729d"],
+  ["ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789", "043f8582f241db351ce627e153e7f0e4"],
+  ["1234567890".repeat(8), "e33b4ddc9c38f2199c3e7b164fcc0536"],
+])("computes MD4 of %j", (text, digest) => expect(md4(Buffer.from(text)).toString("hex")).toBe(digest));
+
+it.each(["root", "Guest", "a b", "a:0", "@staff", "%u", "jörg", "a.", "a".repeat(21)])(
+  "rejects the user name %j",
+  (name) => expect(userName.safeParse(name).success).toBe(false),
+);
+
+it("locks out two accounts with the same number, until one of them gets a new one", () => {
+  const twins = [alice, { ...bob, uid: alice.uid }];
+  expect(usableAccounts(twins)).toEqual([]);
+  expect(uidFor("bob", twins)).not.toBe(alice.uid);
+  expect(uidFor("bob", [alice, bob])).toBe(bob.uid);
+});
+
+function cluster(services: Record<string, Json> = {}) {
+  const secrets = new Map<string, string>();
+  const deps: UserDeps = {
+    cluster: partialMember({
+      document: {
+        view: () => ({ services }),
+        setService: (key, value) => Object.assign(services, { [key]: value }),
+      },
+    }),
+    ceph: {
+      setSecret: async (key, value) => void secrets.set(key, value),
+      removeSecret: async (key) => void secrets.delete(key),
+    },
+    signal: new AbortController().signal,
+  };
+  return { services, secrets, deps };
+}
+
+it("stores the hash of a password only in the key store, and never replaces it by adding the user again", async () => {
+  const { services, secrets, deps } = cluster();
+  await addUser({ name: "alice", password: "first password" }, deps);
+  await expect(addUser({ name: "alice", password: "second password" }, deps)).rejects.toThrow("exists");
+  expect([...secrets.values()]).toEqual([ntHash("first password")]);
+  expect(JSON.stringify(services)).not.toMatch(new RegExp(`first|${ntHash("first password")}`, "i"));
+});
+
+it("removes a user from every share, so that a later user with that name inherits nothing", async () => {
+  const open = sampleShare({ name: "open", allUsers: true, users: [], readOnlyUsers: ["alice", "bob"] });
+  const { services, secrets, deps } = cluster();
+  await addUser({ name: "alice", password: "first password" }, deps);
+  Object.assign(services, servicesWith(sampleShare(), open));
+  await removeUser("alice", deps);
+  expect(sharesOf(services)).toMatchObject([{ readOnlyUsers: ["bob"] }, { users: [], allUsers: false }]);
+  expect(listUsers(deps.cluster)).toEqual([]);
+  expect(secrets.size).toBe(0);
+});
+
+it("gives a new user no access that a merge has left to a removed user with that name", async () => {
+  const { services, deps } = cluster({ ...servicesWith(sampleShare({ users: ["alice", "bob"] })) });
+  await addUser({ name: "alice", password: "first password" }, deps);
+  expect(sharesOf(services)).toMatchObject([{ users: ["bob"] }]);
+});

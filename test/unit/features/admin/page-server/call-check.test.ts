@@ -1,0 +1,69 @@
+import { expect, it } from "vitest";
+import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
+import {
+  confirmationOf,
+  type PageCall,
+  pageCalls,
+} from "../../../../../src/features/admin/page-server/page-calls.ts";
+import { routes } from "../../../../../src/features/routes.ts";
+
+const names = Object.keys(pageCalls) as PageCall[];
+const refusedWith = (code: string): unknown => expect.objectContaining({ code });
+
+it.each([
+  ["removeDisk", { osdid: 3 }, "remove disk 3"],
+  ["replaceDisk", { osdid: 3, path: "/dev/sdb" }, "replace disk 3"],
+  ["replaceDisk", { osdid: 3, path: "/dev/sdb", wipe: true }, "replace disk 3 and erase sdb"],
+  ["replaceDisk", { osdid: 3, path: "/dev/sdb", without_db: true }, "replace disk 3"],
+  ["addDisks", { path: ["/dev/sdb", "/dev/sdc"], wipe: true }, "erase sdb sdc"],
+  ["removeShare", { name: "photos" }, "remove photos"],
+  ["removeShare", { name: "photos", delete_files: true, confirmed: true }, "delete photos"],
+  ["removeS3Bucket", { bucket: "logs", purge_data: true }, "delete logs and its objects"],
+  ["removeMember", { node: "n2", dead: true }, "remove n2"],
+  ["shutDownCluster", {}, "shut down"],
+])("accepts %s %j only with the phrase %j", (name, input, phrase) => {
+  for (const confirm of [undefined, "", "yes", `${phrase}0`]) {
+    expect(() => checkCall({ name, input, confirm }, "administrator"), confirm).toThrow(
+      refusedWith("CONFIRMATION_NEEDED"),
+    );
+  }
+  expect(checkCall({ name, input, confirm: phrase }, "administrator")).toMatchObject({ name, input });
+  expect(() => checkCall({ name, input, confirm: phrase }, "viewer")).toThrow(
+    refusedWith("PERMISSION_DENIED"),
+  );
+});
+
+it("requires a confirmation for every route that removes or erases something", () => {
+  const destructive = names.filter((name) => /^(remove|delete|wipe|replace|vacate|disconnect)/.test(name));
+  // Removing a policy keeps its snapshots.
+  expect(destructive.filter((name) => confirmationOf(name, {}) === null)).toEqual(["removeSnapshotPolicy"]);
+});
+
+it("gives a viewer only routes that read or plan", () => {
+  const open = names.filter((name) => pageCalls[name].role === "viewer");
+  expect(open.filter((name) => routes[name].method !== "GET" && !name.startsWith("plan"))).toEqual([]);
+  expect(checkCall({ name: "status", input: {} }, "viewer").name).toBe("status");
+  expect(() => checkCall({ name: "s3User", input: { user: "a" } }, "viewer")).toThrow(
+    refusedWith("PERMISSION_DENIED"),
+  );
+});
+
+it.each([
+  ["addDisks", { path: ["/srv/disk.img"] }],
+  ["addDisks", { path: ["/dev/sdb", "/dev/../srv/disk.img"] }],
+  ["planDiskReplacement", { osdid: 1, path: "/srv/disk.img" }],
+  ["removeDisk", { osdid: 1, bypass_safety_checks: true }],
+  ["backup", { path: "/srv/backup", passphrase: "a long passphrase" }],
+  ["share", { name: ".." }],
+  ["restoreBackup", { name: "usb", sources: [] }],
+  ["restoreBackup", { name: "usb", sources: ["share:*"] }],
+])("refuses %s %j even to an administrator", (name, input) => {
+  expect(() => checkCall({ name, input }, "administrator")).toThrow(refusedWith("PERMISSION_DENIED"));
+});
+
+it.each(["/dev/disk/by-id/ata-Model_1.0-X", "loop,4G,1"])(
+  "adds the disk %s without a confirmation",
+  (path) => {
+    expect(checkCall({ name: "addDisks", input: { path: [path] } }, "administrator").name).toBe("addDisks");
+  },
+);

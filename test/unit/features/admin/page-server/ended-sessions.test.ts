@@ -1,0 +1,22 @@
+import { randomBytes } from "node:crypto";
+import { expect, it } from "vitest";
+import { kinds } from "../../../../../src/control/decisions.ts";
+import { nobody } from "../../../../../src/control/monitors/rekey.ts";
+import { lastRevocation } from "../../../../../src/features/admin/page-server/ended-sessions.ts";
+
+const removed = nobody(randomBytes);
+const openedAt = "2026-01-01T00:00:00.000Z";
+
+function revocationAfterRekeyFor(peer: string): number {
+  const entry = { kind: kinds.rekey, state: "done", body: { peer, handle: "n3" }, openedAt } as const;
+  const journal = { entries: () => [entry], tombstones: () => new Map([[removed, {}]]) };
+  return lastRevocation({ cluster: { journal }, now: () => Date.parse(openedAt) + 1 });
+}
+
+it("ends the sessions when a member has revoked itself", () => {
+  expect(revocationAfterRekeyFor(removed)).toBe(Date.parse(openedAt));
+});
+
+it("keeps the sessions through a routine rotation of keys", () => {
+  expect(revocationAfterRekeyFor(nobody(randomBytes))).toBe(0);
+});

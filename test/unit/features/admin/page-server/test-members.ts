@@ -1,0 +1,117 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import type { SessionDeps } from "../../../../../src/features/admin/page-server/accounts/account-sessions.ts";
+import { Activity, type JobState } from "../../../../../src/features/admin/page-server/accounts/activity.ts";
+import { SignIn } from "../../../../../src/features/admin/page-server/accounts/sign-in.ts";
+import {
+  type Peer,
+  Replica,
+  type StateMessage,
+  stateMessage,
+} from "../../../../../src/features/admin/page-server/shared/replica.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
+import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
+
+export class MemoryStore {
+  readonly #values = new Map<string, string>();
+  isFull = false;
+
+  get(key: string): unknown {
+    return JSON.parse(this.#values.get(key) ?? "null");
+  }
+
+  put(key: string, value: Json): void {
+    if (this.isFull) throw new MicrocephError("DISK_FULL", "the disk is full");
+    this.#values.set(key, JSON.stringify(value));
+  }
+}
+
+/** Members that exchange their state in memory, and share their clocks. */
+export class TestCluster {
+  readonly members: TestMember[] = [];
+  time = new Date(Date.now() + 86_400_000).setUTCHours(0, 0, 0, 0);
+  /** The monotonic clock. */
+  uptime = 0;
+  lastRevocation = 0;
+
+  async add(name: string, { isMember = true } = {}): Promise<TestMember> {
+    const folder = await mkdtemp(join(tmpdir(), "accounts-"));
+    const identity = await loadOrCreateIdentity(folder);
+    await rm(folder, { recursive: true });
+    const member = new TestMember(this, name, isMember, {
+      self: identity.peerId,
+      sign: nodeSigner(identity),
+      verify: nodeVerifier(),
+      trusts: (peer) => this.members.some((one) => one.sessions.self === peer),
+      generation: () => "first",
+      lastRevocation: () => this.lastRevocation,
+      now: () => this.time,
+    });
+    this.members.push(member);
+    return member;
+  }
+}
+
+export class TestMember {
+  readonly name: string;
+  readonly sessions: SessionDeps;
+  readonly store = new MemoryStore();
+  readonly #cluster: TestCluster;
+  isMember: boolean;
+  isOnline = true;
+  /** A released member has no route for the exchange. */
+  isReleased = false;
+  readonly jobs = new Map<string, JobState>();
+  replica!: Replica;
+  activity!: Activity;
+  signIn!: SignIn;
+
+  constructor(cluster: TestCluster, name: string, isMember: boolean, sessions: SessionDeps) {
+    this.#cluster = cluster;
+    this.name = name;
+    this.isMember = isMember;
+    this.sessions = sessions;
+    this.restart();
+  }
+
+  readonly now = (): number => this.#cluster.time;
+
+  restart(): void {
+    const { store, now, sessions } = this;
+    const steadyNow = (): number => this.#cluster.uptime;
+    const replica = new Replica({
+      store,
+      membership: () => (this.isMember ? { cluster: "c", peers: this.#peers() } : null),
+      onChange: () => undefined,
+      steadyNow,
+      log: { debug: () => undefined, warn: () => undefined },
+    });
+    this.replica = replica;
+    this.activity = new Activity({
+      replica,
+      nodeName: () => this.name,
+      waitForOwnJob: async (id) => this.jobs.get(id),
+      now,
+    });
+    this.signIn = new SignIn({ replica, activity: this.activity, sessions, steadyNow });
+  }
+
+  #peers(): Peer[] {
+    const sent = (message: StateMessage): StateMessage =>
+      stateMessage.parse(JSON.parse(JSON.stringify(message)));
+    return this.#cluster.members
+      .filter((other) => other !== this && other.isMember)
+      .map((other) => ({
+        id: other.name,
+        name: other.name,
+        isReachable: this.isOnline && other.isOnline,
+        exchange: async (message) => {
+          if (other.isReleased) throw new MicrocephError("NOT_FOUND", "no such path");
+          return sent(other.replica.answer(sent(message)));
+        },
+      }));
+  }
+}

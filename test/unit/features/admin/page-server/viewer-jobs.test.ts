@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import type { Job } from "../../../../../src/api/contract/jobs.ts";
+import { withoutFileNames } from "../../../../../src/features/admin/page-server/viewer-jobs.ts";
+
+const at = "2026-03-01T00:00:00.000Z";
+const restore: Job = {
+  id: "1",
+  kind: "snapshot.restore",
+  state: "failure",
+  progress: 40,
+  step: "copying diary.txt",
+  result: { restored_to: "diary.txt" },
+  error: { code: "NOT_FOUND", message: "diary.txt does not exist" },
+  createdAt: at,
+  updatedAt: at,
+};
+
+it("hides the file names of a restore from viewers, and leaves other jobs alone", () => {
+  const other = { ...restore, kind: "disk.add", step: "", result: null, error: null };
+  const shown = [withoutFileNames("jobs", [restore, other]), withoutFileNames("waitForJob", restore)];
+  expect(JSON.stringify(shown)).not.toContain("diary");
+  expect(shown).toMatchObject([[{ progress: 40 }, other], { error: { code: "NOT_FOUND" } }]);
+});

@@ -1,0 +1,163 @@
+import { beforeEach, expect, it } from "vitest";
+import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
+import type { MaintenanceReport } from "../../../../../src/features/cluster/maintenance/contract.ts";
+import { maintenanceJob } from "../../../../../src/features/cluster/maintenance/maintenance.ts";
+import type { Daemon } from "../../../../../src/node/daemon.ts";
+import type { JobTools } from "../../../../../src/node/jobs.ts";
+import { placementOf, snapshotOf, type TestPool } from "../../../../support/placement.ts";
+import { registeredKinds } from "../../../control/registered.ts";
+
+const hosts = ["n1", "n2", "n3", "n4", "n5"];
+let members: string[];
+let seats: string[];
+let settings: Record<string, string>;
+/** OSDs of which Ceph can spare one host's. */
+let hasOsds: boolean;
+/** Who has `noout`, as `ceph osd set-group` reads names: a number is an OSD. */
+let flagged: Set<string>;
+let pools: TestPool[];
+
+function run(words: readonly string[]): object {
+  const [first, verb, , ...names] = words;
+  if (first === "mgr") return { active_name: "n1", standbys: members.slice(1).map((name) => ({ name })) };
+  for (const name of names) {
+    const target = /^\d+$/.test(name) ? `osd.${name}` : name;
+    if (verb === "set-group") flagged.add(target);
+    if (verb === "unset-group") flagged.delete(target);
+  }
+  const buckets = [...flagged].filter((name) => !name.startsWith("osd."));
+  return {
+    crush_node_flags: Object.fromEntries(buckets.map((name) => [name, ["noout"]])),
+    osds: members.map((_, osd) => ({
+      osd,
+      state: flagged.has(`osd.${osd}`) ? ["exists", "noout"] : ["exists"],
+    })),
+  };
+}
+
+const ceph = {
+  quorumStatus: async () => ({ quorum: seats, monMap: { monitors: seats.map((name) => ({ name })) } }),
+  mdsStat: async () => ({ active: [], standby: members, fileSystems: [] }),
+  okToStop: async (osds: readonly number[]) => osds.length < 2,
+  run: async (words: readonly string[]) => run(words),
+} as unknown as CephCommands;
+
+const cluster = {
+  self: "n1",
+  voters: () => seats,
+  presence: { stateOf: () => "alive" },
+  journal: {
+    members: () => new Map(members.map((name) => [name, { handle: name, name }])),
+    entries: () => [],
+  },
+  document: {
+    view: () => ({
+      services: {},
+      ...{ settings, labels: {} },
+      nodes: Object.fromEntries(
+        members.map((name, osd) => [
+          name,
+          { name, updatedAt: "", osds: hasOsds ? [{ osd, uuid: `uuid-${osd}`, state: "stopped" }] : [] },
+        ]),
+      ),
+    }),
+    setSetting: (name: string, value: string | null) => {
+      if (value === null) delete settings[name];
+      else settings[name] = value;
+    },
+  },
+  deps: {
+    cephNode: {
+      kinds: registeredKinds,
+      commands: ceph,
+      placement: placementOf(() => snapshotOf({ hosts: { n2: [10], n3: [10] }, pools })),
+    },
+  },
+  wake: () => undefined,
+};
+const daemon = { cluster, settled: async () => undefined, now: Date.now } as unknown as Daemon;
+const tools = { signal: new AbortController().signal, report: () => undefined } as unknown as JobTools;
+
+async function ask(node: string, status: string, said: object): Promise<MaintenanceReport> {
+  const options = { set_noout: false, stop_osds: false, force: false, dry_run: false };
+  const asked = { node, status, ...options, check_only: false, ignore_check: false, ...said };
+  return (await maintenanceJob.run(daemon, asked, tools)) as unknown as MaintenanceReport;
+}
+
+async function set(
+  node: string,
+  status: "maintenance" | "non-maintenance",
+  set_noout = false,
+): Promise<string[]> {
+  const report = await ask(node, status, { set_noout });
+  return report.steps.map(({ error }) => error).filter((error) => error !== "");
+}
+
+beforeEach(() => {
+  pools = [];
+  members = hosts.slice(0, 3);
+  seats = members;
+  settings = {};
+  hasOsds = false;
+  flagged = new Set();
+});
+
+it("data of the host alone stays where it is, also when the host's name is that of an OSD", async () => {
+  members = ["2", "n1", "n3"];
+  seats = members;
+  hasOsds = true;
+  for (const [node, target] of [
+    ["2", "osd.0"],
+    ["n3", "n3"],
+  ] as const) {
+    expect(await set(node, "maintenance", true)).toEqual([]);
+    expect([...flagged]).toEqual([target]);
+    expect(await set(node, "non-maintenance")).toEqual([]);
+    expect([...flagged]).toEqual([]);
+  }
+});
+
+it("a second host is not maintained where both away would leave no quorum, until the first is back", async () => {
+  expect(await set("n2", "maintenance")).toEqual([]);
+  expect(await set("n3", "maintenance")).toEqual([
+    "without node 'n3', the cluster would have less than a majority of mon services and a majority of voters: n2 is in maintenance, too",
+  ]);
+  expect(await set("n2", "non-maintenance")).toEqual([]);
+  expect(await set("n3", "maintenance")).toEqual([]);
+});
+
+it("a second host is maintained where five have seats, and where its disks can be spared beside the first one's", async () => {
+  members = hosts;
+  seats = hosts;
+  expect(await set("n2", "maintenance")).toEqual([]);
+  expect(await set("n3", "maintenance")).toEqual([]);
+  hasOsds = true;
+  expect(await set("n3", "non-maintenance")).toEqual([]);
+  expect(await set("n3", "maintenance")).toEqual([
+    "osds [2] cannot be safely stopped: n2 is in maintenance, too (Ceph reports that some data would be unavailable)",
+  ]);
+});
+
+it("a dry run is refused as the command would be, shows the whole plan, and changes nothing", async () => {
+  expect(await set("n2", "maintenance")).toEqual([]);
+  const before = structuredClone(settings);
+  const dry = { dry_run: true, set_noout: true };
+  const refused = await ask("n3", "maintenance", dry);
+  const forced = await ask("n3", "maintenance", { ...dry, force: true });
+  expect([refused.done, forced.done]).toEqual([false, true]);
+  expect(refused.steps).toEqual(forced.steps);
+  expect(refused.steps.filter(({ error }) => error.includes("n2 is in maintenance, too"))).toHaveLength(1);
+  expect(refused.steps.at(-1)?.name).toMatch(/^Fail over/);
+  expect([settings, [...flagged]]).toEqual([before, []]);
+});
+
+it("names the pool that would block, even where Ceph's own check agrees", async () => {
+  hasOsds = true;
+  pools = [{ name: "strict", size: 2, minSize: 2 }];
+  const { done, steps, outlook } = await ask("n2", "maintenance", { dry_run: true });
+  expect([done, steps[0]?.error]).toEqual([
+    false,
+    expect.stringContaining("pool strict would stop serving I/O"),
+  ]);
+  expect(outlook?.pools).toMatchObject([{ pool: "strict", below_min_size: 32 }]);
+});

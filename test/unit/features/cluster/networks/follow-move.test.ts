@@ -1,0 +1,29 @@
+import { expect, it, vi } from "vitest";
+import { kinds } from "../../../../../src/control/decisions.ts";
+import { followMove } from "../../../../../src/features/cluster/networks/follow-move.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+
+const move = (id: string, publicNetwork: string, state: string) => ({
+  id,
+  kind: kinds.renumber,
+  state,
+  body: { publicNetwork, clusterNetwork: null, monitors: [{ name: "n1", peer: null, addresses: [] }] },
+});
+
+it("does not restore the networks of the previous move while the next move is open", async () => {
+  const next = move("2", "10.2.0.0/24", "open");
+  const cephNode = { access: {}, followNetworks: vi.fn(), followMove: async () => false };
+  const member = partialMember({
+    journal: { entries: () => [move("1", "10.1.0.0/24", "done"), next] },
+    deps: { cephNode },
+  });
+  const [task] = followMove(member);
+  const { signal } = new AbortController();
+  await task?.run(signal);
+  expect(cephNode.followNetworks).not.toHaveBeenCalled();
+  next.state = "done";
+  await task?.run(signal);
+  expect(cephNode.followNetworks).toHaveBeenCalledExactlyOnceWith(
+    expect.objectContaining({ publicNetwork: "10.2.0.0/24" }),
+  );
+});

@@ -1,0 +1,16 @@
+import { expect, it } from "vitest";
+import { leftOutConditions } from "../../../../../src/features/lifecycle/members/left-out-conditions.ts";
+
+it("names each member of which something is left out, and how much", () => {
+  const members = [
+    { name: "n1", leftOut: {} },
+    { name: "n2", leftOut: { addresses: 12, disks: 1 } },
+  ];
+  expect(leftOutConditions(members)).toEqual([
+    {
+      code: "FACTS_LEFT_OUT",
+      severity: "warning",
+      text: "n2 has more disks, addresses or other items than it can report, so the other members do not list 12 of its addresses, 1 of its disks",
+    },
+  ]);
+});

@@ -1,6 +1,0 @@
-import { expect, it } from "vitest";
-import { alertRules } from "../../../../src/features/monitoring/alert-rules.ts";
-
-it("names no state directory, for the snap has another one", () => {
-  expect(JSON.stringify(alertRules)).not.toContain("/var/");
-});

@@ -1,0 +1,29 @@
+import { expect, it } from "vitest";
+import {
+  isExpectedOutage,
+  type OwnSituation,
+} from "../../../../../src/features/monitoring/alerts/member-view.ts";
+
+const alone: OwnSituation = {
+  handle: "n1",
+  uptimeMs: 3_600_000,
+  hasQuorum: false,
+  isInMaintenance: false,
+  reachesOthers: false,
+  shutdown: new Map(),
+};
+const shutdown = (returned: boolean): OwnSituation["shutdown"] =>
+  new Map([["n1", { returned, maintenance: true }]]);
+
+it.each<[string, Partial<OwnSituation>, boolean]>([
+  ["has lost the others", {}, false],
+  ["has just started and waits for the others", { uptimeMs: 30_000 }, true],
+  ["has just started and has a quorum", { uptimeMs: 30_000, hasQuorum: true }, false],
+  ["is unplugged during its maintenance", { isInMaintenance: true }, true],
+  ["is in maintenance and reaches another member", { isInMaintenance: true, reachesOthers: true }, false],
+  ["is being shut down", { shutdown: shutdown(false) }, true],
+  ["started five minutes ago after a shutdown", { shutdown: shutdown(true), uptimeMs: 300_000 }, true],
+  ["started an hour ago after a shutdown", { shutdown: shutdown(true), reachesOthers: true }, false],
+])("a member that %s", (_name, changes, isQuiet) => {
+  expect(isExpectedOutage({ ...alone, ...changes })).toBe(isQuiet);
+});

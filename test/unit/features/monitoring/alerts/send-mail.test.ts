@@ -1,0 +1,31 @@
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { createInterface } from "node:readline";
+import { expect, it } from "vitest";
+import { testMessage } from "../../../../../src/features/monitoring/alerts/message.ts";
+import { send } from "../../../../../src/features/monitoring/alerts/send.ts";
+
+it.each([
+  ["the end of the mail", ".", "unconfirmed"],
+  ["the request to send it", "DATA", "failed"],
+])("reports a server that does not answer %s", async (_, lastLine, outcome) => {
+  const timeout = new AbortController();
+  await using server = createServer((socket) => {
+    let isInMail = false;
+    socket.write("220 ready\r\n");
+    createInterface({ input: socket })
+      .on("error", () => undefined)
+      .on("line", (line) => {
+        if (line === lastLine) timeout.abort();
+        else if (!isInMail) socket.write(line === "DATA" ? "354 continue\r\n" : "250 ok\r\n");
+        isInMail ||= line === "DATA";
+      });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const address = server.address();
+  const url = `smtp://127.0.0.1:${typeof address === "object" ? address?.port : address}`;
+  const message = testMessage({ cluster: "home", node: "n1" }, 0);
+  expect(await send({ kind: "mail", url, to: "me@example.org" }, message, timeout.signal)).toMatchObject({
+    outcome,
+  });
+});

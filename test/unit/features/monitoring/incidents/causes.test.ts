@@ -1,0 +1,36 @@
+import { expect, it } from "vitest";
+import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { textOf } from "../../../../lab/support/incidents.ts";
+import { diskCauses } from "./disk-causes.ts";
+import { otherCauses } from "./other-causes.ts";
+import { factsAfter } from "./scenario.ts";
+
+const causes = [...diskCauses, ...otherCauses];
+
+it.each(causes)("%s is one incident", (_, change, expected, ...parts) => {
+  const incidents = deriveIncidents(factsAfter(change));
+  expect(incidents.map(({ severity, id, code }) => `${severity} ${id} ${code}`)).toEqual([expected]);
+  for (const part of parts) expect(incidents.map(textOf).join()).toContain(part);
+});
+
+it("explains every warning and error of any two causes, at no lower severity", () => {
+  for (const [first, one] of causes) {
+    for (const [second, other] of causes) {
+      const facts = factsAfter(one, other);
+      const incidents = deriveIncidents(facts);
+      const checks = (facts.health?.checks ?? []).map(({ code, severity }) => ({
+        code,
+        severity: severity === "HEALTH_ERR" ? "error" : "warning",
+      }));
+      const swallowed = [...checks, ...facts.conditions].filter(
+        ({ code, severity }) =>
+          severity !== "info" &&
+          !incidents.some(
+            (incident) => incident.symptoms.includes(code) && [severity, "error"].includes(incident.severity),
+          ),
+      );
+      expect(swallowed, `${first} and ${second}`).toEqual([]);
+      expect(new Set(incidents.map(({ id }) => id)).size, `${first} and ${second}`).toBe(incidents.length);
+    }
+  }
+});

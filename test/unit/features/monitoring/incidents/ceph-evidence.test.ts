@@ -1,0 +1,100 @@
+import { expect, it } from "vitest";
+import {
+  CephEvidence,
+  type EvidenceDeps,
+  type Observation,
+} from "../../../../../src/features/monitoring/incidents/ceph-evidence.ts";
+import { model, snapshotOf } from "../../../../support/placement.ts";
+
+const summary = "Possible data damage: 1 pg inconsistent";
+const damaged = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary }];
+const detail = "pg 2.2 is active+clean+inconsistent, acting [2,1,3]";
+const calm: Observation = { now: 0, checks: [], osdEpoch: 1, downOsds: [], degraded: 0, snapshot: null };
+
+function recordingDeps(): { deps: EvidenceDeps; asked: string[] } {
+  const asked: string[] = [];
+  const deps: EvidenceDeps = {
+    model,
+    ceph: {
+      run: async (words) => {
+        asked.push(words.join(" "));
+        return { checks: { PG_DAMAGED: { summary: { message: summary }, detail: [{ message: detail }] } } };
+      },
+    },
+    markOutInterval: async () => "600",
+    listInconsistent: async (group) => {
+      asked.push(group);
+      const shards = [1, 2, 3].map((osd) => ({ osd, errors: osd === 3 ? ["read_error"] : [] }));
+      return JSON.stringify({ inconsistents: [{ shards }] });
+    },
+  };
+  return { deps, asked };
+}
+
+it("asks Ceph nothing while it is healthy, and once for each fault", async () => {
+  const { deps, asked } = recordingDeps();
+  const evidence = new CephEvidence();
+  for (const checks of [[], damaged, damaged]) await evidence.update({ ...calm, checks }, deps, {});
+  expect(asked).toEqual(["health detail", "2.2"]);
+  expect([evidence.damagedGroups(2), evidence.damagedGroups(3)]).toEqual([[], ["2.2"]]);
+  await evidence.update(calm, deps, {});
+  expect(evidence.damagedGroups(3)).toEqual([]);
+});
+
+it("notes when a recovery last made progress, and starts again when an OSD returns", async () => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  const checks = [{ code: "PG_DEGRADED", severity: "HEALTH_WARN", summary: "degraded" }];
+  const steps = [{ downOsds: [1] }, { downOsds: [1] }, {}, { degraded: 12 }, {}, {}, { checks: [] }];
+  const times: (number | null)[] = [];
+  for (const [now, step] of steps.entries()) {
+    await evidence.update({ ...calm, now, checks, degraded: 9, ...step }, deps, {});
+    times.push(evidence.recoveryProgressAt);
+  }
+  expect(times).toEqual([0, 0, 2, 2, 4, 4, null]);
+});
+
+it("measures for how long data has been unavailable without a break", async () => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  const unavailable = [{ code: "PG_AVAILABILITY", severity: "HEALTH_WARN", summary: "peering" }];
+  const durations: number[] = [];
+  for (const [now, checks] of [[], unavailable, unavailable, unavailable, [], unavailable].entries()) {
+    await evidence.update({ ...calm, now, checks }, deps, {});
+    durations.push(evidence.unavailableMs);
+  }
+  expect(durations).toEqual([0, 0, 1, 2, 0, 0]);
+});
+
+it("withholds details that were read for another summary, and does not blame a replaced disk", async () => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  await evidence.update({ ...calm, checks: damaged }, deps, {});
+  expect(evidence.details(damaged)).toEqual({ PG_DAMAGED: [detail] });
+  expect(evidence.details([{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary: "2 pgs" }])).toEqual({});
+  evidence.forgetDamage(3);
+  await evidence.update({ ...calm, checks: damaged }, deps, {});
+  expect(evidence.damagedGroups(3)).toEqual([]);
+});
+
+it("reads the details again if they belonged to another summary", async () => {
+  const { deps, asked } = recordingDeps();
+  const evidence = new CephEvidence();
+  const checks = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary: "2 pgs" }];
+  for (const now of [0, 1]) await evidence.update({ ...calm, now, checks }, deps, {});
+  expect(asked.filter((one) => one === "health detail")).toHaveLength(2);
+});
+
+it.each([
+  ["its host has no other disk", [10], 1, false],
+  ["its host has another disk", [10, 10], 1, true],
+  ["the other disk is too small for the data", [10, 10], 12, false],
+])("predicts whether Ceph heals a failed OSD if %s", async (_, n1, storedGib, expected) => {
+  const snapshot = await snapshotOf({
+    hosts: { n1, n2: [20], n3: [20] },
+    pools: [{ name: "data", storedGib }],
+  });
+  const evidence = new CephEvidence();
+  await evidence.update({ ...calm, downOsds: [1], snapshot }, recordingDeps().deps, {});
+  expect([evidence.canHeal([1]), evidence.canHeal([1, 2])]).toEqual([expected, null]);
+});

@@ -1,0 +1,187 @@
+import { expect, it } from "vitest";
+import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { outageWarnings } from "../../../../../src/features/monitoring/incidents/placed-services.ts";
+import {
+  all,
+  type Change,
+  check,
+  condition,
+  disk,
+  factsAfter,
+  gateway,
+  hostDead,
+  member,
+  monitorDown,
+  monitorsSilent,
+  osdDown,
+  osdExited,
+  quorumLost,
+  set,
+  silent,
+  threeHosts,
+} from "./scenario.ts";
+
+const idsAfter = (...changes: Change[]): string[] =>
+  deriveIncidents(factsAfter(...changes)).map(({ id }) => id);
+const broken = osdExited(2, "No valid bdev label found");
+
+it.each<[string, Change]>([
+  ["a healthy cluster", all()],
+  ["a notice", condition("VERSION_UNTESTED", "untested", { severity: "info" })],
+  ["a denied node", condition("DENIED_NODE", "n4 was denied")],
+  ["a member that is only suspect", member("n2", { presence: "suspect" })],
+  ["a new OSD that is starting", disk(3, { process: "starting", map: { up: false, in: true } })],
+])("reports nothing for %s", (_, change) => {
+  expect(idsAfter(change)).toEqual([]);
+});
+
+it("does not blame the disks that a rolled-back monitor reports as down", () => {
+  const text = "n1 was rolled back; to keep your data, on n1, run: microceph cluster recover --rolled-back";
+  const incidents = deriveIncidents(factsAfter(osdDown(2), condition("MONITOR_ROLLED_BACK", text)));
+  expect(incidents.map(({ data, action }) => [data?.state, action.command])).toEqual([
+    ["blocked", "microceph cluster recover --rolled-back"],
+  ]);
+});
+
+it("does not let a lack of disks seem resolved while a dead host explains the missing copies", () => {
+  expect(deriveIncidents(factsAfter(hostDead(3)))[0]?.absorbs).toContain("disks");
+});
+
+it("keeps independent causes apart", () => {
+  expect(idsAfter(hostDead(3), broken, check("OSDMAP_FLAGS", "noout flag(s) set")).sort()).toEqual([
+    "flags",
+    "host:n3",
+    "osd:2",
+  ]);
+});
+
+it("does not blame a dead host for the monitor of another host", () => {
+  expect(idsAfter(hostDead(3), monitorDown("n2"))).toEqual(["host:n3", "service:mon:n2"]);
+});
+
+it("keeps reporting a failed disk while its host is off", () => {
+  expect(idsAfter(broken, hostDead(2))).toEqual(["host:n2", "osd:2"]);
+});
+
+it("does not hide a foreign flag or a failed disk behind a maintenance", () => {
+  const flags = check("OSD_FLAGS", "2 have flags", "host n2 has flags noout", "host n1 has flags noup");
+  const incidents = deriveIncidents(factsAfter(member("n2", { maintenance: true }), flags, broken));
+  expect(incidents.map(({ id, planned }) => [id, planned])).toEqual([
+    ["osd:2", false],
+    ["host-flags", false],
+    ["maintenance:n2", true],
+  ]);
+  expect(incidents[1]?.action.command).toBe("ceph osd unset-group noup n1");
+});
+
+it("does not call a maintenance planned once it blocks the data", () => {
+  const incidents = deriveIncidents(factsAfter(member("n3", { maintenance: true }), hostDead(3), broken));
+  expect(incidents.find(({ id }) => id === "maintenance:n3")).toMatchObject({
+    planned: false,
+    severity: "error",
+  });
+});
+
+it.each<[string, Change]>([
+  ["objects are unfound", check("OBJECT_UNFOUND")],
+  ["a file system has not recovered after minutes", all(silent("n3", 400), check("FS_DEGRADED"))],
+])("does not call a maintenance planned if %s", (_, change) => {
+  const incidents = deriveIncidents(factsAfter(member("n3", { maintenance: true }), hostDead(3), change));
+  expect(incidents.map(({ id, planned }) => [id, planned])).toEqual([["maintenance:n3", false]]);
+});
+
+it.each<[string, Change, number, string]>([
+  ["is planned at first", all(silent("n2"), silent("n3"), quorumLost(100)), 9, "shutdown true"],
+  ["names the hosts later", all(silent("n2"), silent("n3"), quorumLost(100)), 11, "quorum false"],
+  ["names the monitors if the hosts run", all(), 11, "monitors false"],
+])("a start after a shutdown in which Ceph does not answer %s", (_, change, minutes, expected) => {
+  const starting = all(
+    condition("CLUSTER_STARTING", "The cluster is starting. Power them on."),
+    ...["n1", "n2", "n3"].map((name) => member(name, { maintenance: true })),
+    set({ silentStartMs: minutes * 60_000 }),
+  );
+  const incidents = deriveIncidents(factsAfter(starting, monitorsSilent, change));
+  expect(incidents.map(({ id, planned }) => `${id} ${planned}`)).toEqual([expected]);
+});
+
+it("does not advise replacing a disk that may hold the only copy", async () => {
+  const [incident] = deriveIncidents(factsAfter(broken, set({ snapshot: await threeHosts({ size: 1 }) })));
+  expect(incident).toMatchObject({
+    severity: "error",
+    data: { state: "blocked", text: expect.stringContaining("no usable copy") },
+    action: { text: expect.stringContaining("Do not erase"), command: null },
+  });
+});
+
+it("does not recommend a recovery while most voters are online", () => {
+  for (const seconds of [2, 600]) {
+    expect(JSON.stringify(deriveIncidents(factsAfter(hostDead(2), quorumLost(seconds))))).not.toContain(
+      "cluster recover",
+    );
+  }
+});
+
+it.each<[string, Change, string, string]>([
+  ["a second OSD is down", osdDown(2), "blocked", "only 1 of 3 copies remains. No data is lost."],
+  ["the model has no reading", set({ snapshot: null }), "unknown", "Ceph manager"],
+  ["groups are peering", set({ groupStates: ["peering"] }), "unknown", "no current report"],
+  ["Ceph knows of a blockage before the model", set({ groupStates: ["down"] }), "blocked", "cannot be read"],
+  ["groups are not active yet", set({ groupStates: ["activating"] }), "unknown", "no current report"],
+  ["a file system is damaged", check("MDS_DAMAGE!"), "damaged", "metadata of a file system"],
+  ["another disk is full", check("OSD_FULL!"), "blocked", "a disk is full"],
+  [
+    "the pool has two copies",
+    set({ snapshot: await threeHosts({ size: 2, minSize: 1 }) }),
+    "reduced",
+    "would lose data in pool data",
+  ],
+])("does not call the data of a dead host safe if %s", (_, change, state, words) => {
+  const { data } = deriveIncidents(factsAfter(hostDead(3), change)).find(({ id }) => id === "host:n3") ?? {};
+  expect(data).toEqual({ state, text: expect.stringContaining(words) });
+  expect(data?.text).not.toContain("safe");
+});
+
+it.each<[string, Change]>([
+  ["its monitor is out of quorum", monitorDown("n3")],
+  [
+    "the flag nodown is set",
+    all(member("n3", { services: ["osd"] }), check("OSDMAP_FLAGS", "nodown flag(s) set")),
+  ],
+  [
+    "the host has the flag nodown",
+    all(member("n3", { services: ["osd"] }), check("OSD_FLAGS", "1 has flags", "host n3 has flags nodown")),
+  ],
+])("does not count the copies of a silent host whose OSDs are still marked up if %s", (_, change) => {
+  const incidents = deriveIncidents(factsAfter(silent("n3"), change));
+  expect(incidents.find(({ id }) => id === "host:n3")).toMatchObject({
+    code: "HOST_DOWN",
+    data: { state: "reduced" },
+  });
+});
+
+it("does not deny a loss of data while the last copy may be damaged", () => {
+  const incidents = deriveIncidents(factsAfter(hostDead(3), osdDown(2), check("PG_DAMAGED!")));
+  expect(incidents[0]?.data?.text).toMatch(/only 1 of 3 copies remains\. A scrub has found/);
+});
+
+it("does not advise giving up a stopped disk while the state of the data is unknown", () => {
+  const [incident] = deriveIncidents(factsAfter(broken, set({ snapshot: null })));
+  expect(incident?.action).toEqual({ text: expect.stringContaining("Do not erase"), command: null });
+});
+
+it("promises no healing while a flag prevents it", () => {
+  const flag = check("OSD_FLAGS", "1 has flags", "host n3 has flags noout");
+  const [incident] = deriveIncidents(factsAfter(hostDead(3), set({ canHeal: true }), flag));
+  expect(incident?.automatic).toContain("while the flag noout is set");
+});
+
+it("warns that a service goes offline only if no other host is left for it", () => {
+  const { services } = factsAfter(gateway(["n2", "n3"]));
+  expect(outageWarnings(services, ["n3"], "n3")).toEqual([]);
+  const following = services.map((one) => ({ ...one, nodes: ["n3"], standbys: ["n1"] }));
+  expect(outageWarnings(following, ["n3"], "n3")[0]).toContain("and the virtual IP move to another member");
+  expect(outageWarnings(following, ["n3", "n1"], "n3")[0]).toContain("no other member runs");
+  expect(outageWarnings(services, ["n3", "n2"], "n3")).toEqual([
+    expect.stringContaining("All shares are offline."),
+  ]);
+});

@@ -1,0 +1,103 @@
+// Restores of files from a real repository into a local directory, as an SMB share needs them.
+import { execFileSync } from "node:child_process";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { FileNaming } from "../../../../../src/features/access/shares/file-naming.ts";
+import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
+import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
+import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
+import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
+import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+
+const mib = 1024 ** 2;
+
+describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { timeout: 120_000 }, () => {
+  let base: string;
+  let entry: Entry;
+
+  const shell = (script: string): string =>
+    execFileSync("sh", ["-ec", script], { cwd: base, encoding: "utf8" }).trim();
+  function use<T>(work: (repository: Repository) => Promise<T>): Promise<T> {
+    const location = { kind: "directory", url: join(base, "repository") } as const;
+    const { signal } = new AbortController();
+    return Repository.use(
+      { location, secrets: { passphrase: "p" }, directory: join(base, "state"), signal },
+      work,
+    );
+  }
+
+  /** Restores into a new directory `out`, in which `meanwhile` runs before the files become visible. */
+  function restore(path: string | undefined, naming: FileNaming, meanwhile = ":"): Promise<string | null> {
+    shell("rm -rf out; mkdir out");
+    const remember = (): void => void shell(`cd out; ${meanwhile}`);
+    const target = { kind: "share", name: "docs" } as const;
+    return use((repository) =>
+      restoreFiles(
+        { repository, entry, path, copyName: "copy", resumed: {}, remember, onMessage() {} },
+        { cwd: join(base, "out"), mayCopy: true, target, naming, writable: {} },
+      ),
+    );
+  }
+  const listing = (): string[] => shell("cd out; find . -type f | cut -c3- | LC_ALL=C sort").split("\n");
+
+  beforeAll(async () => {
+    base = await mkdtemp(join(tmpdir(), "restore-files-"));
+    shell(`mkdir -p 'files/Work [1]'; cd files; touch Note ._Note; cd Work*; touch Caf\u00e9 ._Caf\u00e9 Twin twin
+      head -c 2M /dev/urandom >disk; truncate -s 40M disk; ln disk link`);
+    const [snapshot] = await use(async (repository) => {
+      await repository.create();
+      await replaceWithCheapKey(repository, "p");
+      await repository.run({ argv: repository.restic("backup", "files") }, { cwd: base });
+      return repository.snapshots();
+    });
+    const definition = { kind: "fs", name: "docs" } as const;
+    const stored = { snapshot: snapshot?.id ?? "", path: "/files", bytes: 80 * mib };
+    entry = {
+      source: "fs:docs",
+      definition,
+      at: "2026-01-01T00:00:00Z",
+      samples: [],
+      removed: false,
+      ...stored,
+    };
+  }, 120_000);
+  afterAll(() => rm(base, { recursive: true, force: true }));
+
+  it("finds a path in a client's spelling, and includes the resource fork", async () => {
+    expect(await restore("\\work [1]\\CAFE\u0301", "mapped", "mkdir COPY")).toBe("copy-2");
+    expect(listing()).toEqual(["copy-2/Work [1]/._Caf\u00e9", "copy-2/Work [1]/Caf\u00e9"]);
+  });
+
+  it("refuses an ambiguous path, and another spelling without SMB", async () => {
+    await expect(restore("Work [1]/TWIN", "mapped")).rejects.toThrow('"Work [1]/Twin" or "Work [1]/twin"');
+    await expect(restore("note", "exact")).rejects.toThrow("does not contain note");
+  });
+
+  it("does not hide a file and its fork behind one that a client has created in another case", async () => {
+    expect(await restore(undefined, "mapped", "touch NOTE")).toBe("copy");
+    expect(listing().filter((path) => /note/i.test(path))).toEqual(["NOTE", "copy/._Note", "copy/Note"]);
+  });
+
+  it("counts neither holes nor further hard links towards the pool", async () => {
+    const results: unknown[] = [];
+    await use((repository) => {
+      const request = {
+        restic: repository.restic(),
+        snapshot: entry.snapshot,
+        root: "/files",
+        bytes: entry.bytes,
+      };
+      return repository.run(
+        helperCommand("measure-stream", { ...request, pool: "data", writable: { data: mib } }),
+        {
+          onMessage: (message) => void results.push(message),
+        },
+      );
+    });
+    const needed = expect.toSatisfy((bytes: number) => bytes >= 2 * mib && bytes <= 3 * mib);
+    expect(results).toMatchObject([{ shortage: { limit: "pool", free: mib, needed } }]);
+  });
+});

@@ -1,0 +1,34 @@
+import { expect, it } from "vitest";
+import { withSnapshot } from "../../../../../src/features/protection/backup/source-snapshot.ts";
+
+const owner = {
+  targetId: "ours",
+  isTarget: (id: string) => id === "aaaaaaaaaaaa",
+  log: { warn() {} },
+  signal: new AbortController().signal,
+};
+
+function storeOf(names: Set<string>) {
+  return {
+    names: async () => [...names],
+    create: async (name: string) => void names.add(name),
+    remove: async (name: string) => void names.delete(name),
+  };
+}
+
+it("removes its own snapshot and those of interrupted backups, but no others", async () => {
+  const names = new Set(["backup-ours-1", "backup-other-1", "manual"]);
+  expect(await withSnapshot(storeOf(names), owner, async (name) => names.has(name))).toBe(true);
+  expect([...names]).toEqual(["backup-other-1", "manual"]);
+});
+
+it("removes what a backup to a removed target has left", async () => {
+  const names = new Set(["backup-aaaaaaaaaaaa-000001", "backup-bbbbbbbbbbbb-000001"]);
+  await withSnapshot(storeOf(names), owner, async () => undefined);
+  expect([...names]).toEqual(["backup-aaaaaaaaaaaa-000001"]);
+});
+
+it("fails if the snapshot was removed while it was being read", async () => {
+  const names = new Set<string>();
+  await expect(withSnapshot(storeOf(names), owner, async () => names.clear())).rejects.toThrow("was removed");
+});

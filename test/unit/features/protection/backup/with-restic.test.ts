@@ -1,0 +1,306 @@
+import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { sample, withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
+import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
+import {
+  type BackupProgress,
+  type BackupSource,
+  deleteExpired,
+  makeBackup,
+  type StoredBackup,
+} from "../../../../../src/features/protection/backup/make-backup.ts";
+import { replacePassphrase } from "../../../../../src/features/protection/backup/passphrase.ts";
+import { stateFromRepository } from "../../../../../src/features/protection/backup/protection.ts";
+import { Repository, type Secrets } from "../../../../../src/features/protection/backup/repository.ts";
+import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
+import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring.ts";
+import {
+  beganAt,
+  catalogsOf,
+  extendedRule,
+} from "../../../../../src/features/protection/backup/retention.ts";
+import { verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
+import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+
+const host = "ours";
+const { signal } = new AbortController();
+
+// The tests build on each other, because every backup starts restic several times.
+describe.skipIf(!isInstalled("restic"))(
+  "backups of plain directories with restic",
+  { timeout: 120_000 },
+  () => {
+    let base: string;
+    let first: StoredBackup;
+    let progress: BackupProgress;
+
+    function use<T>(work: (repository: Repository) => Promise<T>, passphrase = "snapshot"): Promise<T> {
+      const location = { kind: "directory", url: join(base, "repository") } as const;
+      return Repository.use(
+        { location, secrets: { passphrase }, directory: join(base, "state"), signal },
+        work,
+      );
+    }
+
+    /** With `unreadable`, restic stores a snapshot without that path, and exits with 3. */
+    function directory(name: string, ...unreadable: string[]): BackupSource {
+      return {
+        source: `fs:${name}`,
+        definition: { kind: "fs", name },
+        save: async ({ repository, restic, onMessage }) => {
+          const samples: unknown[] = [];
+          const request = {
+            restic: [...restic, `../${name}`, ...unreadable],
+            root: `/${name}`,
+            excluded: [],
+          };
+          await repository.run(helperCommand("save-files", request), {
+            cwd: join(base, name),
+            onMessage: (message) =>
+              message.message_type === "sample" ? samples.push(message) : onMessage(message),
+          });
+          return { path: `/${name}`, samples: sample.array().parse(samples) };
+        },
+      };
+    }
+
+    const backUp = (...sources: BackupSource[]): Promise<StoredBackup> => resume(null, sources);
+    const resume = (resumed: BackupProgress | null, sources: BackupSource[]): Promise<StoredBackup> =>
+      use((repository) =>
+        makeBackup({
+          repository,
+          host,
+          clusterName: "home",
+          keep: "3d,5y",
+          inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
+          resumed,
+          remember(latest) {
+            progress = latest;
+          },
+          report() {},
+          async confirm() {},
+          now: Date.now,
+          signal,
+        }),
+      );
+    const prune = (isFull = false): Promise<string | null> =>
+      use(async (repository) =>
+        deleteExpired(repository, await repository.snapshots(), {
+          host,
+          keep: "1d",
+          now: Infinity,
+          isFull,
+        }),
+      );
+    const snapshotIds = async (): Promise<string[]> =>
+      (await use((one) => one.snapshots())).map(({ id }) => id);
+
+    function restore(
+      into: string,
+      request: { beside: boolean; path?: string; memory?: Checkpoint },
+    ): Promise<string | null> {
+      const [entry] = first.catalog.entries;
+      if (entry === undefined) throw new Error("the first backup is empty");
+      return use(async (repository) => {
+        await mkdir(join(base, into), { recursive: true });
+        const { path, memory = {} } = request;
+        const remember = (change: Checkpoint): void => void Object.assign(memory, change);
+        const restoring = {
+          repository,
+          entry,
+          path,
+          copyName: "copy",
+          resumed: { ...memory },
+          remember,
+          onMessage() {},
+        };
+        return restoreFiles(restoring, {
+          cwd: join(base, into),
+          mayCopy: request.beside,
+          target: { kind: "share", name: "a" },
+          naming: "mapped",
+          writable: {},
+        });
+      });
+    }
+
+    beforeAll(async () => {
+      base = await mkdtemp(join(tmpdir(), "data-backup-"));
+      for (const name of ["a", "b"]) {
+        await mkdir(join(base, name));
+        await writeFile(join(base, name, "note"), `in ${name}`);
+      }
+      await use((repository) => repository.create());
+      await use((repository) => replaceWithCheapKey(repository, "snapshot"));
+      first = await backUp(directory("a"), directory("b"));
+    }, 120_000);
+    afterAll(() => rm(base, { recursive: true, force: true }));
+
+    it("stores no second catalog when it resumes after the catalog was stored", async () => {
+      expect((await resume(progress, [directory("a"), directory("b")])).id).toBe(first.id);
+    });
+
+    it("reports a wrong passphrase, and leaves no secret on disk", async () => {
+      await expect(use((one) => one.exists(), "mistaken")).rejects.toMatchObject({
+        code: "BACKUP_PASSPHRASE_WRONG",
+      });
+      expect(await readdir(join(base, "state"))).toEqual(["cache"]);
+    });
+
+    it("fills an empty directory, and otherwise restores only beside the existing files", async () => {
+      await restore("out", { beside: false });
+      expect(await readdir(join(base, "out"))).toEqual(["note"]);
+      await writeFile(join(base, "out/note"), "newer");
+      await restore("out", { beside: false });
+      await restore("out", { beside: true });
+      await expect(restore("out", { beside: true, path: "none" })).rejects.toThrow("does not contain");
+      expect(await readdir(join(base, "out"))).toEqual(["copy", "note"]);
+      expect(await readFile(join(base, "out/note"), "utf8")).toBe("newer");
+      expect(await readFile(join(base, "out/copy/note"), "utf8")).toBe("in a");
+    });
+
+    it("restores no second copy when it resumes after the files were placed", async () => {
+      for (const [expected, listing] of [
+        ["", ["note"]],
+        ["copy", ["copy", "note"]],
+      ] as const) {
+        const memory = {};
+        expect(await restore("resumed", { beside: true, memory })).toBe(expected);
+        expect(await restore("resumed", { beside: true, memory })).toBe(expected);
+        expect(await readdir(join(base, "resumed"))).toEqual(listing);
+      }
+    });
+
+    it("restores the files again if its staged files have disappeared", async () => {
+      expect(await restore("lost", { beside: true, memory: { directory: "" } })).toBe("");
+      expect(await readdir(join(base, "lost"))).toEqual(["note"]);
+    });
+
+    it("does not follow a link that has the name of its staging directory", async () => {
+      await mkdir(join(base, "linked"));
+      await symlink("../b", join(base, `linked/.microceph-restore-${first.catalog.entries[0]?.snapshot}`));
+      await expect(restore("linked", { beside: false })).rejects.toThrow();
+      expect(await readdir(join(base, "b"))).toEqual(["note"]);
+    });
+
+    it("does not count an incomplete snapshot, and keeps the last good copy of failed and deleted sources", async () => {
+      const { catalog } = await backUp(directory("a", "missing"));
+      expect(catalog.failures).toEqual([
+        { source: "fs:a", error: expect.stringContaining("could not be read") },
+      ]);
+      const [a, b] = first.catalog.entries;
+      expect(catalog.entries).toEqual([a, { ...b, removed: true }]);
+    });
+
+    it("reads the state of a target from its repository, with the times at which backups began", async () => {
+      expect(catalogsOf(first.snapshots).map(beganAt)).toEqual([first.catalog.at]);
+      const state = await use(async (one) => stateFromRepository(one, await one.snapshots(), host));
+      expect(state).toMatchObject({
+        lastSuccessAt: first.catalog.at,
+        lastBackup: { error: "could not back up fs:a" },
+        lastVerify: null,
+      });
+    });
+
+    it("extends a retention rule by the one that made this cluster's newest backup", async () => {
+      const snapshots = await use((one) => one.snapshots());
+      expect(extendedRule("7d,4w", snapshots, host)).toBe("7d,4w,5y");
+      expect(extendedRule("7d,4w", snapshots, "another cluster")).toBe("7d,4w");
+    });
+
+    it("deletes old backups only after the process that holds a lock has died", async () => {
+      const { id, catalog } = await backUp(directory("a"));
+      const env = { RESTIC_REPOSITORY: join(base, "repository"), RESTIC_PASSWORD: "snapshot" };
+      const other = execa("restic", ["--no-cache", "backup", "--stdin"], { env, reject: false });
+      // restic writes its lock under a temporary name first.
+      const isLock = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+      await vi.waitUntil(async () => (await readdir(join(base, "repository/locks"))).some(isLock), 60_000);
+      expect(await prune()).toContain("another program");
+      expect(await snapshotIds()).toContain(first.id);
+      other.kill("SIGKILL");
+      await other;
+      await prune();
+      expect((await snapshotIds()).sort()).toEqual(
+        [id, ...catalog.entries.map(({ snapshot }) => snapshot)].sort(),
+      );
+      const verified = use((repository) => verifyBackup({ repository, host, part: "all", report() {} }));
+      expect(await verified).toEqual({ id, samples: 1, read: "all" });
+    });
+
+    it("keeps and finds the last copy of a deleted source after restic has changed its ID twice", async () => {
+      for (const time of ["2020-01-01 00:00:00", "2020-01-02 00:00:00"])
+        await use((one) =>
+          one.run({ argv: one.restic("rewrite", "--forget", "--tag=fs:b", `--new-time=${time}`) }),
+        );
+      const { catalog } = await backUp(directory("a"));
+      await prune();
+      const [, b] = withCurrentIds(catalog, await use((one) => one.snapshots())).entries;
+      expect(b?.snapshot).not.toBe(first.catalog.entries[1]?.snapshot);
+      expect(await use((one) => one.read(["dump", `${b?.snapshot}`, "/b/note"]))).toBe("in b");
+    });
+
+    it("frees the unused data of a full repository although no backup has expired", async () => {
+      const files = async () => (await readdir(join(base, "repository/data"), { recursive: true })).length;
+      const before = await snapshotIds();
+      await use((one) => one.run({ argv: one.restic("backup", "--stdin") }, { input: "unused" }));
+      const added = (await snapshotIds()).filter((id) => !before.includes(id));
+      await use((one) => one.run({ argv: one.restic("forget", ...added) }));
+      const whenFull = await files();
+      await prune(true);
+      expect(await files()).toBeLessThan(whenFull);
+    });
+
+    it("does not store a directory as empty while a restore into it is unfinished", async () => {
+      await mkdir(join(base, "unfinished/.microceph-restore-01234567"), { recursive: true });
+      const { catalog } = await backUp(directory("unfinished"));
+      expect(catalog.failures).toEqual([
+        { source: "fs:unfinished", error: expect.stringContaining("repeat the restore") },
+      ]);
+    });
+
+    it("fails the check if a restored sample differs from what the source had", async () => {
+      const source = directory("a");
+      const differing = [{ path: "/a/note", bytes: 4, sha256: "0".repeat(64) }];
+      await backUp({
+        ...source,
+        save: async (saving) => ({ ...(await source.save(saving)), samples: differing }),
+      });
+      await expect(
+        use((repository) => verifyBackup({ repository, host, part: 0, report() {} })),
+      ).rejects.toMatchObject({
+        code: "BACKUP_DAMAGED",
+        message: "a restored sample of fs:a differs from the original",
+      });
+    });
+
+    it("keeps a working passphrase after each interrupted change, and finally leaves only the last", async () => {
+      let secrets: Secrets = { passphrase: "snapshot" };
+      const change = (passphrase: string, failingWrite = 0): Promise<unknown> => {
+        let writes = 0;
+        return replacePassphrase({
+          secrets,
+          passphrase,
+          store: async (stored) => {
+            if (++writes === failingWrite) throw new Error("crashed");
+            secrets = stored;
+          },
+          open: (given, work) => use(work, given.passphrase),
+        });
+      };
+      for (const [passphrase, write] of [
+        ["abandoned", 2],
+        ["unfinished", 3],
+      ] as const) {
+        await expect(change(passphrase, write)).rejects.toThrow("crashed");
+        expect(await use((one) => one.exists(), secrets.passphrase)).toBe(true);
+      }
+      expect(await change(`the "last" $one ü`)).toEqual({ other_keys: [] });
+      expect(secrets).toEqual({ passphrase: `the "last" $one ü` });
+      expect(await readdir(join(base, "repository/keys"))).toHaveLength(1);
+    });
+  },
+);

@@ -1,0 +1,52 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, vi } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { runServer } from "../../../api/running-server.ts";
+import { microceph } from "../../../cli/run-in-process.ts";
+
+const passphrase = "correct horse battery";
+
+it.for(["utf8", "utf16le"] as const)("seals with what a Windows file in %s says", async (encoding) => {
+  await using api = await runServer();
+  const [backup, file] = [vi.spyOn(api.operations, "backup"), join(api.stateDir, "passphrase")];
+  writeFileSync(file, `\ufeff${passphrase}\r\n`, encoding);
+  await microceph(api.stateDir, ["cluster", "backup", "/srv/one", "--passphrase-file", file]);
+  expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase });
+});
+
+it("opens a backup that was sealed with the byte-order mark", async () => {
+  await using api = await runServer();
+  const [restore, file] = [vi.spyOn(api.operations, "restore"), join(api.stateDir, "passphrase")];
+  restore.mockRejectedValueOnce(new MicrocephError("BACKUP_REFUSED", "another passphrase"));
+  writeFileSync(file, `\ufeff${passphrase}\r\n`);
+  const { code } = await microceph(api.stateDir, [
+    "cluster",
+    "restore",
+    "/srv/one",
+    "--passphrase-file",
+    file,
+  ]);
+  expect(restore.mock.calls.map(([input]) => input)).toMatchObject([
+    { passphrase },
+    { passphrase: `\ufeff${passphrase}` },
+  ]);
+  expect(code).toBe(0);
+});
+
+it("names a space at the end of the passphrase when it seals, and when the backup does not open", async () => {
+  await using api = await runServer();
+  const file = join(api.stateDir, "passphrase");
+  writeFileSync(file, `${passphrase} \n`);
+  const type = (verb: string) =>
+    microceph(api.stateDir, ["cluster", verb, "/srv/one", "--passphrase-file", file]);
+  const backup = vi.spyOn(api.operations, "backup");
+  expect((await type("backup")).stderr).toContain("the passphrase ends with a space");
+  expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase: `${passphrase} ` });
+  vi.spyOn(api.operations, "restore").mockRejectedValue(
+    new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong"),
+  );
+  expect((await type("restore")).stderr).toContain("the passphrase ends with a space");
+  writeFileSync(file, `${passphrase}\n`);
+  expect((await type("backup")).stderr).toBe("");
+});

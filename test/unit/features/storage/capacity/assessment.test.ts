@@ -1,0 +1,355 @@
+import { describe, expect, it } from "vitest";
+import type { Change } from "../../../../../src/ceph/placement/changes.ts";
+import { readSnapshot } from "../../../../../src/ceph/placement/read-snapshot.ts";
+import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
+import { ourRules } from "../../../../../src/ceph/plan/failure-domain.ts";
+import { actionOf } from "../../../../../src/features/monitoring/incidents/words.ts";
+import {
+  type Assessment,
+  assess,
+  type LiveFacts,
+} from "../../../../../src/features/storage/capacity/assessment.ts";
+import { readStalledAutoscaler } from "../../../../../src/features/storage/capacity/autoscaler.ts";
+import { planGain } from "../../../../../src/features/storage/capacity/gain.ts";
+import { predictOverflow } from "../../../../../src/features/storage/capacity/overflow.ts";
+import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import { adviceOf } from "../../../../../src/web/model/remedies.ts";
+import { gib, model, settled, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
+
+const at = Date.parse("2026-01-01T00:00:00Z");
+const names = ["n1", "n2", "n3"];
+const live: LiveFacts = {
+  doubt: null,
+  monitors: { total: 3, inQuorum: names },
+  downOsds: [],
+  members: names.map((name) => ({ handle: name, name, alive: true })),
+};
+const equal = { n1: [100], n2: [100], n3: [100] };
+const unequal = { n1: [100], n2: [200], n3: [200] };
+
+function readingOf(snapshot: PlacementSnapshot): Reading {
+  return {
+    at,
+    snapshot,
+    hasUsage: true,
+    settled: null,
+    newPool: [],
+    raise: null,
+    autoscaler: null,
+    overflow: null,
+  };
+}
+
+async function assessed(
+  hosts: TestCluster["hosts"],
+  pool: Omit<TestCluster["pools"][number], "name"> = {},
+  facts: Partial<LiveFacts> = {},
+  growth: number | null = null,
+): Promise<Assessment> {
+  const snapshot = await snapshotOf({ hosts, pools: [{ name: "data", ...pool }] });
+  return assess(readingOf(snapshot), { ...live, ...facts }, () => growth);
+}
+
+describe("what the cluster survives", () => {
+  it("is any one host with three replicas on three hosts", async () => {
+    const { report, findings } = await assessed(equal);
+    expect(report.survives).toEqual({ hosts: 1, disks: 1, text: "any one host", reasons: [] });
+    expect(findings).toEqual([]);
+  });
+
+  it("is not the host with two of three replicas, although a third member votes", async () => {
+    const { report, findings } = await assessed({ n1: [100, 100], n2: [100] }, { rule: ourRules.osd });
+    expect(report.survives.text).toBe("any one disk, but not host n1");
+    expect(findings).toMatchObject([
+      { code: "FAILURE_NOT_SURVIVED", remedy: expect.stringContaining("on n3 so that") },
+    ]);
+  });
+
+  it("is not a host whose monitor the quorum needs", async () => {
+    const { report, findings } = await assessed(
+      equal,
+      {},
+      { monitors: { total: 3, inQuorum: ["n1", "n3"] } },
+    );
+    expect(report.survives).toMatchObject({ hosts: 0, text: "any one disk, but not host n1 or n3" });
+    expect(findings).toEqual([]);
+  });
+
+  it("counts OSDs that went down after the reading", async () => {
+    expect((await assessed(equal, {}, { downOsds: [1] })).report.survives.text).toBe(
+      "no failure of osd.2 or osd.3",
+    );
+    const { report } = await assessed(equal, {}, { downOsds: [1, 2] });
+    expect([report.survives.text, report.space?.writableBytes]).toEqual([
+      "no failure: some I/O is blocked already",
+      0,
+    ]);
+  });
+
+  it("is unknown, like the writable space, as soon as most monitors are silent", async () => {
+    const { report } = await assessed(equal, {}, { monitors: { total: 3, inQuorum: ["n1"] } });
+    expect([report.survives.hosts, report.space?.writableBytes]).toEqual([null, null]);
+  });
+
+  it("distinguishes lost data from blocked I/O", async () => {
+    const { report } = await assessed({ n1: [100] }, { size: 1 });
+    expect(report.survives.reasons).toEqual([
+      "if osd.1 fails, some data in pool data has no usable copy left",
+    ]);
+  });
+
+  it("is unknown without monitors, and while Ceph has not noticed a silent host", async () => {
+    const { report } = await assessed(equal, {}, { doubt: "no answer" });
+    expect([report.survives.hosts, report.space?.writableBytes, report.hosts]).toEqual([null, null, []]);
+    const members = live.members.map((member) => ({ ...member, alive: member.name !== "n2" }));
+    expect((await assessed(equal, {}, { members })).report.survives.text).toMatch(/^unknown: .* from n2/);
+  });
+
+  it.each([
+    ["active+clean", [], "any one host"],
+    ["down", [], "no failure"],
+    ["incomplete", [], "no failure"],
+    ["active+recovery_unfound+degraded", [], "no failure"],
+    ["remapped+peering", [], "unknown"],
+    ["active+clean", ["pauserd", "pausewr"], "unknown: all I/O is paused"],
+  ])("follows Ceph's report of a group that is %s, with the flags %j", async (state, flags, text) => {
+    const built = await snapshotOf({ hosts: equal, pools: [{ name: "data", groups: 1 }] });
+    const pool = {
+      pool: 1,
+      pool_name: "data",
+      type: 1,
+      size: 3,
+      min_size: 2,
+      crush_rule: 1,
+      pg_num: 1,
+      pg_placement_num_target: 1,
+    };
+    const answers: Record<string, Json> = {
+      "osd dump": {
+        epoch: 1,
+        flags_set: flags,
+        full_ratio: 0.95,
+        backfillfull_ratio: 0.9,
+        nearfull_ratio: 0.85,
+        osds: [],
+        pools: [pool],
+        erasure_code_profiles: {},
+        pg_upmap: [],
+        pg_upmap_items: [],
+      },
+      "osd crush dump": { tunables: {}, types: [], devices: [], buckets: [], rules: [] },
+      "osd df": { nodes: [] },
+      df: { pools: [] },
+      "pg dump pgs": {
+        pg_stats: [{ pgid: "1.0", state, up: [1, 2, 3], acting: [1, 2, 3], avail_no_missing: [] }],
+      },
+    };
+    const read = await readSnapshot({
+      run: async (words) => answers[words.join(" ")] ?? null,
+      mgrStat: async () => ({ epoch: 1, available: true, activeName: "n1" }),
+    });
+    const pools = read.pools.map((one) => ({ ...one, rule: ourRules.host }));
+    const { report } = assess(readingOf({ ...built, flags: read.flags, pools }), live, () => null);
+    expect(report.survives.text).toContain(text);
+    expect(Boolean(report.space?.writableBytes)).toBe(text === "any one host");
+  });
+
+  it("is that of a new pool while clients have none", async () => {
+    const snapshot = await snapshotOf({ hosts: unequal, pools: [{ name: ".mgr", groups: 1, size: 1 }] });
+    const newPool: Change[] = [{ kind: "add-pool", pool: "", rule: ourRules.host, size: 3, groups: 32 }];
+    const reading = { ...readingOf(snapshot), newPool, settled: await model.predict(snapshot, newPool) };
+    const { report } = assess(reading, live, () => null);
+    expect(report).toMatchObject({ survives: { hosts: 1 }, space: { pool: null, writableBytes: 95 * gib } });
+  });
+});
+
+describe("the writable space", () => {
+  it("ends at the smallest host, and the rest of the larger hosts is stranded", async () => {
+    const { report } = await assessed(unequal, { storedGib: 45 });
+    expect(report.space).toEqual({
+      pool: "data",
+      writableBytes: 50 * gib,
+      limit: "osd.1 on n1 fills first",
+      fullAt: null,
+    });
+    expect(report.hosts.map(({ strandedBytes }) => strandedBytes / gib)).toEqual([0, 95, 95]);
+  });
+
+  it("runs out at the rate of growth, with a warning two weeks ahead", async () => {
+    const slow = await assessed(unequal, { storedGib: 45 }, {}, gib);
+    expect([slow.report.space?.fullAt, slow.findings]).toEqual(["2026-02-20T00:00:00.000Z", []]);
+    const fast = await assessed(unequal, { storedGib: 45 }, {}, 5 * gib);
+    expect(fast.findings).toMatchObject([{ code: "FULL_SOON", text: expect.stringContaining("2026-01-11") }]);
+    expect((await assessed(unequal, { storedGib: 45 }, {}, -gib)).report.space?.fullAt).toBeNull();
+  });
+
+  it("ends at a quota", async () => {
+    const snapshot = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 10 }] });
+    const pools = snapshot.pools.map((pool) => ({ ...pool, quotaBytes: 10 * gib }));
+    const { report, findings } = assess(readingOf({ ...snapshot, pools }), live, () => null);
+    expect(report.space).toMatchObject({ writableBytes: 0, limit: "the pool has a quota" });
+    expect(findings).toMatchObject([{ code: "POOL_FULL" }]);
+  });
+
+  it("grows with a disk in the smallest host, and not with a disk in another", async () => {
+    const reading = readingOf(
+      await snapshotOf({ hosts: unequal, pools: [{ name: "data", storedGib: 45, groups: 256 }] }),
+    );
+    const gainOf = async (host: string): Promise<number> => {
+      const disk = { kind: "add-osd", host, sizeBytes: 100 * gib } as const;
+      const [pool] = (await planGain(model, { reading, live, isDomainAutomatic: true }, [disk])).pools;
+      return ((pool?.after.writableBytes ?? 0) - (pool?.before.writableBytes ?? 0)) / gib;
+    };
+    expect(await gainOf("n2")).toBe(0);
+    expect(await gainOf("n1")).toBeGreaterThan(75);
+    expect(await gainOf("n1")).toBeLessThanOrEqual(95);
+  });
+});
+
+it("explains why a huge disk in one host would lower what the cluster survives", async () => {
+  const reading = readingOf(
+    await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data", groups: 128 }] }),
+  );
+  const notesFor = async (sizeGib: number) =>
+    (
+      await planGain(model, { reading, live, isDomainAutomatic: true }, [
+        { kind: "add-osd", host: "n3", sizeBytes: sizeGib * gib },
+      ])
+    ).notes.join(" ");
+  expect(await notesFor(50_000)).toContain("Do not add this disk on its own");
+  expect(await notesFor(100)).not.toContain("Do not add");
+});
+
+it("predicts that the first disk of another class takes no data", async () => {
+  const pools = [{ name: "data", storedGib: 50 }];
+  const reading = readingOf(await snapshotOf({ hosts: { n1: [100], n2: [100], n3: [100] }, pools }));
+  const disk = { kind: "add-osd", host: "n1", sizeBytes: 100 * gib, deviceClass: "ssd" } as const;
+  expect(await planGain(model, { reading, live, isDomainAutomatic: true }, [disk])).toMatchObject({
+    movedBytes: 0,
+    notes: expect.arrayContaining(["No pool would store data on a new disk in n1."]),
+  });
+});
+
+describe("a disk in a third host", () => {
+  const planWith = async (sizeGib: number) => {
+    const pools = [{ name: "data", rule: ourRules.osd, storedGib: 50 }];
+    const reading = readingOf(await snapshotOf({ hosts: { n1: [100, 100], n2: [100] }, pools }));
+    return planGain(model, { reading, live, isDomainAutomatic: true }, [
+      { kind: "add-osd", host: "n3", sizeBytes: sizeGib * gib },
+    ]);
+  };
+
+  it("names the command that lets much data move", async () => {
+    expect(await planWith(100)).toMatchObject({
+      survives: { hosts: 1 },
+      notes: expect.arrayContaining([expect.stringContaining("set auto --yes")]),
+    });
+  });
+
+  it("promises no host if it is too small for a copy", async () => {
+    expect(await planWith(40)).toMatchObject({
+      survives: { hosts: 0 },
+      notes: expect.arrayContaining([expect.stringContaining("would not be spread over three hosts")]),
+    });
+  });
+});
+
+describe("a disk failure that would fill the other disk of its host", () => {
+  it.each([
+    [110, [{ code: "NO_SPACE_TO_RECOVER", text: expect.stringContaining("would become 110 % full") }]],
+    [80, []],
+  ])("is reported with %i GiB stored", async (storedGib, expected) => {
+    const hosts = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };
+    const snapshot = await snapshotOf({ hosts, pools: [{ name: "data", storedGib, groups: 128 }] });
+    const reading = { ...readingOf(snapshot), overflow: await predictOverflow(model, snapshot) };
+    expect(assess(reading, live, () => null).findings).toMatchObject(expected);
+  });
+});
+
+describe("a full OSD", () => {
+  it.each([
+    [equal, /^osd.1 on n1 is 96 % full, .*the disks are too small/, "each of n1, n2 and n3"],
+    [
+      unequal,
+      /^osd.1 on n1 is 96 % full, so writes to pool data are blocked; n1 has less disk space/,
+      "a disk to n1 with",
+    ],
+  ])("is named with its cause (%#)", async (hosts, text, advice) => {
+    expect((await assessed(hosts, { storedGib: 96 })).findings).toEqual([
+      {
+        code: "OSD_FULL",
+        severity: "error",
+        text: expect.stringMatching(text),
+        remedy: expect.stringContaining(advice),
+      },
+    ]);
+  });
+
+  it("comes with the space that snapshots hold, and with a button if deleting them would free it", async () => {
+    const snapshot = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 96 }] });
+    const adviceWith = (fraction: number, downOsds: number[]) => {
+      const snapshotFractions = new Map(snapshot.pools.map(({ id }) => [id, fraction]));
+      const { findings } = assess(
+        { ...readingOf(snapshot), snapshotFractions },
+        { ...live, downOsds },
+        () => null,
+      );
+      const { text, remedies } = adviceOf({
+        code: "OSD_FULL",
+        action: actionOf(findings[0]?.remedy ?? ""),
+        nodes: [],
+      });
+      return [/Snapshots .*/.exec(text)?.[0], remedies.some(({ kind }) => kind === "purgeSnapshots")];
+    };
+    expect(adviceWith(0, [])).toEqual([undefined, false]);
+    expect(adviceWith(0.25, [])).toEqual([
+      expect.stringMatching(/^Snapshots hold about 24\S* GiB .*choose “Delete snapshots”/),
+      true,
+    ]);
+    expect(adviceWith(0.25, [1])).toEqual([expect.stringContaining("until the missing copies"), false]);
+  });
+
+  it("is blamed on the neighbour that was taken out", async () => {
+    const hosts = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };
+    const before = await snapshotOf({ hosts, pools: [{ name: "data", storedGib: 98 }] });
+    const { findings } = assess(
+      readingOf(await settled(before, [{ kind: "out-osds", osds: [1] }])),
+      live,
+      () => null,
+    );
+    expect(findings[0]?.text).toMatch(/^osd.2 on n1 is 98 % full.*taken over data from osd.1/);
+  });
+});
+
+describe("the autoscaler", () => {
+  const hosts = { n1: [100, "10 ssd"], n2: [100, "10 ssd"], n3: [100, "10 ssd"] } as const;
+  const stalled = async (storedGib: number, rule: string, scaled: string[] = []) => {
+    const snapshot = await snapshotOf({
+      hosts,
+      pools: [
+        { name: "my data", storedGib },
+        { name: "fast", rule },
+      ],
+    });
+    const run = async (words: readonly string[]) =>
+      (words.includes("ls") ? ["my data", "fast"] : scaled).map((name) => ({
+        pool_name: name,
+        pg_autoscale_mode: "on",
+      }));
+    return readStalledAutoscaler({ run }, model, snapshot, {});
+  };
+
+  it("is restarted by the class that can hold the data", async () => {
+    expect((await stalled(50, "ssd"))?.commands).toEqual([
+      "ceph osd crush rule create-replicated replicated_host_hdd default host hdd",
+      "ceph osd pool set 'my data' crush_rule replicated_host_hdd",
+    ]);
+    expect(await stalled(88, "ssd")).toMatchObject({ commands: null });
+  });
+
+  it("is not reported without overlapping roots, or if Ceph scales the pools anyway", async () => {
+    expect(await stalled(50, ourRules.osd)).toBeNull();
+    expect(await stalled(50, "ssd", ["my data", "fast"])).toBeNull();
+  });
+});

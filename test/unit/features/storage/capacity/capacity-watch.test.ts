@@ -1,0 +1,112 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
+import { MemberWatch } from "../../../../../src/features/storage/capacity/capacity-watch.ts";
+import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { snapshotOf } from "../../../../support/placement.ts";
+
+const names = ["n1", "n2", "n3"];
+const snapshot: PlacementSnapshot = await snapshotOf({
+  hosts: { n1: [10], n2: [10], n3: [10] },
+  pools: [{ name: "data" }],
+});
+
+/** A member whose `cephView` polls every 15 seconds, and whose readings are counted. */
+class CountingWatch extends MemberWatch {
+  readings = 0;
+  outcome: "answers" | "hangs" | "fails" = "answers";
+
+  override async read(): Promise<Reading> {
+    this.readings += 1;
+    if (this.outcome === "hangs") await new Promise(() => undefined);
+    if (this.outcome === "fails") throw new Error("crushtool is missing");
+    return {
+      at: Date.now(),
+      snapshot,
+      hasUsage: true,
+      settled: null,
+      newPool: [],
+      raise: null,
+      autoscaler: null,
+      overflow: null,
+    };
+  }
+}
+
+function watchedMember() {
+  const usage = { usedBytes: 0, totalBytes: 1000 };
+  const cephView = {
+    stamp: "epoch 1",
+    quorum: names,
+    health: { osds: { total: 3 }, monitors: { total: 3 }, usage },
+    looked: () => new Promise<void>((resolve) => setTimeout(resolve, 15_000)),
+  };
+  const member = partialMember({
+    cephView,
+    deps: { now: Date.now, steadyNow: Date.now, log: { debug: () => undefined } },
+    journal: {
+      members: () => new Map(names.map((name) => [name, { name, handle: name }])),
+      entries: () => [],
+    },
+    document: { view: () => ({ labels: {}, nodes: {}, settings: {} }) },
+    presence: { stateOf: () => "alive" },
+  });
+  const watch = new CountingWatch(member);
+  watch.start();
+  return { watch, cephView, usage };
+}
+
+describe("the capacity watch", () => {
+  beforeEach(() => vi.useFakeTimers());
+  afterEach(() => vi.useRealTimers());
+
+  it("reads twice an hour at rest, however often status is asked, and soon after a change", async () => {
+    const { watch, cephView, usage } = watchedMember();
+    for (let minute = 0; minute < 59; minute += 1) {
+      await vi.advanceTimersByTimeAsync(60_000);
+      expect(watch.headroom().survives.text).toBe("any one host");
+    }
+    expect(watch.readings).toBe(2);
+    cephView.stamp = "epoch 2";
+    await vi.advanceTimersByTimeAsync(20_000);
+    expect(watch.readings).toBe(3);
+    usage.usedBytes = 10;
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.readings).toBe(4);
+  });
+
+  it("answers within two seconds with the older reading if Ceph hangs", async () => {
+    const { watch } = watchedMember();
+    await vi.advanceTimersByTimeAsync(60_000);
+    watch.outcome = "hangs";
+    const answered = vi.fn();
+    void watch.renewed().then(({ report }) => answered(Date.now() - Date.parse(report.asOf ?? "")));
+    await vi.advanceTimersByTimeAsync(1_999);
+    expect(answered).toHaveBeenCalledWith(58_500);
+  });
+
+  it("answers a request for the cached reading at once, unless Ceph's state has changed", async () => {
+    const { watch, cephView } = watchedMember();
+    await vi.advanceTimersByTimeAsync(60_000);
+    watch.outcome = "hangs";
+    expect((await watch.cached()).report.survives.text).toBe("any one host");
+    expect(watch.readings).toBe(2);
+    cephView.stamp = "epoch 2";
+    const answered = vi.fn();
+    void watch.cached().then(answered);
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(answered).not.toHaveBeenCalled();
+  });
+
+  it("stops promising when readings keep failing", async () => {
+    const { watch, cephView } = watchedMember();
+    await vi.advanceTimersByTimeAsync(60_000);
+    watch.outcome = "fails";
+    cephView.stamp = "epoch 2";
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.headroom().survives.text).toBe(
+      "unknown: Ceph's maps could not be read (crushtool is missing)",
+    );
+    expect(watch.readings).toBeLessThan(7);
+  });
+});

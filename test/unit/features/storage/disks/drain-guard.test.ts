@@ -1,0 +1,31 @@
+import { expect, it } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { DrainGuard } from "../../../../../src/features/storage/disks/drain-guard.ts";
+import { placementOf, settled, snapshotOf } from "../../../../support/placement.ts";
+
+const hosts = { n1: [10, 10], n2: [10, 10], n3: [10] };
+const drain = { osds: [5], isPaused: false, acceptsFewerCopies: false };
+
+it("holds a removal with fewer copies until the groups that can be placed have left", async () => {
+  const before = await snapshotOf({
+    hosts,
+    pools: [{ name: "data" }, { name: "coded", dataShards: 2, rule: "erasure_osd" }],
+  });
+  const moved = await settled(before, [{ kind: "remove-osds", osds: [5] }]);
+  let [now, snapshot] = [0, before];
+  const guard = new DrainGuard(
+    placementOf(() => snapshot),
+    () => now,
+  );
+  const hold = (acceptsFewerCopies: boolean) => guard.holdOf({ ...drain, acceptsFewerCopies }, [5], {});
+  expect([await hold(false), await hold(true)]).toMatchObject([{ kind: "unmappable" }, { kind: "moving" }]);
+  // The shards have moved. The third replica of `data` has nowhere to go, and is still on osd.5.
+  snapshot = { ...before, pools: [...before.pools.slice(0, 1), ...moved.pools.slice(1)] };
+  now = 2_000;
+  expect(await hold(true)).toBeNull();
+});
+
+it("reports a failed prediction as unknown", async () => {
+  const placement = placementOf(() => Promise.reject(new MicrocephError("NOT_READY", "no manager")));
+  expect(await new DrainGuard(placement, () => 0).holdOf(drain, [5], {})).toMatchObject({ kind: "unknown" });
+});

@@ -1,0 +1,122 @@
+import { describe, expect, it } from "vitest";
+import { makePools, planPool } from "../../../../../src/features/storage/pools/new-pools.ts";
+import { checkReplicas, previewReplicas } from "../../../../../src/features/storage/pools/replicas.ts";
+import { settled, type TestCluster } from "../../../../support/placement.ts";
+import { PoolCluster, signal } from "./pool-cluster.ts";
+
+const byHost = "microceph_auto_host";
+const threeHosts = { n1: [10], n2: [10], n3: [10] };
+
+async function setReplicas(cluster: PoolCluster, size: number): Promise<readonly string[]> {
+  const preview = await previewReplicas(cluster.member, { pools: ["data"], size, confirmed: false }, signal);
+  checkReplicas(preview, false);
+  return preview.plan.warnings;
+}
+
+describe("pool set-rf", () => {
+  it.each<[string, TestCluster, number, RegExp]>([
+    [
+      "the third replica would overfill a small host, although the cluster has space",
+      { hosts: { n1: [100], n2: [100], n3: [10] }, pools: [{ name: "data", size: 2, storedGib: 20 }] },
+      3,
+      /osd\.3 on n3 would be 200 % full/,
+    ],
+    [
+      "only two hosts have the device class of the pool's rule",
+      {
+        hosts: { n1: [10, "10 ssd"], n2: [10, "10 ssd"], n3: [10] },
+        pools: [{ name: "data", size: 2, rule: "ssd" }],
+      },
+      3,
+      /pool data keeps 3 replicas .* ssd OSDs/,
+    ],
+    [
+      "the pool already lacks replicas",
+      { hosts: { n1: [10] }, pools: [{ name: "data", size: 3 }] },
+      4,
+      /pool data keeps 4 replicas/,
+    ],
+  ])("is refused if %s", async (_why, facts, size, message) => {
+    await expect(setReplicas(await PoolCluster.of(facts), size)).rejects.toMatchObject({
+      code: "OSD_NEEDED",
+      message: expect.stringMatching(message),
+    });
+  });
+
+  it("keeps the released fields: the refused pool, and the failure domains that have running OSDs", async () => {
+    const cluster = await PoolCluster.of({ hosts: threeHosts, pools: [{ name: "data" }] });
+    await expect(setReplicas(cluster, 4)).rejects.toMatchObject({ data: { pool: "data" } });
+    cluster.snapshot = await settled(cluster.snapshot, [{ kind: "stop-osds", osds: [3] }]);
+    const { plan } = await previewReplicas(
+      cluster.member,
+      { pools: ["data"], size: 3, confirmed: false },
+      signal,
+    );
+    expect(plan.pools).toMatchObject([{ failure_domain: "host", places: 2 }]);
+  });
+
+  it("accepts a replica that fits, and says so if the space is unknown", async () => {
+    const cluster = await PoolCluster.of({
+      hosts: threeHosts,
+      pools: [{ name: "data", size: 2, storedGib: 8 }],
+    });
+    expect(await setReplicas(cluster, 3)).toEqual([]);
+    cluster.hasManager = false;
+    expect(await setReplicas(cluster, 3)).toEqual([expect.stringContaining("free space was not checked")]);
+  });
+});
+
+describe("pool create", () => {
+  const create = (cluster: PoolCluster, size?: number): Promise<readonly string[]> =>
+    makePools(cluster.member, ["new"], { size, application: "rbd" }, { signal });
+
+  it.each<[string, TestCluster["hosts"], string, number | undefined, RegExp]>([
+    [
+      "four replicas on three hosts",
+      threeHosts,
+      byHost,
+      4,
+      /keeps 4 replicas.*`--size` is the number of copies/,
+    ],
+    ["a pool that would accept no writes", { n1: [10, 10] }, byHost, undefined, /fewer than 2 replicas/],
+    [
+      "a default rule whose device class one host has",
+      { ...threeHosts, n4: ["10 ssd"] },
+      "ssd",
+      undefined,
+      /fewer than 2/,
+    ],
+    ["a cluster without OSDs", {}, byHost, undefined, /no running OSD/],
+  ])("refuses %s before it changes anything", async (_what, hosts, rule, size, message) => {
+    const cluster = await PoolCluster.of({ hosts, pools: [] }, rule);
+    await expect(create(cluster, size)).rejects.toMatchObject({
+      code: "OSD_NEEDED",
+      message: expect.stringMatching(message),
+    });
+    expect(cluster.changes).toBe(0);
+  });
+
+  it("accepts three replicas while a host is offline and no manager is active", async () => {
+    const cluster = await PoolCluster.of({ hosts: threeHosts, pools: [] }, byHost);
+    const offline = [
+      { kind: "stop-osds", osds: [3] },
+      { kind: "out-osds", osds: [3] },
+    ] as const;
+    cluster.snapshot = await settled(cluster.snapshot, offline);
+    cluster.hasManager = false;
+    expect(await create(cluster, 3)).toEqual(["new"]);
+  });
+
+  it("previews the layout that the leader is about to choose, and changes nothing", async () => {
+    const cluster = await PoolCluster.of({ hosts: { n1: [10, 10], n2: [10, 10] }, pools: [] });
+    const plan = await planPool(
+      cluster.member,
+      { name: "new", application: "rbd", confirmed: false },
+      signal,
+    );
+    expect(plan).toMatchObject({ size: 4, min_size: 2, crush_rule: "microceph_two_hosts", refused: null });
+    // Each disk gets every byte, up to the full ratio of 95 %.
+    expect(plan.outlook?.pools).toMatchObject([{ tolerates: { hosts: 1 }, writable_bytes: 9.5 * 2 ** 30 }]);
+    expect(cluster.changes).toBe(0);
+  });
+});

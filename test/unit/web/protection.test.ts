@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import { evaluateNow } from "../../../src/ceph/placement/evaluate.ts";
+import { survivalOf } from "../../../src/features/storage/capacity/survival.ts";
+import { osdId } from "../../../src/ids/ids.ts";
+import { survivalWords } from "../../../src/web/model/protection.ts";
+import { snapshotOf } from "../../support/placement.ts";
+
+const three = ["n1", "n2", "n3"];
+
+it.each([
+  ["nothing has failed", 3, 0, "1 node can fail", "safe and available"],
+  ["two copies and two monitors are left", 3, 1, "No margin", "but no data is lost"],
+  ["too few copies are left to serve the data", 3, 2, "No margin", "already unavailable"],
+  ["a pool has one copy", 1, 0, "No margin", "the data is lost"],
+])("describes the protection when %s", async (_, size, failed, headline, words) => {
+  const snapshot = await snapshotOf({
+    hosts: { n1: [10], n2: [10], n3: [10] },
+    pools: [{ name: "data", size, minSize: Math.min(size, 2) }],
+  });
+  const { pools } = evaluateNow(snapshot, [1, 2].slice(0, failed).map(osdId));
+  const survival = survivalOf(pools, { total: 3, inQuorum: three.slice(failed) }, (name) => name);
+  expect(survivalWords(survival)).toEqual([headline, expect.stringContaining(words)]);
+});

@@ -1,0 +1,77 @@
+import { expect, it } from "vitest";
+import type { ShareRow } from "../../../src/features/access/shares/contract.ts";
+import {
+  changeRequest,
+  type ShareForm,
+  shareFormProblem,
+  withCommonList,
+} from "../../../src/web/model/share-request.ts";
+
+const endpoint = {
+  protocol: "smb",
+  read_only: false,
+  address: "192.0.2.1",
+  host_name: null,
+  port: 445,
+  problem: null,
+} as const;
+const share: ShareRow = {
+  name: "photos",
+  fs: "shares",
+  path: "/photos",
+  writer: "smb",
+  all_users: false,
+  users: ["alice", "bob"],
+  read_only_users: ["carol"],
+  clients: [],
+  quota_bytes: 12_345_678,
+  used_bytes: 0,
+  time_machine: false,
+  endpoints: [endpoint],
+  gateways_fail_over: true,
+};
+const unchanged: ShareForm = {
+  smb: true,
+  nfs: false,
+  allUsers: false,
+  writers: ["alice", "bob"],
+  readers: ["carol"],
+  smbClients: [],
+  nfsClients: [],
+  quota: undefined,
+  timeMachine: false,
+};
+const noChange = { name: "photos", add_users: [], add_read_only_users: [], remove_users: [] };
+
+it.each<[string, Partial<ShareForm>, object]>([
+  ["nothing", {}, {}],
+  [
+    "the users",
+    { writers: ["carol"], readers: ["alice"] },
+    { add_users: ["carol"], add_read_only_users: ["alice"], remove_users: ["bob"] },
+  ],
+  ["the quota", { quota: null }, { quota_bytes: null }],
+  ["NFS for all clients", { nfs: true, nfsClients: ["*"] }, { nfs: true, nfs_clients: ["*"] }],
+  ["NFS for one server", { nfs: true, nfsClients: ["192.0.2.7"] }, { nfs: true, nfs_clients: ["192.0.2.7"] }],
+  ["the list for SMB", { smbClients: ["192.0.2.0/24"] }, { smb_clients: ["192.0.2.0/24"] }],
+])("sends only what has changed: %s", (_, change, request) => {
+  expect(changeRequest(share, { ...unchanged, ...change })).toEqual({ ...noChange, ...request });
+});
+
+it("has one list for members of an earlier version only if the share has one protocol", () => {
+  const smbOnly = { ...unchanged, smbClients: ["192.0.2.0/24"] };
+  expect(withCommonList(changeRequest(share, smbOnly), smbOnly)).toEqual({
+    ...noChange,
+    clients: ["192.0.2.0/24"],
+  });
+  const both = { ...smbOnly, nfs: true, nfsClients: ["192.0.2.7"] };
+  expect(withCommonList(changeRequest(share, both), both)).toBeNull();
+});
+
+it.each<Partial<ShareForm>>([{ writers: [], readers: [] }, { nfs: true }])(
+  "refuses an empty list, which the API would read as everybody: %j",
+  (change) => {
+    expect(shareFormProblem(unchanged)).toBeNull();
+    expect(shareFormProblem({ ...unchanged, ...change })).not.toBeNull();
+  },
+);
