@@ -5,7 +5,7 @@ import { placedReport } from "../../../node/services/placed-report.ts";
 import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
-import { publishedPrograms } from "../../lifecycle/upgrade/member-programs.ts";
+import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
 import { gatewayFaultConditions } from "../../lifecycle/upgrade/version-conditions.ts";
 import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";

@@ -12,10 +12,10 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { hideSecret } from "../../../node/secret-options.ts";
-import { rollingKinds } from "../../lifecycle/upgrade/restart-turn.ts";
 import { restartInTurn } from "../../lifecycle/upgrade/upgrade.ts";
 import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/ceph-networks.ts";
 import { publishClusterNetwork, publishedOption } from "../networks/publish-cluster-network.ts";
+import { rollingKinds } from "../restarts/restart-turn.ts";
 import { type ConfigReply, type ConfigRow, configChange, type configReset } from "./contract.ts";
 import { readersOf } from "./option-readers.ts";
 

@@ -9,9 +9,9 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { rollingKinds, untilTurn } from "../../lifecycle/upgrade/restart-turn.ts";
 import { restartInTurn } from "../../lifecycle/upgrade/upgrade.ts";
 import { warning } from "../../monitoring/status/condition.ts";
+import { rollingKinds, untilTurn } from "../restarts/restart-turn.ts";
 import { type EncryptionReply, encryptionRequest } from "./contract.ts";
 
 const callMs = 30_000;

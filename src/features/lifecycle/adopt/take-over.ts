@@ -16,7 +16,7 @@ import { finishOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { countedEntry } from "../../../node/services/service-entries.ts";
 import { enableOrchestrator } from "../../cluster/mgr-modules/panels.ts";
-import { untilTurn } from "../upgrade/restart-turn.ts";
+import { untilTurn } from "../../cluster/restarts/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
 import { foreignServices } from "./other-services.ts";
 import { routes } from "./routes.ts";

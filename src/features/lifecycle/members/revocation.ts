@@ -12,7 +12,7 @@ import { finishOn } from "../../../node/member-job.ts";
 import { refusalOf } from "../../../node/refusal.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { checkUnused, connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
-import { rollingKinds } from "../upgrade/restart-turn.ts";
+import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
 import { recordUnrotated } from "./unrotated-keys.ts";

@@ -2,8 +2,8 @@ import { command } from "../../../cli/command.ts";
 import { parseDuration } from "../../../cli/duration.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { freshSelf } from "../recovery/fresh-self.ts";
 import type { ShownTokenReply } from "./contract.ts";
+import { freshSelf } from "./fresh-self.ts";
 
 export const tokenCommands = [
   command("cluster add", "Create a join token for one node, which then needs neither multicast nor approval")

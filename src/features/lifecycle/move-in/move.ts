@@ -13,7 +13,7 @@ import { type Call, shown } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
-import { rollingKinds } from "../upgrade/restart-turn.ts";
+import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
 import { type MoveRequest, moveRequest } from "./contract.ts";
 import { fenceOsd, handOver, mirrorOsd, refusal, returnOsd, shareStore, unfenceOsd } from "./folders.ts";
 import { findMovers, type Mover, monitorEndpoint, obstacleOf } from "./plan.ts";

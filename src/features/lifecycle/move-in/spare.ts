@@ -2,8 +2,8 @@ import { answersAt } from "../../../ceph/daemons/listens.ts";
 import { isMicrocephError, type MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { untilTurn } from "../upgrade/restart-turn.ts";
-import { rollingOf } from "../upgrade/rolling-restart.ts";
+import { untilTurn } from "../../cluster/restarts/restart-turn.ts";
+import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
 

@@ -4,8 +4,8 @@ import { borderedTable } from "../../../cli/render/table.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { recoverFromRollback } from "../host-rollback/recover-command.ts";
+import { freshSelf } from "../members/fresh-self.ts";
 import type { RebuildPlan, RebuildReply, RecoveryPlan, RecoveryReply } from "./contract.ts";
-import { freshSelf } from "./fresh-self.ts";
 
 interface RecoverOptions {
   readonly lost: readonly string[];

@@ -4,9 +4,9 @@ import { newerKind } from "../../../ceph/plan/key-renewal.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import { chosenOlderKeys } from "../../cluster/config/older-keys.ts";
+import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
 import { info } from "../../monitoring/status/condition.ts";
 import { keyConditions } from "./key-conditions.ts";
-import { publishedPrograms } from "./member-programs.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
 import { tooOldConditions, versionConditions } from "./version-conditions.ts";
 

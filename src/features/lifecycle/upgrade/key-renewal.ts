@@ -30,9 +30,9 @@ import {
   describeUse,
 } from "../../cluster/config/connected-clients.ts";
 import { chosenOlderKeys } from "../../cluster/config/older-keys.ts";
+import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
 import type { UpgradeReply, upgradeRequest } from "./contract.ts";
-import { rollingOf } from "./rolling-restart.ts";
 
 const callMs = 30_000;
 const ticketsMs = 60_000;

@@ -12,12 +12,12 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { finishOn } from "../../../node/member-job.ts";
 import { type PlacedKey, placedKeys } from "../../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
+import { rollingKinds, untilTurn } from "../../cluster/restarts/restart-turn.ts";
+import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
 import { recordUnrotated, unrotatedFor } from "../members/unrotated-keys.ts";
 import { type RotationReply, rotationRequest } from "./contract.ts";
 import { liveKeyResult } from "./live-osd-key.ts";
-import { rollingKinds, untilTurn } from "./restart-turn.ts";
-import { rollingOf } from "./rolling-restart.ts";
 
 const callMs = 30_000;
 const osdKeyMs = 600_000;

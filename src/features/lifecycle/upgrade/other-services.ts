@@ -3,7 +3,7 @@ import type { KindRegistry } from "../../../control/services/registry.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { finishOn } from "../../../node/member-job.ts";
-import type { MemberInstallation } from "./member-programs.ts";
+import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 
 const restartTimeoutMs = 120_000;
 

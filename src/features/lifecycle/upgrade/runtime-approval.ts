@@ -2,7 +2,7 @@ import { shortVersion } from "../../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { majorOf } from "../../../version/runtime-choice.ts";
-import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
+import { type MemberInstallation, programsOfMembers } from "../../cluster/restarts/member-programs.ts";
 import { approvedReleaseSetting } from "./runtime-switch.ts";
 
 const switchTimeoutMs = 120_000;

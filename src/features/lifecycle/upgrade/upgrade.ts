@@ -22,6 +22,12 @@ import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/clu
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { type MemberInstallation, programsOfMembers } from "../../cluster/restarts/member-programs.ts";
+import { severalRanks } from "../../cluster/restarts/metadata-ranks.ts";
+import { restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
+import { rollingKinds, untilTurn } from "../../cluster/restarts/restart-turn.ts";
+import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
+import { serviceVersions } from "../../cluster/restarts/service-map.ts";
 import {
   type InstalledPrograms,
   ownPrograms,
@@ -31,14 +37,8 @@ import {
   upgradeRequest,
 } from "./contract.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
-import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
-import { severalRanks } from "./metadata-ranks.ts";
 import { outdatedOtherServices, restartOtherServices } from "./other-services.ts";
-import { restartObstacle } from "./restart-obstacle.ts";
-import { rollingKinds, untilTurn } from "./restart-turn.ts";
-import { rollingOf } from "./rolling-restart.ts";
 import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
-import { serviceVersions } from "./service-map.ts";
 
 const callTimeoutMs = 30_000;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { givesWay } from "../../../../../src/features/lifecycle/upgrade/restart-turn.ts";
+import { givesWay } from "../../../../../src/features/cluster/restarts/restart-turn.ts";
 
 const waits = "other daemons are being restarted first";
 const own = { id: "b", createdAt: "2026-05-04T10:00:01.000Z" };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { restartObstacle } from "../../../../../src/features/lifecycle/upgrade/restart-obstacle.ts";
+import { restartObstacle } from "../../../../../src/features/cluster/restarts/restart-obstacle.ts";
 import { placementOf, settled, snapshotOf } from "../../../../support/placement.ts";
 
 it("objects only to the restart of an OSD that a clean pool cannot spare", async () => {

@@ -7,7 +7,7 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { inMaintenance, maintenanceNote } from "../../../node/member/maintained-osds.ts";
 import { finishOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { judgeStop } from "../../cluster/maintenance/spare-osds.ts";
+import { judgeStop } from "../maintenance/spare-osds.ts";
 
 const callMs = 30_000;
 /** Milliseconds that one daemon has to come back. An OSD has no limit: its own job fails if it cannot start. */

@@ -2,8 +2,8 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
-import { type InstalledPrograms, installedPrograms } from "./contract.ts";
-import type { MemberPrograms } from "./version-conditions.ts";
+import { type InstalledPrograms, installedPrograms } from "../../lifecycle/upgrade/contract.ts";
+import type { MemberPrograms } from "../../lifecycle/upgrade/version-conditions.ts";
 
 const requestTimeoutMs = 10_000;
 
