@@ -28,6 +28,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/admin/page-server/": "it lists the routes that the web page may call",
   "web/": "the web page is a client of every feature",
   "features/lifecycle/upgrade/contract.ts": "the released routes list the services that can be restarted",
+  "features/cluster/restarts/installed-programs.ts": "the released reply has a field for each gateway",
   "process/programs.ts": "the AppArmor profile is generated from this list of binaries",
 };
 

@@ -9,8 +9,8 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { restartInTurn } from "../../lifecycle/upgrade/upgrade.ts";
 import { warning } from "../../monitoring/status/condition.ts";
+import { restartInTurn } from "../restarts/restart-in-turn.ts";
 import { rollingKinds, untilTurn } from "../restarts/restart-turn.ts";
 import { type EncryptionReply, encryptionRequest } from "./contract.ts";
 

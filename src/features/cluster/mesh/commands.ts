@@ -6,9 +6,8 @@ import type { Table } from "../../../cli/render/table.ts";
 import { line } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { hostPort } from "../../../ids/host-port.ts";
-import type { Settings } from "../../monitoring/status/contract.ts";
 import { admissionText } from "./admission-text.ts";
-import type { FingerprintReport, NamedNodes, StaticPeerReply } from "./contract.ts";
+import type { FingerprintReport, NamedNodes, Settings, StaticPeerReply } from "./contract.ts";
 import { meshStatusText } from "./status-text.ts";
 
 export const commands: CliCommand[] = [

@@ -44,6 +44,19 @@ const staticPeerRequest = z.strictObject({
   address: z.string().min(2).max(80).describe("ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT"),
 });
 
+export const settings = z.record(z.string(), z.string());
+export type Settings = Shape<typeof settings>;
+export const setting = z.object({ key: z.string(), value: z.string() });
+export type Setting = Shape<typeof setting>;
+const settingParams = z.strictObject({
+  key: z
+    .string()
+    .regex(
+      /^[a-z][a-z0-9_.-]{0,127}$/,
+      "use only lowercase letters, digits, '.', '_' and '-', for example grace.service",
+    ),
+});
+
 export const meshEndpoints = {
   mesh: {
     summary:
@@ -97,5 +110,25 @@ export const meshEndpoints = {
     summary: "Abandon this node's unfinished attempt to join a cluster",
     body: z.strictObject({}),
     reply: selfStatus,
+  },
+  settings: {
+    summary: "All settings of the cluster",
+    reply: settings,
+  },
+  setting: {
+    summary: "One setting",
+    params: settingParams,
+    reply: setting,
+  },
+  setSetting: {
+    summary: "Change a setting",
+    params: settingParams,
+    body: z.strictObject({ value: z.string().max(4096) }),
+    reply: setting,
+  },
+  resetSetting: {
+    summary: "Reset a setting to its default",
+    params: settingParams,
+    reply: settings,
   },
 } as const satisfies Record<string, Endpoint>;

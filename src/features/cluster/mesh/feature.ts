@@ -2,6 +2,10 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { admissionOf } from "../../../node/member/cluster-report.ts";
+import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
+import { checkFormatSetting, formatSetting } from "../../../node/member/format-plan.ts";
+import { checkSetting } from "../../../node/member/losses.ts";
+import { formatOf } from "../../../node/member/member-format.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import { openWindow } from "../../../node/node-reset.ts";
 import { candidate, inSight } from "../../../node/nodes-in-sight.ts";
@@ -13,7 +17,7 @@ import { settingsConditions } from "./settings-conditions.ts";
 
 const dayMs = 86_400_000;
 
-/** Who is there, who may join, and where other nodes are. */
+/** Discovery, admission and the cluster's settings. */
 export const feature: Feature<typeof meshEndpoints> = {
   endpoints: meshEndpoints,
   conditions: ({ settings }, { conflicts }) => [
@@ -60,6 +64,27 @@ export const feature: Feature<typeof meshEndpoints> = {
       }
       daemon.membership.refreshStaticPeers();
       return daemon.staticPeers.list();
+    },
+    settings: (_, { cluster }) => settingsOf(cluster),
+    setting: ({ key }, { cluster }) => {
+      const value = settingsOf(cluster)[key];
+      if (value === undefined)
+        throw new MicrocephError("NOT_FOUND", `the setting ${key} is not set`, {
+          hint: "Run `microceph mesh setting list` to see the settings that are set.",
+        });
+      return { key, value };
+    },
+    setSetting: async ({ key, value }, { cluster, signal }) => {
+      checkSetting(key, value);
+      if (key === formatSetting) checkFormatSetting(value, formatOf(cluster));
+      if (key === votersSetting) await limitVoters(cluster, value, signal);
+      else cluster.document.setSetting(key, value);
+      return { key, value };
+    },
+    resetSetting: async ({ key }, { cluster, signal }) => {
+      if (key === votersSetting) await limitVoters(cluster, null, signal);
+      else cluster.document.setSetting(key, null);
+      return settingsOf(cluster);
     },
     fingerprint: (_, { daemon }) => {
       const status = daemon.membership.status();

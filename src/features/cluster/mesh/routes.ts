@@ -13,4 +13,8 @@ export const routes: Routes<typeof meshEndpoints> = {
   fingerprint: { method: "GET", path: "/1.0/mesh/fingerprint" },
   join: { method: "POST", path: "/1.0/mesh/join" },
   release: { method: "POST", path: "/1.0/mesh/release" },
+  settings: { method: "GET", path: "/1.0/settings" },
+  setting: { method: "GET", path: "/1.0/settings/{key}" },
+  setSetting: { method: "PUT", path: "/1.0/settings/{key}", deadline: "ceph" },
+  resetSetting: { method: "DELETE", path: "/1.0/settings/{key}", deadline: "ceph" },
 };

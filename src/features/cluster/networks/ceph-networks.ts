@@ -11,7 +11,7 @@ import { networksOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers, ReadsJournal } from "../../../node/member/member-roles.ts";
-import { restartInTurn } from "../../lifecycle/upgrade/upgrade.ts";
+import { restartInTurn } from "../restarts/restart-in-turn.ts";
 import { rollingKinds } from "../restarts/restart-turn.ts";
 import { type NetworksReply, type NetworksShown, networksChange } from "./contract.ts";
 import { areMonitorsStranded, planMonitorMove } from "./monitor-move.ts";

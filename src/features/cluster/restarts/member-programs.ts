@@ -2,10 +2,16 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
-import { type InstalledPrograms, installedPrograms } from "../../lifecycle/upgrade/contract.ts";
-import type { MemberPrograms } from "../../lifecycle/upgrade/version-conditions.ts";
+import { type InstalledPrograms, installedPrograms } from "./installed-programs.ts";
 
 const requestTimeoutMs = 10_000;
+
+/** What one member has installed; empty where it has not said so. */
+export interface MemberPrograms {
+  readonly name: string;
+  readonly ceph: string;
+  readonly etcd: string;
+}
 
 export interface MemberInstallation {
   readonly name: string;

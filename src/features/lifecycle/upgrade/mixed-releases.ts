@@ -1,8 +1,8 @@
 import type { Condition } from "../../../api/contract/health.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { longestLeap, majorOf } from "../../../version/runtime-choice.ts";
+import type { MemberPrograms } from "../../cluster/restarts/member-programs.ts";
 import { warning } from "../../monitoring/status/condition.ts";
-import type { MemberPrograms } from "./version-conditions.ts";
 
 /** Warn if members start their daemons from different Ceph releases, which Ceph supports only during an upgrade. */
 export function mixedReleaseConditions(members: readonly MemberPrograms[]): Condition[] {

@@ -1,4 +1,6 @@
-import type { StatusReport } from "../../monitoring/status/contract.ts";
+import type { ApiClient } from "../../../api/client.ts";
+
+type StatusReport = Awaited<ReturnType<ApiClient["status"]>>;
 
 /** Ceph's warnings that say that data is not whole, or that something has stopped serving. */
 const serious: ReadonlySet<string> = new Set([

@@ -1,14 +1,8 @@
 import type { Condition } from "../../../api/contract/health.ts";
 import { knowsNewerKeys, newerKeyVersions } from "../../../ceph/plan/rolling.ts";
 import { gatewayFault, supportProblem, untestedNote } from "../../../version/program-support.ts";
+import type { MemberPrograms } from "../../cluster/restarts/member-programs.ts";
 import { info, warning } from "../../monitoring/status/condition.ts";
-
-/** What one member has installed; empty where it has not said so. */
-export interface MemberPrograms {
-  readonly name: string;
-  readonly ceph: string;
-  readonly etcd: string;
-}
 
 /** Reports installed versions that are past their support, are known to lose data, or are untested. */
 export function versionConditions(members: readonly MemberPrograms[], nowMs: number): Condition[] {

@@ -71,19 +71,6 @@ const statusReport = meshStatus.extend({
 });
 export type StatusReport = Shape<typeof statusReport>;
 
-export const settings = z.record(z.string(), z.string());
-export type Settings = Shape<typeof settings>;
-export const setting = z.object({ key: z.string(), value: z.string() });
-export type Setting = Shape<typeof setting>;
-const settingParams = z.strictObject({
-  key: z
-    .string()
-    .regex(
-      /^[a-z][a-z0-9_.-]{0,127}$/,
-      "use only lowercase letters, digits, '.', '_' and '-', for example grace.service",
-    ),
-});
-
 /** Total order of decisions: generation first, then revision. */
 const decisionNumber = z.object({ generation: z.int(), revision: z.int() });
 
@@ -121,26 +108,6 @@ export const statusEndpoints = {
   services: {
     summary: "Services and their nodes",
     reply: z.array(service),
-  },
-  settings: {
-    summary: "All settings of the cluster",
-    reply: settings,
-  },
-  setting: {
-    summary: "One setting",
-    params: settingParams,
-    reply: setting,
-  },
-  setSetting: {
-    summary: "Change a setting",
-    params: settingParams,
-    body: z.strictObject({ value: z.string().max(4096) }),
-    reply: setting,
-  },
-  resetSetting: {
-    summary: "Reset a setting to its default",
-    params: settingParams,
-    reply: settings,
   },
   journal: {
     summary: "The entries of the decision journal that this node has stored, newest last",

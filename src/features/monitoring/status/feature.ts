@@ -1,12 +1,7 @@
 import { deferredText, isDeferred } from "../../../control/monitors/origin.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { peerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { configuredDisks } from "../../../node/member/cluster-report.ts";
-import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
-import { checkFormatSetting, formatSetting } from "../../../node/member/format-plan.ts";
-import { checkSetting } from "../../../node/member/losses.ts";
-import { formatOf } from "../../../node/member/member-format.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { meshStatusOf, waitingFor } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
@@ -23,7 +18,7 @@ import { statusEndpoints } from "./contract.ts";
 /** The time between two checks while a request waits for the node to become ready. An event ends the wait sooner. */
 const readyPollMs = 100;
 
-/** The cluster's status, its settings and its journal. */
+/** The cluster's status and its journal. */
 export const feature: Feature<typeof statusEndpoints> = {
   endpoints: statusEndpoints,
   conditions: statusConditions,
@@ -68,27 +63,6 @@ export const feature: Feature<typeof statusEndpoints> = {
     },
     health: (_, { daemon }) => ({ conditions: daemon.conditions(meshStatusOf(daemon)) }),
     services: (_, { cluster, daemon }) => services(daemon, cluster),
-    settings: (_, { cluster }) => settingsOf(cluster),
-    setting: ({ key }, { cluster }) => {
-      const value = settingsOf(cluster)[key];
-      if (value === undefined)
-        throw new MicrocephError("NOT_FOUND", `the setting ${key} is not set`, {
-          hint: "Run `microceph mesh setting list` to see the settings that are set.",
-        });
-      return { key, value };
-    },
-    setSetting: async ({ key, value }, { cluster, signal }) => {
-      checkSetting(key, value);
-      if (key === formatSetting) checkFormatSetting(value, formatOf(cluster));
-      if (key === votersSetting) await limitVoters(cluster, value, signal);
-      else cluster.document.setSetting(key, value);
-      return { key, value };
-    },
-    resetSetting: async ({ key }, { cluster, signal }) => {
-      if (key === votersSetting) await limitVoters(cluster, null, signal);
-      else cluster.document.setSetting(key, null);
-      return settingsOf(cluster);
-    },
     journal: ({ limit }, { cluster }) =>
       cluster.journal
         .entries()

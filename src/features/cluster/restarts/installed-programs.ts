@@ -1,0 +1,39 @@
+import { z } from "zod";
+import { type Shape, text } from "../../../api/contract/shape.ts";
+
+const ownProgram = z
+  .object({
+    installed: text,
+    replaced: z
+      .boolean()
+      .describe(
+        "true if the gateway was started before its package was upgraded, and so still runs the previous version",
+      ),
+  })
+  .nullable()
+  .default(null);
+/** The programs of the services that Ceph's maps do not list, by type; null if the service does not run on the node. */
+export const ownPrograms = z.object({ nfs: ownProgram, smb: ownProgram });
+
+/** The versions that are installed on a node. Its running daemons may be older. */
+export const installedPrograms = z.object({
+  /** The first line of `ceph-mon --version`; empty if Ceph is not installed. */
+  ceph: text,
+  pending_ceph: text
+    .default("")
+    .describe(
+      "version of a newer Ceph release that is installed but is not used until `cluster upgrade run`; empty if there is none",
+    ),
+  outdated_units: z
+    .array(z.string())
+    .default([])
+    .describe("running daemons, such as `osd.3`, whose binaries are from an earlier package"),
+  etcd: z.string(),
+  product: z.string(),
+  ...ownPrograms.shape,
+  missing_packages: z
+    .array(z.string())
+    .default([])
+    .describe("Debian packages that optional services need and that are not installed"),
+});
+export type InstalledPrograms = Shape<typeof installedPrograms>;

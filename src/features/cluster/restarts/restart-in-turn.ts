@@ -1,0 +1,93 @@
+import { z } from "zod";
+import { planRolling, type RollingFacts, refusedLeap, shortVersion } from "../../../ceph/plan/rolling.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Json } from "../../../ids/json.ts";
+import type { MemberWork } from "../../../node/define-job.ts";
+import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
+import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
+import { severalRanks } from "./metadata-ranks.ts";
+import { restartObstacle } from "./restart-obstacle.ts";
+import { untilTurn } from "./restart-turn.ts";
+import { rollingOf } from "./rolling-restart.ts";
+
+const callTimeoutMs = 30_000;
+
+const memorySchema = z.object({
+  steps: z.array(z.object({ type: z.string(), id: z.string(), host: z.string() })),
+  done: z.array(z.string()),
+  warnings: z.array(z.string()),
+});
+
+const adviceWithoutForce =
+  "To accept the interruption and restart the daemons, run `microceph cluster upgrade run --all --force`. That command also upgrades Ceph if a newer release is installed";
+
+interface InTurn {
+  /** The types of the daemons to restart; null means all. */
+  readonly types: readonly string[] | null;
+  /** Also restart the daemons that already run the installed version. */
+  readonly all: boolean;
+  /** Absent if the command has no --force. */
+  readonly force?: boolean;
+  /** Whether a Ceph release that waits for approval counts as installed. Only `cluster upgrade run` sets it. */
+  readonly withPending?: boolean;
+  /** Runs after the checks have passed and before the first restart. It may run again after a crash. */
+  readonly prepare?: (facts: DaemonVersions) => Promise<void>;
+}
+
+/**
+ * Restarts daemons one at a time, each only while all data is complete and available without it. After an interruption
+ * it continues with the remaining daemons. Throws UPGRADE_BLOCKED.
+ */
+export async function restartInTurn(
+  request: InTurn,
+  tools: MemberWork,
+): Promise<{ restarted: string[]; warnings: string[] }> {
+  const { types, all, force = false, withPending = false, prepare } = request;
+  const cluster = runtimeOf(tools.daemon);
+  let memory = memorySchema.safeParse(tools.memory).data;
+  await untilTurn(tools);
+  if (memory === undefined) {
+    const facts = await readDaemonVersions(cluster, tools.signal, withPending);
+    const wanted = planRolling(facts, all).filter(({ type }) => types === null || types.includes(type));
+    const refused = await versionObstacle(cluster, facts, wanted, tools.signal);
+    if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+    const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
+    const advice = request.force === undefined ? adviceWithoutForce : undefined;
+    const { placement } = cluster.deps.cephNode;
+    const interruption = force ? null : await restartObstacle(placement, wanted, call, advice);
+    if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
+    await prepare?.(facts);
+    const steps = wanted.map(({ type, id, host }) => ({ type, id, host }));
+    memory = { steps, done: [], warnings: [] };
+    tools.remember(memory as unknown as Json);
+  }
+  const { steps, done, warnings } = memory;
+  const work = rollingOf(tools, force, warnings);
+  for (const [index, step] of steps.entries()) {
+    const name = `${step.type}.${step.id}`;
+    if (done.includes(name)) continue;
+    const percent = Math.floor((100 * index) / (steps.length + 1));
+    await work.restart(percent, step);
+    done.push(name);
+    tools.remember({ steps, done, warnings } as unknown as Json);
+  }
+  if (steps.length > 0) await work.calm(99, "finishing");
+  return { restarted: done, warnings };
+}
+
+/** Why these daemons cannot switch to the installed version; null if they can. */
+export async function versionObstacle(
+  cluster: RunsCephCommands,
+  facts: RollingFacts,
+  steps: ReturnType<typeof planRolling>,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const leap = refusedLeap(facts);
+  if (leap !== null) return leap;
+  const release = (version: string): string | undefined => shortVersion(version).split(".")[0];
+  const isNewer = steps.some(
+    ({ type, running, installed }) => type === "mds" && release(running) !== release(installed),
+  );
+  return isNewer ? severalRanks(commandsOf(cluster), { deadlineMs: callTimeoutMs, signal }) : null;
+}
