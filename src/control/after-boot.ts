@@ -1,4 +1,4 @@
-import { useBootTimers } from "../ceph/daemons/build-pace.ts";
+import { useBootTimers } from "../ceph/daemons/build-timers.ts";
 import { unitName } from "../ceph/daemons/deps.ts";
 import { mgrPid, putMgrBehind } from "../ceph/daemons/mgr.ts";
 import type { UnitStatus } from "../ceph/runner/runner.ts";

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
+import { isRefusal, isUnanswered } from "../ceph/command/arguments.ts";
 import { ciphersOf, keyHolders, readCiphers } from "../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
 import { parseAnswer } from "../ceph/command/schemas.ts";
-import { isRefusal, isUnanswered } from "../ceph/command/words.ts";
 import { cephKeyKind, isCephKey, makeCephKey, renderKeyring } from "../ceph/config/keyring.ts";
 import { daemonReadable } from "../ceph/daemons/accounts.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";

@@ -7,7 +7,7 @@ import {
 } from "../ceph/config/keyring.ts";
 import { monitorAddresses } from "../ceph/config/monitor-address.ts";
 import { defaultEncryption, type EncryptionMode } from "../ceph/config/network-encryption.ts";
-import { useBuildTimers, useBuildTimersOnceUp } from "../ceph/daemons/build-pace.ts";
+import { useBuildTimers, useBuildTimersOnceUp } from "../ceph/daemons/build-timers.ts";
 import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
 import { keptKey } from "../ceph/daemons/keyed-daemon.ts";

@@ -17,7 +17,7 @@ import type { OsdId } from "../ids/ids.ts";
 import { policyDelayMs } from "../process/policy-delays.ts";
 import { healthOf, silentHealth, withMonitorDown } from "./ceph-health.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
-import { placesOf } from "./pool-places.ts";
+import { placesOf } from "./pg-limit.ts";
 
 export interface CephLook {
   /** What events follow from. */

@@ -2,8 +2,8 @@ import type { Logger } from "pino";
 import type { AvailableDisk } from "../api/contract/disks.ts";
 import type { Condition } from "../api/contract/health.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
-import { CephAhead } from "../ceph/command/ceph-ahead.ts";
 import { startCephAhead } from "../ceph/command/ceph-runner.ts";
+import { CephAhead } from "../ceph/command/prestarted-ceph.ts";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
 import { followDisks } from "../ceph/daemons/osd-control.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
@@ -38,12 +38,12 @@ import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
 import { openPorts } from "./open-ports.ts";
-import { type Opening, open } from "./opening.ts";
 import { recentOwnInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
+import { type Opening, open } from "./startup-steps.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
 /** How long a prestarted `ceph` process waits to be used. It takes 15 MB of memory. */

@@ -10,7 +10,7 @@ import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import { firstMonitorEntry } from "./member/genesis.ts";
 import type { Decisions } from "./member/member-context.ts";
-import type { Upkeep } from "./member/upkeep-task.ts";
+import type { Upkeep } from "./member/reconciler.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";

@@ -1,9 +1,9 @@
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { interfaceProblem } from "./chosen-interfaces.ts";
+import { lobbyPending } from "./discovered-nodes.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
 import type { NodeContext } from "./node-context.ts";
-import { lobbyPending } from "./nodes-in-sight.ts";
 
 /** What a node waits for. A fresh node cannot see other nodes through a wrong `--interface`, so that comes first. */
 export function waitingFor(

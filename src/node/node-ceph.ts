@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import type { CephAhead } from "../ceph/command/ceph-ahead.ts";
 import { CephClient } from "../ceph/command/ceph-client.ts";
+import type { CephAhead } from "../ceph/command/prestarted-ceph.ts";
 import { cephPaths, checkSocketPaths } from "../ceph/config/ceph-paths.ts";
 import { diskOwners } from "../ceph/daemons/osd-make.ts";
 import { DeviceGuard } from "../ceph/disks/device-guard.ts";

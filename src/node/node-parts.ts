@@ -23,7 +23,7 @@ import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import { makeDuplicateGuard } from "./duplicates/make-guard.ts";
 import { EventLog } from "./events/event-log.ts";
 import { HealthWatch } from "./events/health-watch.ts";
-import { PeersInSight } from "./events/sight-events.ts";
+import { PeersInSight } from "./events/peer-events.ts";
 import type { AnyFeature } from "./feature.ts";
 import { bootId, firstStart } from "./first-start.ts";
 import { type JobRunner, Jobs } from "./jobs.ts";

@@ -1,5 +1,5 @@
 import type { Refusal } from "../api/contract/shape.ts";
-import { isUnanswered } from "../ceph/command/words.ts";
+import { isUnanswered } from "../ceph/command/arguments.ts";
 import { isMicrocephError, type MicrocephError } from "../errors/microceph-error.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { AnyFeature } from "./feature.ts";
-import type { Upkeep } from "./member/upkeep-task.ts";
+import type { Upkeep } from "./member/reconciler.ts";
 import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 
 /** The residents of all features. */

@@ -1,6 +1,6 @@
 import { readdir, readlink, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { unitNames } from "../ceph/runner/unit-folder.ts";
+import { unitNames } from "../ceph/runner/unit-directory.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
 import { activeRuntime, packagedRuntime, runtimesDirectory } from "../process/runtime.ts";
 

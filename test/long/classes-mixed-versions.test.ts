@@ -1,7 +1,7 @@
 // Erasure coding and classes on three hosts with two disks each. Only n1 runs this version; the others run the released one.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { parseOutput } from "../../src/ceph/command/arguments.ts";
 import type { CephCommands } from "../../src/ceph/command/commands.ts";
-import { parseOutput } from "../../src/ceph/command/words.ts";
 import { restoreFileSystems } from "../../src/control/monitors/file-systems.ts";
 import type { Connection } from "../../src/features/access/connect/contract.ts";
 import type { FileSystemRow } from "../../src/features/storage/file-systems/contract.ts";

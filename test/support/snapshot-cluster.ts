@@ -1,4 +1,4 @@
-import { refusedError } from "../../src/ceph/command/words.ts";
+import { refusedError } from "../../src/ceph/command/arguments.ts";
 import { share } from "../../src/features/access/shares/share-schema.ts";
 import { setPolicy } from "../../src/features/protection/snapshots/policies.ts";
 import { Scheduler } from "../../src/features/protection/snapshots/scheduler.ts";

@@ -40,7 +40,7 @@ const judgedBy: Readonly<Record<string, string>> = {
   "features/storage/disks/new-disk-class.ts": "features/storage/disks/joining-disks.ts",
   "features/storage/disks/osd-removal.ts": "features/storage/disks/disk-removal.ts",
   "features/lifecycle/members/departures.ts": "features/lifecycle/members/member-removal.ts",
-  "features/storage/failure-domain/executors.ts": "node/member/holder-context.ts",
+  "features/storage/failure-domain/executors.ts": "node/member/leader-context.ts",
 };
 
 const exempt: Readonly<Record<string, string>> = {

@@ -2,9 +2,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import type { CephAhead } from "./ceph-ahead.ts";
+import { checkWords, parseOutput, quoteWords, type Refusal, refusalIn, refusedError } from "./arguments.ts";
 import { CephProcess, type WaitEnd } from "./ceph-process.ts";
-import { checkWords, parseOutput, quoteWords, type Refusal, refusalIn, refusedError } from "./words.ts";
+import type { CephAhead } from "./prestarted-ceph.ts";
 
 export interface CephChildOptions {
   /** Program and arguments of a `ceph` that reads commands from its standard input and answers in JSON. */

@@ -7,6 +7,7 @@ import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { isCephKey, osdCapabilities } from "../config/keyring.ts";
 import { askAdminSocket } from "./admin-socket.ts";
+import { isRefusal } from "./arguments.ts";
 import { type CephClientDeps, type CephClientOptions, CephRunner, processDeadlineMs } from "./ceph-runner.ts";
 import type {
   CallOptions,
@@ -58,7 +59,6 @@ import {
   quorumStatusSchema,
   statusSchema,
 } from "./status-schemas.ts";
-import { isRefusal } from "./words.ts";
 
 /** How the client reaches Ceph. */
 type CommandRunner = Pick<CephRunner, keyof CephRunner>;

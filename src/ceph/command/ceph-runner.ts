@@ -5,11 +5,11 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { Json } from "../../ids/json.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import type { CephAhead } from "./ceph-ahead.ts";
+import { checkWords, needsOwnProcess, parseOutput, refusalIn, refusedError } from "./arguments.ts";
 import { CephChild, mostBytes } from "./ceph-child.ts";
 import type { CallOptions } from "./commands.ts";
+import type { CephAhead } from "./prestarted-ceph.ts";
 import { UrgentChild } from "./urgent-child.ts";
-import { checkWords, needsOwnProcess, parseOutput, refusalIn, refusedError } from "./words.ts";
 
 export interface CephClientOptions {
   readonly paths: CephPaths;

@@ -1,6 +1,6 @@
 import type { Json } from "../../ids/json.ts";
+import { isRefusal } from "./arguments.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { isRefusal } from "./words.ts";
 
 const flag = "--yes-i-really-mean-it";
 

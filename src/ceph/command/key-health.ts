@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { clientKeyCheck, type HealthMute, type MuteChange } from "../plan/key-mutes.ts";
+import { tolerate } from "./arguments.ts";
 import { olderKeyHolders } from "./ciphers.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
 import { parseAnswer } from "./schemas.ts";
-import { tolerate } from "./words.ts";
 
 /** Matches Ceph's health checks about keys and tickets of the older type. */
 export const olderKeyChecks = /^AUTH_INSECURE_(?:.*KEY_TYPE|KEYS_ALLOWED|KEYS_CREATABLE|SERVICE_TICKETS)$/;

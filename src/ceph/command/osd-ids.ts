@@ -1,5 +1,5 @@
 import { type OsdId, osdId } from "../../ids/ids.ts";
-import { isRefusal } from "./words.ts";
+import { isRefusal } from "./arguments.ts";
 
 /** What choosing an id needs of Ceph. */
 export interface OsdRegistry {

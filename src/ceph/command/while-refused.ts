@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { isRefusal } from "./words.ts";
+import { isRefusal } from "./arguments.ts";
 
 /** What a manager refuses with that has just been told of a module: it does not know the module's commands yet. */
 const unloaded = ["EINVAL", "ENOTSUP", "EOPNOTSUPP", "ETIMEDOUT", "EIO"];

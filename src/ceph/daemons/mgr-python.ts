@@ -4,7 +4,7 @@ import type { Handle } from "../../ids/ids.ts";
 import { pythonFinds } from "../../process/program-environment.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { DaemonDeps } from "./deps.ts";
-import { putOwnFile } from "./own-file.ts";
+import { putOwnFile } from "./install-file.ts";
 
 /** Ours, by the names under which a manager looks for the system's; each says why it is there. */
 const modules = {

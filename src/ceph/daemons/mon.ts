@@ -12,7 +12,7 @@ import { parseMonStatus } from "../command/schemas.ts";
 import { type KeyringEntry, keyOf, monCapabilities, renderKeyring } from "../config/keyring.ts";
 import { addressVector, monitorAddresses, monitorAddressVector } from "../config/monitor-address.ts";
 import type { PlacedMonitor } from "../plan/moves.ts";
-import { callOthersAsUsual, callOthersOften } from "./build-pace.ts";
+import { callOthersAsUsual, callOthersOften } from "./build-timers.ts";
 import { type DaemonDeps, ensureCephFolders, startDaemon, unitName } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { cipherOptions } from "./key-kind.ts";

@@ -7,13 +7,13 @@ import { exists } from "../../files/exists.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { makeLuksKey } from "../disks/luks.ts";
 import type { UnitStatus } from "../runner/runner.ts";
-import { lastComplaint } from "./complaint.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
+import { lastComplaint } from "./last-error.ts";
 import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker } from "./osd.ts";
 import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
+import { movedParts } from "./osd-moved-parts.ts";
 import { readNotice, setNotice } from "./osd-notice.ts";
 import { encryptedDevices, osdParts } from "./osd-parts.ts";
-import { movedParts } from "./osd-places.ts";
 import { type OsdStartOptions, waitOsdStarted } from "./osd-start-wait.ts";
 
 /**

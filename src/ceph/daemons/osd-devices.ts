@@ -8,8 +8,8 @@ import { partitionPath, tellKernel } from "../disks/partitions.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { type EncryptedOsd, isUnlocked, unlock } from "./osd-encryption.ts";
 import { learnHeaders } from "./osd-headers.ts";
+import { followParts, movedParts, relink } from "./osd-moved-parts.ts";
 import { encryptedDevices, type OsdAux, osdParts } from "./osd-parts.ts";
-import { followParts, movedParts, relink } from "./osd-places.ts";
 
 /**
  * Make the devices of an OSD be there as they were when it was made, whatever they are called since a boot: loop

@@ -7,7 +7,7 @@ import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { StoreFiles } from "../runner/runner.ts";
-import { slowDown, useBuildTimers } from "./build-pace.ts";
+import { slowDown, useBuildTimers } from "./build-timers.ts";
 import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts";
 import { deviceRecordsFile } from "./osd-device-records.ts";
 import { bringDevices } from "./osd-devices.ts";

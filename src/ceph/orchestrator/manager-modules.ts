@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 import type { Handle } from "../../ids/ids.ts";
 import { activeRuntime, systemRuntime } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { putOwnFile } from "../daemons/own-file.ts";
+import { putOwnFile } from "../daemons/install-file.ts";
 
 /** The directory of Ceph's own manager modules in the active runtime. */
 export function cephsModules(): string {

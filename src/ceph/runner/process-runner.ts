@@ -9,7 +9,7 @@ import { writableDirectories } from "./account.ts";
 import { isAlive, type ProcessRecord } from "./processes.ts";
 import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "./runner.ts";
 import { type StartSupervisor, startDetached } from "./start-supervisor.ts";
-import { defaultStopSeconds, specHash, UnitFolder, unitNames } from "./unit-folder.ts";
+import { defaultStopSeconds, specHash, UnitFolder, unitNames } from "./unit-directory.ts";
 
 export interface ProcessRunnerOptions {
   /** Folder of all units, `<state>/supervisors`. */

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { isAlive } from "./processes.ts";
-import { UnitFolder, unitNames } from "./unit-folder.ts";
+import { UnitFolder, unitNames } from "./unit-directory.ts";
 
 /** A unit whose program runs as root although its spec names another user. */
 export interface RootUnit {

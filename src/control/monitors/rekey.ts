@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { isRefusal, isUnanswered } from "../../ceph/command/words.ts";
+import { isRefusal, isUnanswered } from "../../ceph/command/arguments.ts";
 import { adminCapabilities, keyOf, monCapabilities, renderKeyring } from "../../ceph/config/keyring.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { storeFsid } from "../../ceph/daemons/mon.ts";

@@ -1,5 +1,5 @@
 import { mdsCapabilities, mgrCapabilities } from "../../ceph/config/keyring.ts";
-import { useBuildTimers } from "../../ceph/daemons/build-pace.ts";
+import { useBuildTimers } from "../../ceph/daemons/build-timers.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { startKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
 import { mgrPid } from "../../ceph/daemons/mgr.ts";

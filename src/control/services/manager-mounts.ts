@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { tolerate } from "../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { tolerate } from "../../ceph/command/words.ts";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { evict } from "./cephfs-sessions.ts";

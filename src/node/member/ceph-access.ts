@@ -3,7 +3,7 @@ import { lastRekey } from "../../control/monitors/rekey.ts";
 import { isRenumbering } from "../../control/monitors/renumber.ts";
 import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
-import type { Upkeep } from "./upkeep-task.ts";
+import type { Upkeep } from "./reconciler.ts";
 
 /** The last replacement of Ceph's keys that this node has followed. */
 const rekeyKey = "ceph/rekey";

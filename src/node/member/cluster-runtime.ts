@@ -16,7 +16,7 @@ import type { DocumentSync } from "../../state/document/document-sync.ts";
 import { AgentFence } from "../../state/journal/agent-fence.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 import type { JournalSync } from "../../state/journal/journal-sync.ts";
-import { CephPulse } from "../ceph-pulse.ts";
+import { CephPulse } from "../ceph-change-poller.ts";
 import { CephView } from "../ceph-view.ts";
 import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
@@ -28,7 +28,7 @@ import { forwardTo } from "./forward.ts";
 import { MemberLinks } from "./links.ts";
 import { LobbyExchange } from "./lobby-exchange.ts";
 import { Losses } from "./losses.ts";
-import { mapGatherer, offerMaps } from "./map-parcels.ts";
+import { mapGatherer, offerMaps } from "./map-transfer.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { enforceFormat } from "./member-format.ts";
 import { MemberKnowledge } from "./member-knowledge.ts";
@@ -44,7 +44,7 @@ import {
   renewalOf,
   survivorOf,
 } from "./member-parts.ts";
-import { MemberUpkeep } from "./member-upkeep.ts";
+import { MemberUpkeep } from "./member-reconcilers.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
 import { NewsPoll } from "./news-poll.ts";
 import type { QuorumView } from "./quorum-view.ts";

@@ -6,7 +6,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { resolveNode } from "../resolve-node.ts";
-import { askHolder } from "./ask-holder.ts";
+import { askHolder } from "./ask-leader.ts";
 import { requireSay } from "./expulsions.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";

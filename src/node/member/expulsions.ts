@@ -6,12 +6,12 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Draft, Entry } from "../../state/journal/types.ts";
-import { askHolder } from "./ask-holder.ts";
+import { askHolder } from "./ask-leader.ts";
 import { endAutomaticAdmission, withdrawInvitations } from "./invitations.ts";
-import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
+import { hasLivingFellow } from "./other-voter.ts";
 
 /** Kind of the decision that a member leaves whatever it requests itself. */
 export const expelKind = "member.expel";

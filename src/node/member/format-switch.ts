@@ -7,13 +7,13 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { formatInForce, formatKind } from "../../state/journal/format.ts";
 import { formats, newestFormat } from "../../version/formats.ts";
-import { askHolder } from "./ask-holder.ts";
+import { askHolder } from "./ask-leader.ts";
 import { formatLimit, formatSetting } from "./format-plan.ts";
 import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
-import type { Upkeep } from "./upkeep-task.ts";
+import type { Upkeep } from "./reconciler.ts";
 
 type Leader = KnowsMembers & HasClocks & Pick<MemberContext, "mesh">;
 

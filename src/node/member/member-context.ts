@@ -30,14 +30,14 @@ import type { CephView } from "../ceph-view.ts";
 import type { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { EventRelay } from "../events/event-relay.ts";
-import type { PeersInSight } from "../events/sight-events.ts";
+import type { PeersInSight } from "../events/peer-events.ts";
 import type { ProgramVersions } from "../program-versions.ts";
 import type { DaemonSettings } from "../settings.ts";
 import type { LobbyExchange } from "./lobby-exchange.ts";
 import type { Losses } from "./losses.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
 import type { QuorumView } from "./quorum-view.ts";
-import type { Upkeep } from "./upkeep-task.ts";
+import type { Upkeep } from "./reconciler.ts";
 
 export interface ClusterOptions {
   readonly identity: NodeIdentity;

@@ -2,7 +2,7 @@ import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../control/
 import { wholeMaps } from "../../control/monitors/renumber.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
-import type { Upkeep } from "./upkeep-task.ts";
+import type { Upkeep } from "./reconciler.ts";
 
 const monitorNamed = monitorBody.pick({ handle: true });
 

@@ -1,7 +1,7 @@
 import { newestMapEpochs } from "../../ceph/daemons/osd-epochs.ts";
 import type { RollbackFacts } from "../../state/document/cluster-document.ts";
 import type { MemberContext } from "./member-context.ts";
-import type { UpkeepTask } from "./upkeep-task.ts";
+import type { UpkeepTask } from "./reconciler.ts";
 
 const callTimeoutMs = 8_000;
 

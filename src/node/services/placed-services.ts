@@ -8,9 +8,9 @@ import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/membe
 import type { NodeContext } from "../node-context.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { runtimeOf } from "../runtime-of.ts";
-import type { FollowedService } from "./follow-service.ts";
 import { namesOf, specOf } from "./placed-report.ts";
 import { serviceEntry } from "./service-entries.ts";
+import type { FollowedService } from "./service-wait.ts";
 
 /** The placement fields of a service's desired state after a request. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE. */
 export function placementAfter(

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { defineJob } from "../define-job.ts";
 import { followCounted, followedCounted } from "./counted-services.ts";
-import { followedService, followService } from "./follow-service.ts";
+import { followedService, followService } from "./service-wait.ts";
 
 /** The job of `enable` and `disable`. */
 export const serviceJob = defineJob({

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { z } from "zod";
 import type { PlacementRequest } from "../../api/contract/services.ts";
-import type { Panel } from "../../ceph/plan/panels.ts";
+import type { Panel } from "../../ceph/plan/http-modules.ts";
 import type { Package, ServiceKind } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";

@@ -17,7 +17,7 @@ import { type Handle, handle, type PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { addressIn } from "../../../src/node/interface-facts.ts";
 import { Jobs, type JobTools } from "../../../src/node/jobs.ts";
-import { MemberUpkeep } from "../../../src/node/member/member-upkeep.ts";
+import { MemberUpkeep } from "../../../src/node/member/member-reconcilers.ts";
 import { AgentFence } from "../../../src/state/journal/agent-fence.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { LocalStore } from "../../../src/state/store/local-store.ts";

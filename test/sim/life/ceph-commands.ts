@@ -1,7 +1,7 @@
 // The commands that change a simulated Ceph, and the product's own client connected to it.
 import { randomBytes } from "node:crypto";
+import { refusedError } from "../../../src/ceph/command/arguments.ts";
 import { CephClient } from "../../../src/ceph/command/ceph-client.ts";
-import { refusedError } from "../../../src/ceph/command/words.ts";
 import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import { bucketWeight, withBucket, withItem, withoutItem } from "../../../src/ceph/placement/crush-edit.ts";
 import { replicatedSteps } from "../../../src/ceph/placement/crush-tree.ts";

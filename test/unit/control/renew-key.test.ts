@@ -1,8 +1,8 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { refusedError } from "../../../src/ceph/command/arguments.ts";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { refusedError } from "../../../src/ceph/command/words.ts";
 import { cephKeyKind, keyOf, makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import type { CephNode } from "../../../src/control/ceph-node.ts";
 import { keyMaker, renewKey } from "../../../src/control/renew-key.ts";

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import { ciphersOf } from "../../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { readEncryption } from "../../../ceph/command/network-encryption.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { cephKeyKind } from "../../../ceph/config/keyring.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";

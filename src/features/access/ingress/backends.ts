@@ -1,4 +1,4 @@
-import { panelPorts, panels } from "../../../ceph/plan/panels.ts";
+import { panelPorts, panels } from "../../../ceph/plan/http-modules.ts";
 import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { type PlacedDaemon, placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { isIPv6 } from "node:net";
 import { z } from "zod";
 import { configText, written } from "../../../ceph/config/config-text.ts";
-import type { Panel } from "../../../ceph/plan/panels.ts";
+import type { Panel } from "../../../ceph/plan/http-modules.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { defaultTlsPort } from "../s3/spec.ts";

@@ -6,7 +6,7 @@ import { assertPackages } from "../../../node/services/service-packages.ts";
 import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
-import { ingressUpkeep } from "./upkeep.ts";
+import { ingressUpkeep } from "./reconcilers.ts";
 
 /** The virtual IP in front of the gateways. */
 export const feature: Feature<typeof ingressEndpoints> = {

@@ -14,8 +14,8 @@ import {
   refuseExported,
   removeExport,
 } from "./nfs.ts";
+import { nfsUpkeep } from "./reconcilers.ts";
 import { exportEntry } from "./stored-exports.ts";
-import { nfsUpkeep } from "./upkeep.ts";
 
 /** The NFS gateways and their exports. */
 export const feature: Feature<typeof nfsEndpoints> = {

@@ -1,5 +1,5 @@
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import type { UpkeepTask } from "../../../node/member/reconciler.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
 import { ensureNfsPool } from "./pool.ts";

@@ -1,5 +1,5 @@
 import type { Shape } from "../../../api/contract/shape.ts";
-import { isUnanswered } from "../../../ceph/command/words.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import {
   type CertificatePair,
   givenPair,
@@ -11,9 +11,9 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import type { FollowedService } from "../../../node/services/follow-service.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
+import type { FollowedService } from "../../../node/services/service-wait.ts";
 import { createStorage } from "../../storage/pools/new-storage.ts";
 import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
 import { newClusterCertificate } from "./certificate-renewal.ts";

@@ -20,7 +20,7 @@ import { s3Kind } from "./kind.ts";
 import { radosgwAdminOf } from "./radosgw-admin.ts";
 import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
-import { reconcilePoolTags } from "./tag-upkeep.ts";
+import { reconcilePoolTags } from "./tag-reconciler.ts";
 
 /** The S3 gateways, their users and their buckets. */
 export const feature: Feature<typeof s3Endpoints> = {

@@ -1,7 +1,7 @@
 import { mountUsers } from "../../../ceph/command/cephfs-mount.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { nfsPool } from "../nfs/ganesha-config.ts";
 

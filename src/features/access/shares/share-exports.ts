@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
 import { exportEntry, exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { clientListsOf } from "./client-lists.ts";

@@ -9,11 +9,11 @@ import type {
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
-import type { FollowedService } from "../../../node/services/follow-service.ts";
 import { refuseUnawareMembers } from "../../../node/services/known-kinds.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
 import { assertInstalled, missingOn } from "../../../node/services/service-packages.ts";
+import type { FollowedService } from "../../../node/services/service-wait.ts";
 import type { EnableSmbRequest } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { refuseSnap } from "./samba.ts";

@@ -12,7 +12,7 @@ import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./con
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { writtenFilesIn } from "./locks.ts";
-import { smbUpkeep } from "./upkeep.ts";
+import { smbUpkeep } from "./reconcilers.ts";
 
 /** The SMB gateway, which serves the shares. */
 export const feature: Feature<typeof smbEndpoints> = {

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
+import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { configuredFor } from "../../../ceph/command/status-schemas.ts";
-import { isRefusal } from "../../../ceph/command/words.ts";
 import { optionsOfCephConf } from "../../../ceph/config/ceph-conf.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";

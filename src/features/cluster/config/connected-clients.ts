@@ -1,7 +1,7 @@
 import { networkInterfaces } from "node:os";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { type AskDaemon, monitorSessions, storageClients } from "../../../ceph/command/client-sessions.ts";
-import { isUnanswered } from "../../../ceph/command/words.ts";
 import { type KeyUser, keyUsers, shortList } from "../../../ceph/plan/key-users.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";

@@ -13,8 +13,8 @@ import {
 } from "./encryption.ts";
 import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
 import { narrowCapabilities } from "./narrow-capabilities.ts";
-import { reconcileOlderKeys } from "./older-key-upkeep.ts";
-import { followClientOptions, limitLogs, mendSettings } from "./upkeep.ts";
+import { reconcileOlderKeys } from "./older-key-reconciler.ts";
+import { followClientOptions, limitLogs, mendSettings } from "./reconcilers.ts";
 
 const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
   await checkConfig(cluster, request, signal);

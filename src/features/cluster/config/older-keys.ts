@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import { ciphersOf, olderKeyHolders } from "../../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { changeMute, olderKeyHealth } from "../../../ceph/command/key-health.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { cephKeyKind } from "../../../ceph/config/keyring.ts";
 import { planMutes } from "../../../ceph/plan/key-mutes.ts";
 import { newerKind, olderClients, olderKind } from "../../../ceph/plan/key-renewal.ts";

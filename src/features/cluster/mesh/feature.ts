@@ -1,5 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
+import { candidate, inSight } from "../../../node/discovered-nodes.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { admissionOf } from "../../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
@@ -8,7 +9,6 @@ import { checkSetting } from "../../../node/member/losses.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import { openWindow } from "../../../node/node-reset.ts";
-import { candidate, inSight } from "../../../node/nodes-in-sight.ts";
 import { parsePeer } from "../../../node/static-peers.ts";
 import { warning } from "../../monitoring/status/condition.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";

@@ -1,9 +1,9 @@
-import { panels } from "../../../ceph/plan/panels.ts";
+import { panels } from "../../../ceph/plan/http-modules.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { panelEndpoints } from "./contract.ts";
 import { reconcileListenAddress } from "./listen-address.ts";
-import { disablePanel, enableDashboard, enablePrometheus, panelReport } from "./panels.ts";
-import { panelEntry } from "./stored-panels.ts";
+import { panelEntry } from "./module-entry.ts";
+import { disablePanel, enableDashboard, enablePrometheus, panelReport } from "./modules.ts";
 
 /** What Ceph's managers show: the dashboard, and figures for Prometheus. */
 export const feature: Feature<typeof panelEndpoints> = {

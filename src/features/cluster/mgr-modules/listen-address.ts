@@ -2,7 +2,7 @@ import { rm } from "node:fs/promises";
 import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
 import { publicOnlyMarker } from "../../../ceph/daemons/mgr-python.ts";
 import { hasSecureDefaults } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 
 const explanation =
   "While this file exists, the dashboard and Prometheus listen on this host's public address by default.\n";

@@ -1,5 +1,5 @@
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { type Panel, panelPorts } from "../../../ceph/plan/panels.ts";
+import { type Panel, panelPorts } from "../../../ceph/plan/http-modules.ts";
 import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
 import { probeHttp } from "../../../control/services/probes.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";

@@ -2,7 +2,7 @@ import { changedNetworks } from "../../../control/monitors/networks.ts";
 import { accessAfter, catchUp, isRenumbering, renumberingOf } from "../../../control/monitors/renumber.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsJournal } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 
 /** Ceph's daemons here follow a new address of this node, or of all monitors. */
 export const followMove: Upkeep = (member) => [

@@ -3,7 +3,7 @@ import { isGuest } from "../../../control/monitors/origin.ts";
 import { renumberingOf } from "../../../control/monitors/renumber.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import type { ReadsJournal, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 
 /**

@@ -10,7 +10,7 @@ import {
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { probeConditions, probeServices } from "./probes.ts";
-import { removeDaemons } from "./upkeep.ts";
+import { removeDaemons } from "./reconcilers.ts";
 
 /** Places the services that other features register, and pins monitors, managers and metadata servers to members. */
 export const feature: Feature<typeof serviceEndpoints> = {

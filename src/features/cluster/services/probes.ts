@@ -1,13 +1,13 @@
 import type { Condition } from "../../../api/contract/health.ts";
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { lastComplaint } from "../../../ceph/daemons/complaint.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
-import { panels } from "../../../ceph/plan/panels.ts";
+import { lastComplaint } from "../../../ceph/daemons/last-error.ts";
+import { panels } from "../../../ceph/plan/http-modules.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import { warning } from "../../monitoring/status/condition.ts";
 import { probePanel } from "../mgr-modules/probe.ts";

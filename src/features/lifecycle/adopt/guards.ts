@@ -1,4 +1,4 @@
-import { tolerate } from "../../../ceph/command/words.ts";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import { storeFsid } from "../../../ceph/daemons/mon.ts";
 import { monitorOn } from "../../../ceph/plan/named-monitors.ts";
 import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/words.ts";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import { mdsCapabilities, mgrCapabilities } from "../../../ceph/config/keyring.ts";
 import { quorumSize } from "../../../ceph/plan/quorum.ts";
 import { isOurRack, rackOf } from "../../../ceph/plan/topology.ts";
@@ -15,7 +15,7 @@ import type { KnowsMembers, KnowsServices, RunsCephCommands } from "../../../nod
 import { finishOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { countedEntry } from "../../../node/services/service-entries.ts";
-import { enableOrchestrator } from "../../cluster/mgr-modules/panels.ts";
+import { enableOrchestrator } from "../../cluster/mgr-modules/modules.ts";
 import { untilTurn } from "../../cluster/restarts/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
 import { foreignServices } from "./other-services.ts";

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { isUnanswered } from "../../../ceph/command/words.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { keyOf } from "../../../ceph/config/keyring.ts";
 import { setMonAside, storeFsid } from "../../../ceph/daemons/mon.ts";
 import { letRun } from "../../../ceph/daemons/osd-control.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { runConfirmed } from "../../../ceph/command/confirmed.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { type DeparturePlan, planDepartures } from "../../../ceph/plan/departure.ts";
 import type { QuorumMember } from "../../../ceph/plan/quorum.ts";
 import type { Executor, Planner } from "../../../control/engine/controller.ts";

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
-import { isUnanswered } from "../../../ceph/command/words.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { quorumSize } from "../../../ceph/plan/quorum.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";

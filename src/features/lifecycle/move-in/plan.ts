@@ -1,8 +1,8 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { isUnanswered } from "../../../ceph/command/words.ts";
 import { answersAt } from "../../../ceph/daemons/listens.ts";
 import { readyMarker } from "../../../ceph/daemons/osd.ts";
 import { identifyStore } from "../../../ceph/disks/store-identity.ts";

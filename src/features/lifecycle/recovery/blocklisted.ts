@@ -4,7 +4,7 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
 import type { CephNode } from "../../../control/ceph-node.ts";
 import { type OwnKey, ownServiceKeys } from "../../../control/own-keys.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 
 const callTimeoutMs = 10_000;
 /** Managers, metadata servers and mirror daemons usually recover from the blocklist by themselves within this time. */

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Condition } from "../../../api/contract/health.ts";
-import { isRefusal } from "../../../ceph/command/words.ts";
+import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.ts";
 import { monState } from "../../../ceph/daemons/mon.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { authKey } from "../../../control/renew-key.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
 import { warning } from "../../monitoring/status/condition.ts";

@@ -7,7 +7,7 @@ import { type OwnKey, ownOsdKeys, ownServiceKeys } from "../../../control/own-ke
 import { storeKey } from "../../../control/renew-key.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import { type KeyedUnit, KeyRepair } from "./key-repair.ts";
 import { owesKeysToMonitors } from "./tell-keys.ts";

@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { isUnanswered } from "../../../ceph/command/words.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import {

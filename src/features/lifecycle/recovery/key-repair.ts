@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import type { KeyringEntry } from "../../../ceph/config/keyring.ts";
 import { authKey } from "../../../control/renew-key.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";

@@ -21,7 +21,7 @@ import {
 } from "../../../ceph/plan/osd-failures.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import type { OsdId } from "../../../ids/ids.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 
 const callTimeoutMs = 15_000;

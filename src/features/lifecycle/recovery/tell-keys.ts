@@ -1,6 +1,6 @@
 import { kinds } from "../../../control/decisions.ts";
 import { importOwnKeys } from "../../../control/own-keys.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 

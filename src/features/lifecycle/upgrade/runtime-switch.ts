@@ -1,7 +1,7 @@
 import { readlink } from "node:fs/promises";
 import type { Condition } from "../../../api/contract/health.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { UnitFolder } from "../../../ceph/runner/unit-folder.ts";
+import { UnitFolder } from "../../../ceph/runner/unit-directory.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { removeUnusedRuntimes } from "../../../node/unused-runtimes.ts";

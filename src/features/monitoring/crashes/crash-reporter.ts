@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
+import { isUnanswered, tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { isUnanswered, tolerate } from "../../../ceph/command/words.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import {

@@ -1,8 +1,8 @@
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
 import { createPool } from "../../storage/pools/new-pools.ts";

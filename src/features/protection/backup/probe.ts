@@ -1,6 +1,6 @@
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
 import { concernsTarget } from "./restic-errors.ts";

@@ -8,7 +8,7 @@ import type {
   KnowsMembers,
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { askMember, readFrom } from "../../../node/member-job.ts";
 import { routes } from "./routes.ts";
 import { dueOperation } from "./schedule.ts";

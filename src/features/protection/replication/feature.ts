@@ -13,6 +13,7 @@ import {
   listFileReplication,
 } from "./file-replication.ts";
 import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
+import { followRemotes } from "./reconcilers.ts";
 import { exportCluster, importEntry, importRemote, listRemotes } from "./remotes.ts";
 import { demoteSiteJob, promoteSiteJob, removeRemote, startTurn } from "./replicated-site.ts";
 import {
@@ -23,7 +24,6 @@ import {
   replicationOf,
   resyncReplication,
 } from "./replication.ts";
-import { followRemotes } from "./upkeep.ts";
 
 function enableMirror(kind: ServiceKind): Handler<"enableMirror"> {
   return async (request, { cluster, signal, start }) => {

@@ -1,10 +1,10 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
+import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { isRefusal, tolerate } from "../../../ceph/command/words.ts";
 import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
+import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { CephProgram, withKeyFile } from "../../../ceph/command/rbd.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import { isRefusal, tolerate } from "../../../ceph/command/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";

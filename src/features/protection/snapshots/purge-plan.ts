@@ -1,5 +1,5 @@
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { sharesOf } from "../../access/shares/stored-shares.ts";

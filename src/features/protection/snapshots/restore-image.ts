@@ -1,9 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import { isRefusal, tolerate } from "../../../ceph/command/words.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import type { MeasuredSpace, WritableBytes } from "./restore-space.ts";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../../node/member/member-roles.ts";
 import type { QuorumView } from "../../../node/member/quorum-view.ts";

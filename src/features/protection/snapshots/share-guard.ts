@@ -1,5 +1,5 @@
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ShareSettings } from "../../access/shares/share-schema.ts";
 import { subvolumeSnapshots } from "../../access/shares/subvolumes.ts";

@@ -1,10 +1,10 @@
 import { basename, dirname } from "node:path/posix";
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CephFsDirectory } from "../../../ceph/command/cephfs-mount.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ReadsDocument } from "../../../node/member/member-roles.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
+import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { isRefusal, tolerate } from "../../../ceph/command/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import {
   createSubvolumeSnapshot,

@@ -1,6 +1,6 @@
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { configuredFor } from "../../../ceph/command/status-schemas.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { cephKeyKind, isCephKey, renderKeyring } from "../../../ceph/config/keyring.ts";
 import { ourRules } from "../../../ceph/plan/failure-domain.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
@@ -8,7 +8,7 @@ import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
 import { acceptOlderKeys } from "../../../control/renew-key.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 import { type CephRecords, cephRecords } from "./contents.ts";

@@ -1,6 +1,6 @@
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { type Change, ruleNamed } from "../../../ceph/placement/changes.ts";
 import { CrushTree, classOfRule, domainsOf } from "../../../ceph/placement/crush-tree.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";

@@ -1,7 +1,7 @@
 import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import type { Feature, Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { CapacityWatch, memberWatchOf } from "./capacity-watch.ts";

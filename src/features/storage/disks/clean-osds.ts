@@ -1,7 +1,7 @@
 import { cleanOsd, purgedHere } from "../../../ceph/daemons/osd-clean.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 
 const callMs = 15_000;
 

@@ -1,5 +1,5 @@
+import { isRefusal } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { isRefusal } from "../../../ceph/command/words.ts";
 import { applyChanges, type CrushEdit, ruleNamed } from "../../../ceph/placement/changes.ts";
 import { applyCrushEdits } from "../../../ceph/placement/crush-source-edit.ts";
 import { CrushTree, classOfRule } from "../../../ceph/placement/crush-tree.ts";

@@ -1,6 +1,6 @@
 import { z } from "zod";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { isUnanswered } from "../../../ceph/command/words.ts";
 import { predictor } from "../../../ceph/placement/gate.ts";
 import { readReported } from "../../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";

@@ -1,6 +1,6 @@
 import { awaitingMonitors } from "../../../ceph/daemons/osd-adopt.ts";
 import { letRun } from "../../../ceph/daemons/osd-control.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 import { keepHostPlace } from "./former-host.ts";
 

@@ -1,5 +1,5 @@
+import { isRefusal } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, OsdTree } from "../../../ceph/command/commands.ts";
-import { isRefusal } from "../../../ceph/command/words.ts";
 import { domainOfRule, type FailureDomain, ourRules } from "../../../ceph/plan/failure-domain.ts";
 import { isCephsOwn, minSizeFor, replicaLimit } from "../../../ceph/plan/pool-profile.ts";
 import { ruleAtLevel } from "../../../ceph/plan/rule-names.ts";

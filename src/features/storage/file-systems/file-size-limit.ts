@@ -1,9 +1,9 @@
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { sharesOf } from "../../access/shares/stored-shares.ts";
 

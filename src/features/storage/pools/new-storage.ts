@@ -16,7 +16,7 @@ import { leavingOsds } from "../../../control/crush/crush-facts.ts";
 import { isLayoutChanging, readLayoutFacts } from "../../../control/crush/pool-layout.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { fittingGroups } from "../../../node/pool-places.ts";
+import { fittingGroups } from "../../../node/pg-limit.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { checkOlderLeader, classesBySpace, hasOlderMembers, placedDisks } from "./default-class.ts";
 import { createErasurePool } from "./erasure-pools.ts";

@@ -8,7 +8,7 @@ import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { pgRoom } from "../../../ceph/plan/placement-groups.ts";
 import { poolDefault } from "../../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { tooFewGroupsText } from "../../../node/pool-places.ts";
+import { tooFewGroupsText } from "../../../node/pg-limit.ts";
 
 export function forecastChanges(
   placement: Placement,

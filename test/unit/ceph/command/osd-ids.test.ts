@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { refusedError } from "../../../../src/ceph/command/arguments.ts";
 import { OsdIds, type OsdRegistry } from "../../../../src/ceph/command/osd-ids.ts";
-import { refusedError } from "../../../../src/ceph/command/words.ts";
 import { osdId } from "../../../../src/ids/ids.ts";
 
 const refusal = (errno: string): Error => refusedError(["osd", "new"], { errno, message: "in use" });

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { refusedError } from "../../../../src/ceph/command/arguments.ts";
 import { whileRefused } from "../../../../src/ceph/command/while-refused.ts";
-import { refusedError } from "../../../../src/ceph/command/words.ts";
 
 const refusal = (errno: string): Error => refusedError(["pool"], { errno, message: "not yet" });
 

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ProcessRunner } from "../../../../src/ceph/runner/process-runner.ts";
 import { isAlive, startTime } from "../../../../src/ceph/runner/processes.ts";
 import type { UnitSpec, UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { specHash, UnitFolder } from "../../../../src/ceph/runner/unit-folder.ts";
+import { specHash, UnitFolder } from "../../../../src/ceph/runner/unit-directory.ts";
 
 const turn = (): Promise<void> => new Promise((next) => setImmediate(next));
 const log = pino({ level: "silent" });

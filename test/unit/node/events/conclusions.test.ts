@@ -6,7 +6,7 @@ import { documentEvents } from "../../../../src/node/events/document-events.ts";
 import type { NewEvent } from "../../../../src/node/events/event-log.ts";
 import { journalEvents } from "../../../../src/node/events/journal-events.ts";
 import { type LeaseTold, leaseEvents } from "../../../../src/node/events/lease-events.ts";
-import { sightEvents } from "../../../../src/node/events/sight-events.ts";
+import { sightEvents } from "../../../../src/node/events/peer-events.ts";
 import type { QuorumReport } from "../../../../src/node/member/quorum-view.ts";
 import type { ClusterDocument, NodeFacts } from "../../../../src/state/document/cluster-document.ts";
 import type { Entry, JournalRecord } from "../../../../src/state/journal/types.ts";

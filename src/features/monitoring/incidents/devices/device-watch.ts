@@ -15,7 +15,7 @@ import {
   systemRoots,
 } from "../../../../ceph/disks/inventory.ts";
 import { readTail } from "../../../../files/tail.ts";
-import type { Upkeep } from "../../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../../node/member/reconciler.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { runProgram } from "../../../../process/run-program.ts";
 import { disksBelow } from "./identify.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { refusedError } from "../../../../../src/ceph/command/words.ts";
+import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import { daemonBody } from "../../../../../src/control/decisions.ts";
 import { isStillWanted } from "../../../../../src/control/services/still-wanted.ts";
 import { nfsKind } from "../../../../../src/features/access/nfs/kind.ts";

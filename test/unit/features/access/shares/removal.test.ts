@@ -1,7 +1,7 @@
 // A deletion that resumes on a member whose document knows nothing of what has happened meanwhile.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { refusedError } from "../../../../../src/ceph/command/words.ts";
 import { checkRemoval } from "../../../../../src/features/access/shares/checks.ts";
 import { runRemoval } from "../../../../../src/features/access/shares/jobs.ts";
 import { ensureSubvolume } from "../../../../../src/features/access/shares/subvolumes.ts";

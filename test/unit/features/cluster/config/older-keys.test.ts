@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { olderKeyHealth } from "../../../../../src/ceph/command/key-health.ts";
 import { type CephKeyKind, makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
 import { rekeyClient } from "../../../../../src/features/cluster/config/client-keys.ts";
-import { reconcileOlderKeys } from "../../../../../src/features/cluster/config/older-key-upkeep.ts";
+import { reconcileOlderKeys } from "../../../../../src/features/cluster/config/older-key-reconciler.ts";
 import { chosenOlderKeys, recordOlderKey } from "../../../../../src/features/cluster/config/older-keys.ts";
 import { commandsOf } from "../../../../../src/node/runtime-of.ts";
 import { partialMember } from "../../../../support/partial-member.ts";

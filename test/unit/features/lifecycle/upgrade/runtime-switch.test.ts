@@ -5,7 +5,7 @@ import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { type CephPaths, cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
 import { ProcessRunner } from "../../../../../src/ceph/runner/process-runner.ts";
-import { UnitFolder } from "../../../../../src/ceph/runner/unit-folder.ts";
+import { UnitFolder } from "../../../../../src/ceph/runner/unit-directory.ts";
 import { outdatedUnits } from "../../../../../src/features/lifecycle/upgrade/runtime-switch.ts";
 
 const newer = "/opt/microceph/20-bbbbbbb";

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { refusedError } from "../../../../../src/ceph/command/words.ts";
+import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import {
   CrashReporter,
   keptDumps,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { refusedError } from "../../../../../src/ceph/command/words.ts";
 import { cephKeyKind, keyOf, makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { giveBack } from "../../../../../src/features/protection/state-backup/give-back.ts";

@@ -11,8 +11,8 @@ import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
 import { isBrokenElsewhere, mayBeCutOff } from "./link-facts.ts";
 import type { MemberContext } from "./member-context.ts";
+import { TaskRunner } from "./reconciler.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
-import { TaskRunner } from "./upkeep-task.ts";
 
 /** Milliseconds until a detour is tried again that Ceph did not take. */
 const againMs = 1_000;

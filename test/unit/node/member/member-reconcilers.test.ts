@@ -5,7 +5,7 @@ import { features } from "../../../../src/features/features.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { MemberUpkeep } from "../../../../src/node/member/member-upkeep.ts";
+import { MemberUpkeep } from "../../../../src/node/member/member-reconcilers.ts";
 import { exportKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { open } from "../../../src/node/opening.ts";
+import { open } from "../../../src/node/startup-steps.ts";
 
 async function stepsOf(isFresh: boolean): Promise<string[]> {
   const taken: string[] = [];

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Panel } from "../../../ceph/plan/panels.ts";
+import type { Panel } from "../../../ceph/plan/http-modules.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
 

@@ -1,5 +1,5 @@
 import { removeRemoteConfs } from "../../../ceph/config/remote-conf.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { importsOf, writeRemoteFiles } from "./remotes.ts";
 
 /** Each member has NAME.conf and NAME.keyring of every imported site. Ceph is asked at the start and after a change. */

@@ -4,7 +4,7 @@ import { isAlive } from "../../../node/member/cluster-report.ts";
 import { heldVirtualIps } from "../../../node/member/held-virtual-ips.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
 import { clusterState, fitHolders, hostsOf } from "../../../node/services/placed-report.ts";
 import { frontOf } from "./backends.ts";
 import { setPrecedence } from "./daemons.ts";

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { CephPulse } from "../../../src/node/ceph-pulse.ts";
+import { CephPulse } from "../../../src/node/ceph-change-poller.ts";
 
 afterEach(() => vi.useRealTimers());
 

@@ -1,5 +1,5 @@
 import { daemonRemovedBy } from "../../../control/services/placed-daemons.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 
 /** Stops the daemons that decisions have removed from this node. Each kind has its own task, because one may take a minute. */
 export const removeDaemons: Upkeep = (member) =>

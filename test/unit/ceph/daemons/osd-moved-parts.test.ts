@@ -2,8 +2,8 @@ import { mkdir, readFile, readlink, symlink, writeFile } from "node:fs/promises"
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readyMarker } from "../../../../src/ceph/daemons/osd.ts";
+import { followParts, movedParts } from "../../../../src/ceph/daemons/osd-moved-parts.ts";
 import { partsFile } from "../../../../src/ceph/daemons/osd-parts.ts";
-import { followParts, movedParts } from "../../../../src/ceph/daemons/osd-places.ts";
 import { listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
 import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
 import { osdId } from "../../../../src/ids/ids.ts";

@@ -10,7 +10,7 @@ import {
   slowDown,
   useBootTimers,
   useBuildTimers,
-} from "../../../../src/ceph/daemons/build-pace.ts";
+} from "../../../../src/ceph/daemons/build-timers.ts";
 import { waitOsdUp } from "../../../../src/ceph/daemons/osd.ts";
 import { osdId } from "../../../../src/ids/ids.ts";
 

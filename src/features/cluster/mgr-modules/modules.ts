@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { tolerate } from "../../../ceph/command/words.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
-import { panelPorts } from "../../../ceph/plan/panels.ts";
+import { panelPorts } from "../../../ceph/plan/http-modules.ts";
 import { failOver, managers } from "../../../control/services/fail-over.ts";
 import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
@@ -21,7 +21,7 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { activeVirtualIp } from "../../../node/services/placed-report.ts";
 import { assertInstalled, managerModules, missingOn } from "../../../node/services/service-packages.ts";
 import type { PanelReport } from "./contract.ts";
-import { panelEntry } from "./stored-panels.ts";
+import { panelEntry } from "./module-entry.ts";
 
 type Panel = "dashboard" | "prometheus";
 type ManagerModule = Panel | "microceph" | "nfs";

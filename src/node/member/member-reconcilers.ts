@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { BuildPace, slowDown } from "../../ceph/daemons/build-pace.ts";
-import { lastComplaint } from "../../ceph/daemons/complaint.ts";
+import { BuildPace, slowDown } from "../../ceph/daemons/build-timers.ts";
+import { lastComplaint } from "../../ceph/daemons/last-error.ts";
 import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
@@ -25,16 +25,16 @@ import { cephLinks } from "./ceph-links.ts";
 import { networksOf } from "./cluster-facts.ts";
 import { CrashLoops, hasStarted } from "./crash-loops.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
-import { documentUpkeep } from "./document-upkeep.ts";
+import { documentUpkeep } from "./document-reconcilers.ts";
 import { reportFormatInUse } from "./format-switch.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { KillWatch } from "./kill-watch.ts";
-import { LinkUpkeep } from "./link-upkeep.ts";
+import { LinkUpkeep } from "./link-reconciler.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
+import { TaskRunner } from "./reconciler.ts";
 import { RollbackWatch } from "./rollback-watch.ts";
 import { slowLinks } from "./slow-links.ts";
-import { TaskRunner } from "./upkeep-task.ts";
 
 const periodMs = 10_000;
 /** Periods between two readings of daemons that are well: the runner and the watch of the disks tell of changes. */

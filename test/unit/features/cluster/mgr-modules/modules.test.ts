@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { managersWithout } from "../../../../../src/features/cluster/mgr-modules/panels.ts";
+import { managersWithout } from "../../../../../src/features/cluster/mgr-modules/modules.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 
 const modules = (...names: string[]): Json => names.map((name) => ({ name, can_run: true }));

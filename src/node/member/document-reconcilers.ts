@@ -1,7 +1,7 @@
 import { versionedDocumentFormat } from "../../state/document/initial-change.ts";
 import { formatInForce } from "../../state/journal/format.ts";
 import type { MemberContext } from "./member-context.ts";
-import type { Upkeep, UpkeepTask } from "./upkeep-task.ts";
+import type { Upkeep, UpkeepTask } from "./reconciler.ts";
 
 /** A history of this length takes about 100 MB, which only a new process gives back. */
 const changesWorthRestart = 5_000;

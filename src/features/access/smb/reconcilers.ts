@@ -1,5 +1,5 @@
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
 import { updatePreviousVersions } from "../shares/previous-versions.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { smbKind } from "./kind.ts";

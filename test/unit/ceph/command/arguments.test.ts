@@ -6,7 +6,7 @@ import {
   quoteWords,
   refusalIn,
   refusedError,
-} from "../../../../src/ceph/command/words.ts";
+} from "../../../../src/ceph/command/arguments.ts";
 
 describe("the words of a command", () => {
   it.each([

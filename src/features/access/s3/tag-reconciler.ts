@@ -1,7 +1,7 @@
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { tagZonePools } from "./zone-pools.ts";
 
 const callTimeoutMs = 30_000;

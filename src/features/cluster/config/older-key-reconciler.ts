@@ -1,6 +1,6 @@
 import { olderKeyHolders } from "../../../ceph/command/ciphers.ts";
 import { olderTypeCheck, planMutes } from "../../../ceph/plan/key-mutes.ts";
-import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { chosenOlderKeys, reconcileMutes, recordOlderKey, refuseUnusedOlderKeys } from "./older-keys.ts";
 

@@ -1,7 +1,7 @@
 import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/upkeep-task.ts";
+import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
 import { clusterState } from "../../../node/services/placed-report.ts";
 import { reloadNfs } from "./ganesha.ts";
 import { nfsKind } from "./kind.ts";
