@@ -1,6 +1,6 @@
 import { useBootTimers } from "../ceph/daemons/build-timers.ts";
 import { unitName } from "../ceph/daemons/deps.ts";
-import { mgrPid, putMgrBehind } from "../ceph/daemons/mgr.ts";
+import { lowerMgrPriority, mgrPid } from "../ceph/daemons/mgr.ts";
 import type { UnitStatus } from "../ceph/runner/runner.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import type { Handle } from "../ids/ids.ts";
@@ -20,7 +20,7 @@ export async function hurryAfterBoot(
     before.some(({ unit, pid }) => unit === unitName(type, handle) && pid === null);
   await Promise.all([
     hadDied("mon") && useBootTimers(deps.paths, handle, { deadlineMs: listensMs, signal }),
-    hadDied("mgr") && putMgrBehind(deps, handle),
+    hadDied("mgr") && lowerMgrPriority(deps, handle),
     hadDied("mgr") && evictFormerManager(handle, { ceph, pid: () => mgrPid(deps, handle), signal }),
   ]).catch((error) =>
     deps.log.debug(

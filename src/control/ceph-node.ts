@@ -9,7 +9,7 @@ import { kernelKeyring, kernelUses } from "../ceph/config/kernel-keyring.ts";
 import { addressVector, speakV2Only } from "../ceph/config/monitor-address.ts";
 import { removeRemoteConfs } from "../ceph/config/remote-conf.ts";
 import { removeAdminKeyring, writeAdminKeyring, writeCephConf } from "../ceph/config/write-conf.ts";
-import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
+import { ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
 import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "../ceph/daemons/mon.ts";
 import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
@@ -113,7 +113,7 @@ export class CephNode {
   }
 
   async #configure(access: CephAccess): Promise<void> {
-    await ensureCephFolders(
+    await ensureCephDirectories(
       this.deps.paths,
       this.kinds.services.map(({ type }) => type),
     );

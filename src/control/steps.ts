@@ -8,9 +8,9 @@ import {
 import { monitorAddresses } from "../ceph/config/monitor-address.ts";
 import { defaultEncryption, type EncryptionMode } from "../ceph/config/network-encryption.ts";
 import { useBuildTimers, useBuildTimersOnceUp } from "../ceph/daemons/build-timers.ts";
-import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
+import { ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
-import { keptKey } from "../ceph/daemons/keyed-daemon.ts";
+import { storedKey } from "../ceph/daemons/keyed-daemon.ts";
 import { prepareMgr, startMgr } from "../ceph/daemons/mgr.ts";
 import {
   bootstrapMon,
@@ -24,7 +24,7 @@ import {
   waitMonInQuorum,
 } from "../ceph/daemons/mon.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
-import { controlOsd, letRun } from "../ceph/daemons/osd-control.ts";
+import { controlOsd, resumeOsd } from "../ceph/daemons/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";
@@ -82,7 +82,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     } = bootstrapBody.parse(body);
     const { adminKey, monKey } = bootstrapPayload.parse(payload);
     const monitors: CephAccess["monitors"] = [{ name: handle, addresses: monitorAddresses(address, v2Only) }];
-    await ensureCephFolders(deps.paths);
+    await ensureCephDirectories(deps.paths);
     await node.configure({ fsid, adminKey, publicNetwork, clusterNetwork, monitors });
     const keys: KeyringEntry[] = [
       { entity: "mon.", key: monKey, capabilities: monCapabilities },
@@ -190,7 +190,7 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
   };
   const startOsdAgain: Undo = async (body) => {
     const { osd, uuid } = osdPurgeBody.parse(body);
-    if (await hasOsd(node, osd, uuid)) await letRun(deps, osd);
+    if (await hasOsd(node, osd, uuid)) await resumeOsd(deps, osd);
     return true;
   };
   return {
@@ -208,7 +208,7 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
  * key.
  */
 async function firstManagerKey({ deps, handle }: CephNode, adminKey: string): Promise<string | undefined> {
-  const stored = await keptKey(deps, "mgr", handle);
+  const stored = await storedKey(deps, "mgr", handle);
   if (stored !== undefined || (await storeFsid(deps, handle)) !== undefined) return stored;
   return makeKeyLike(adminKey);
 }

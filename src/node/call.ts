@@ -33,12 +33,12 @@ export class Call implements RequestContext {
   }
 
   /** Begin a job of this node. Throws NOT_INITIALIZED where it takes a member and this node is none. */
-  readonly start = <Asked>(job: JobKind<Asked>, asked: Asked): Job =>
-    shown(this.#jobsFor(job).start(job.kind, asked as Json));
+  readonly start = <Input>(job: JobKind<Input>, request: Input): Job =>
+    publicJob(this.#jobsFor(job).start(job.kind, request as Json));
 
   /** The job that runs and was asked for the same, else a new one. */
-  readonly join = <Asked>(job: JobKind<Asked>, asked: Asked): Job =>
-    shown(this.#jobsFor(job).join(job.kind, asked as Json));
+  readonly join = <Input>(job: JobKind<Input>, request: Input): Job =>
+    publicJob(this.#jobsFor(job).join(job.kind, request as Json));
 
   #jobsFor({ needs }: JobKind<never>): Jobs {
     // The caller may have been told meanwhile that its request failed.
@@ -57,7 +57,7 @@ export type HandlersOf<Endpoints> = {
 };
 
 /** A job as callers see it: without what it was asked for, which may be secret, and without its memory. */
-export function shown(job: JobRecord): Job {
+export function publicJob(job: JobRecord): Job {
   const { id, kind, state, progress, step, result, error, createdAt, updatedAt } = job;
   return { id, kind, state, progress, step, result: withoutSecret(result), error, createdAt, updatedAt };
 }

@@ -3,12 +3,12 @@ import type { askAdminSocket } from "../ceph/command/admin-socket.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import { Poller } from "./poller.ts";
 
-export interface CephPulseDeps {
+export interface CephChangePollerDeps {
   /** Socket of this node's monitor; null while it has none. */
   readonly monSocket: () => string | null;
   readonly ask: typeof askAdminSocket;
   /** Something that Ceph's maps tell has changed. */
-  readonly onBeat: () => void;
+  readonly onChange: () => void;
 }
 
 /** Milliseconds between two looks; each takes this node's monitor a fraction of a millisecond. */
@@ -41,14 +41,14 @@ const monitorSchema = z.object({
  * Ceph offers no event that costs less than a client of its own (`ceph -w`: 43 MB), so this is the one thing
  * that is polled: the admin socket of this node's monitor, which leads to a real look only when it differs.
  */
-export class CephPulse extends Poller {
+export class CephChangePoller extends Poller {
   protected readonly everyMs = periodMs;
-  readonly #deps: CephPulseDeps;
+  readonly #deps: CephChangePollerDeps;
   #last: string | null = null;
   /** The monitor follows another one, and counts nothing. */
   #isPeon = false;
 
-  constructor(deps: CephPulseDeps) {
+  constructor(deps: CephChangePollerDeps) {
     super();
     this.#deps = deps;
   }
@@ -57,17 +57,17 @@ export class CephPulse extends Poller {
     const socket = this.#deps.monSocket();
     if (socket === null) return;
     const before = this.#last;
-    this.#last = await this.#feel(socket, signal);
-    if (this.#last !== before) this.#deps.onBeat();
+    this.#last = await this.#readFingerprint(socket, signal);
+    if (this.#last !== before) this.#deps.onChange();
   }
 
-  async #feel(socket: string, signal: AbortSignal): Promise<string> {
+  async #readFingerprint(socket: string, signal: AbortSignal): Promise<string> {
     const options = { deadlineMs: periodMs, signal };
     try {
       if (!this.#isPeon) {
         const counts = await this.#deps.ask(socket, { prefix: "perf dump", logger: "cluster" }, options);
         const leader = clusterSchema.safeParse(counts);
-        if (leader.success) return pulseOf(leader.data.cluster);
+        if (leader.success) return fingerprintOf(leader.data.cluster);
       }
       const status = monitorSchema.parse(await this.#deps.ask(socket, { prefix: "mon_status" }, options));
       this.#isPeon = status.state === "peon";
@@ -79,7 +79,7 @@ export class CephPulse extends Poller {
 }
 
 /** While data moves its numbers change all the time; that it moves is what matters. */
-function pulseOf(counts: z.infer<typeof clusterSchema>["cluster"]): string {
+function fingerprintOf(counts: z.infer<typeof clusterSchema>["cluster"]): string {
   const { num_pg, num_pg_active_clean, num_object_degraded, num_object_unfound, ...maps } = counts;
   return JSON.stringify({
     ...maps,

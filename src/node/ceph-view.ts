@@ -17,9 +17,9 @@ import type { OsdId } from "../ids/ids.ts";
 import { policyDelayMs } from "../process/policy-delays.ts";
 import { healthOf, silentHealth, withMonitorDown } from "./ceph-health.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
-import { placesOf } from "./pg-limit.ts";
+import { countDomains } from "./pg-limit.ts";
 
-export interface CephLook {
+export interface CephPollResult {
   /** What events follow from. */
   readonly snapshot: CephSnapshot;
   /** Of the monitors' and the OSD map. */
@@ -37,7 +37,7 @@ export interface CephViewDeps {
   /** Called when Ceph's health or its numbers of daemons changed. */
   readonly onChange: () => void;
   /** Called after each look; null: not answered. */
-  readonly onLook: (look: CephLook | null) => void;
+  readonly onPoll: (poll: CephPollResult | null) => void;
 }
 
 /**
@@ -50,7 +50,7 @@ const periodMs = { calm: policyDelayMs("calmCephPoll"), unsure: 3_000 };
 const gapMs = 250;
 const callMs = 15_000;
 /** Milliseconds after which a question that is not answered yet says something itself: an election ends sooner. */
-const patienceMs = 3_000;
+const silentAfterMs = 3_000;
 
 /**
  * What Ceph last said of itself, kept fresh in the background, so that every read is answered at once and
@@ -69,7 +69,7 @@ export class CephView {
   #takesData = true;
   #olderKeys: OlderKeyHealth | null = null;
   /** Epoch of the map that pools and tree are of; null: not known. */
-  #mapOf: number | null = null;
+  #mapEpoch: number | null = null;
   #stamp = "";
   #groupStates: readonly string[] = [];
   #defaultSize = 3;
@@ -79,17 +79,17 @@ export class CephView {
   /** Ceph has the check MON_DOWN, muted or not. */
   #missesMonitor = false;
   #timer: NodeJS.Timeout | undefined;
-  #asking: Promise<void> | null = null;
+  #polling: Promise<void> | null = null;
   #again = false;
-  #looks = 0;
+  #polls = 0;
   /** When the question was put that is not answered yet. */
-  #askedAt: number | null = null;
+  #requestedAt: number | null = null;
   /** When the last look ended. */
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  #polledAt = Number.NEGATIVE_INFINITY;
   #misses = 0;
   /** Who waits for the end of which look. */
-  readonly #waiting = new Set<{ readonly look: number; readonly resolve: () => void }>();
-  #looked = Promise.withResolvers<void>();
+  readonly #waiting = new Set<{ readonly poll: number; readonly resolve: () => void }>();
+  #nextPoll = Promise.withResolvers<void>();
   #stop = new AbortController();
 
   constructor(deps: CephViewDeps) {
@@ -104,7 +104,7 @@ export class CephView {
   async stop(): Promise<void> {
     this.#stop.abort();
     clearTimeout(this.#timer);
-    await this.#asking;
+    await this.#polling;
   }
 
   /** What Ceph last said, and when; while it does not answer, that this is so. */
@@ -125,8 +125,8 @@ export class CephView {
 
   /** Ceph did not answer the last question, or takes too long over the one that it was asked. */
   get silent(): boolean {
-    const since = this.#askedAt;
-    return !this.#answersNow || (since !== null && this.#deps.steadyNow() - since >= patienceMs);
+    const since = this.#requestedAt;
+    return !this.#answersNow || (since !== null && this.#deps.steadyNow() - since >= silentAfterMs);
   }
 
   /** By number, as Ceph last said; null while nobody can tell. */
@@ -156,7 +156,7 @@ export class CephView {
 
   /** Epoch of the OSD map, as Ceph last reported it; null while it is not known. */
   get osdEpoch(): number | null {
-    return this.#mapOf;
+    return this.#mapEpoch;
   }
 
   /** Changes when the OSD or MDS map, the states of the placement groups or Ceph's health checks change. */
@@ -170,8 +170,8 @@ export class CephView {
   }
 
   /** How often Ceph was asked since the start. */
-  get looks(): number {
-    return this.#looks;
+  get polls(): number {
+    return this.#polls;
   }
 
   /** How many askings in a row were not answered. */
@@ -186,9 +186,9 @@ export class CephView {
 
   /** As many OSDs are up as the largest pool, or else the default, has copies, and every pool takes data. */
   get storageReady(): boolean {
-    const wanted =
+    const desired =
       this.#pools.length === 0 ? this.#defaultSize : Math.max(...this.#pools.map(({ size }) => size));
-    return this.#answersNow && this.#takesData && (this.#health?.osds.up ?? 0) >= wanted;
+    return this.#answersNow && this.#takesData && (this.#health?.osds.up ?? 0) >= desired;
   }
 
   /**
@@ -196,14 +196,14 @@ export class CephView {
    * once more.
    */
   refresh(): void {
-    if (this.#asking === null) this.#lookIn(this.#lookedAt + this.#gapMs() - this.#deps.steadyNow());
+    if (this.#polling === null) this.#pollIn(this.#polledAt + this.#gapMs() - this.#deps.steadyNow());
     else this.#again = true;
   }
 
   /** Look, and wait until a look that began after this call has ended, or for so long. */
   async renewed(withinMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const waiting = { look: this.#looks + 1, resolve };
+    const waiting = { poll: this.#polls + 1, resolve };
     this.#waiting.add(waiting);
     const timer = setTimeout(resolve, withinMs);
     this.refresh();
@@ -213,51 +213,51 @@ export class CephView {
   }
 
   /** Resolves when the next look has ended, whenever that is. */
-  looked(): Promise<void> {
-    return this.#looked.promise;
+  nextPoll(): Promise<void> {
+    return this.#nextPoll.promise;
   }
 
   /** No pause before the first look, nor before one that somebody waits for. */
   #gapMs(): number {
-    return this.#looks === 0 || [...this.#waiting].some(({ look }) => look > this.#looks) ? 0 : gapMs;
+    return this.#polls === 0 || [...this.#waiting].some(({ poll }) => poll > this.#polls) ? 0 : gapMs;
   }
 
-  #lookIn(ms: number): void {
+  #pollIn(ms: number): void {
     clearTimeout(this.#timer);
     if (this.#stop.signal.aborted) return;
     if (ms <= 0) {
-      this.#look();
+      this.#startPoll();
       return;
     }
-    this.#timer = setTimeout(() => this.#look(), ms);
+    this.#timer = setTimeout(() => this.#startPoll(), ms);
     this.#timer.unref();
   }
 
-  #look(): void {
+  #startPoll(): void {
     this.#again = false;
-    this.#asking ??= this.#ask()
+    this.#polling ??= this.#poll()
       .catch((error) => this.#deps.log.warn({ error: messageOf(error) }, "could not publish Ceph's status"))
       .finally(() => {
-        this.#asking = null;
-        for (const { look, resolve } of this.#waiting) {
-          if (this.#looks >= look) resolve();
+        this.#polling = null;
+        for (const { poll, resolve } of this.#waiting) {
+          if (this.#polls >= poll) resolve();
         }
-        this.#looked.resolve();
-        this.#looked = Promise.withResolvers();
-        this.#lookedAt = this.#deps.steadyNow();
+        this.#nextPoll.resolve();
+        this.#nextPoll = Promise.withResolvers();
+        this.#polledAt = this.#deps.steadyNow();
         const isKnown = this.#answersNow && !this.#health?.checks.some(({ code }) => code === "MGR_DOWN");
         const period = isKnown && !this.#hasChanged ? periodMs.calm : periodMs.unsure;
-        this.#lookIn(this.#again ? this.#gapMs() : period);
+        this.#pollIn(this.#again ? this.#gapMs() : period);
       });
   }
 
-  async #ask(): Promise<void> {
+  async #poll(): Promise<void> {
     const ceph = this.#deps.ceph();
     if (ceph === null) return;
-    this.#looks += 1;
-    const before = this.#seen();
-    this.#askedAt = this.#deps.steadyNow();
-    const impatience = setTimeout(this.#deps.onChange, patienceMs).unref();
+    this.#polls += 1;
+    const before = this.#fingerprint();
+    this.#requestedAt = this.#deps.steadyNow();
+    const silenceTimer = setTimeout(this.#deps.onChange, silentAfterMs).unref();
     try {
       const call = { deadlineMs: callMs, signal: this.#stop.signal };
       const status = await ceph.status(call);
@@ -277,25 +277,25 @@ export class CephView {
       this.#missesMonitor = status.health.checks.some(({ code }) => code === "MON_DOWN");
       this.#answersNow = true;
       this.#misses = 0;
-      this.#deps.onLook({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
+      this.#deps.onPoll({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
     } catch (error) {
       this.#answersNow = false;
       // Monitors that come back can have been made anew, with other maps of the same epochs.
-      this.#mapOf = null;
+      this.#mapEpoch = null;
       this.#misses += 1;
-      if (!this.#stop.signal.aborted) this.#deps.onLook(null);
+      if (!this.#stop.signal.aborted) this.#deps.onPoll(null);
       this.#deps.log.debug({ error: messageOf(error) }, "Ceph does not answer");
     } finally {
-      clearTimeout(impatience);
-      this.#askedAt = null;
+      clearTimeout(silenceTimer);
+      this.#requestedAt = null;
     }
-    const differs = this.#seen() !== before;
-    this.#hasChanged = differs && this.#looks > 1;
+    const differs = this.#fingerprint() !== before;
+    this.#hasChanged = differs && this.#polls > 1;
     if (differs) this.#deps.onChange();
   }
 
   /** What is worth telling of when it changes. */
-  #seen(): string {
+  #fingerprint(): string {
     const { health } = this;
     return JSON.stringify([
       ...[health && { ...health, asOf: "", usage: null, recovery: null }, this.#answersNow],
@@ -305,8 +305,8 @@ export class CephView {
 
   /** Pools and tree follow from the OSD map: what is known of one epoch is not asked for again. */
   async #treeOf(ceph: CephCommands, { epochs }: CephStatus, call: CallOptions): Promise<OsdTree> {
-    if (this.#tree !== null && epochs.osds !== null && epochs.osds === this.#mapOf) return this.#tree;
-    this.#mapOf = null;
+    if (this.#tree !== null && epochs.osds !== null && epochs.osds === this.#mapEpoch) return this.#tree;
+    this.#mapEpoch = null;
     this.#pools = await ceph.pools(call);
     this.#tree = await ceph.osdTree(call);
     const rules = await ceph.crushRules(call);
@@ -315,9 +315,9 @@ export class CephView {
     this.#sharing = sharedHosts(this.#pools, rules, live);
     this.#takesData = this.#pools.every(({ crushRule, minSize }) => {
       const rule = rules.find(({ id }) => id === crushRule);
-      return placesOf(inClass(live, rule?.deviceClass), rule?.failureDomain ?? "osd") >= minSize;
+      return countDomains(inClass(live, rule?.deviceClass), rule?.failureDomain ?? "osd") >= minSize;
     });
-    this.#mapOf = epochs.osds;
+    this.#mapEpoch = epochs.osds;
     return this.#tree;
   }
 }

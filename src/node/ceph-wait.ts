@@ -5,7 +5,7 @@ import type { MemberContext } from "./member/member-context.ts";
 import type { HasClocks } from "./member/member-roles.ts";
 
 /** Milliseconds that a job waits for Ceph's monitors before it has done anything: longer than hosts take to start. */
-export const patienceMs = 300_000;
+export const cephWaitTimeoutMs = 300_000;
 const help = "to see which nodes are offline, run: microceph mesh status";
 
 /**
@@ -16,7 +16,7 @@ export async function untilCephAnswers(
   cluster: HasClocks & Pick<MemberContext, "whenCephAnswers">,
   { memory, report, signal }: Pick<JobTools, "memory" | "report" | "signal">,
 ): Promise<void> {
-  const isLate = after(cluster, patienceMs);
+  const isLate = after(cluster, cephWaitTimeoutMs);
   const onWait = (): void => {
     if (memory === null && isLate()) {
       throw new MicrocephError(
@@ -34,7 +34,7 @@ export async function untilFirstMonitor(
   cluster: HasClocks & Pick<MemberContext, "voter" | "whenCephAnswers">,
   { report, signal }: Pick<JobTools, "report" | "signal">,
 ): Promise<Fsid> {
-  const isLate = after(cluster, patienceMs);
+  const isLate = after(cluster, cephWaitTimeoutMs);
   const onWait = (): void => {
     const why = (cluster.voter.reasons().get("seats") ?? []).findLast((one) =>
       one.startsWith("not done yet"),

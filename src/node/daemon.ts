@@ -2,10 +2,10 @@ import type { Logger } from "pino";
 import type { AvailableDisk } from "../api/contract/disks.ts";
 import type { Condition } from "../api/contract/health.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
-import { startCephAhead } from "../ceph/command/ceph-runner.ts";
-import { CephAhead } from "../ceph/command/prestarted-ceph.ts";
+import { prestartCeph } from "../ceph/command/ceph-runner.ts";
+import { PrestartedCeph } from "../ceph/command/prestarted-ceph.ts";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
-import { followDisks } from "../ceph/daemons/osd-control.ts";
+import { startMovedOsds } from "../ceph/daemons/osd-control.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { Exclusive } from "../ceph/disks/exclusive.ts";
 import type { CephNode } from "../control/ceph-node.ts";
@@ -29,7 +29,7 @@ import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
 import type { Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
-import { keepHandle, MemberLife } from "./member-life.ts";
+import { MemberLife, storeHandle } from "./member-life.ts";
 import { LoopWatch } from "./metrics/loop-watch.ts";
 import { nodeMetrics } from "./metrics/node.ts";
 import { diskOwnersOf, makeCephNode } from "./node-ceph.ts";
@@ -43,11 +43,11 @@ import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
-import { type Opening, open } from "./startup-steps.ts";
+import { runStartupSteps, type StartupSteps } from "./startup-steps.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
 /** How long a prestarted `ceph` process waits to be used. It takes 15 MB of memory. */
-const cephAheadMs = 60_000;
+const prestartTimeoutMs = 60_000;
 
 /**
  * The composition root, which creates the parts, gives them their dependencies and connects their events. Whatever Ceph
@@ -56,7 +56,7 @@ const cephAheadMs = 60_000;
 export class Daemon implements NodeContext {
   readonly kinds = kindsOf(features);
   readonly settings: DaemonSettings;
-  readonly loop = new LoopWatch(() => this.#parts?.health.lookSoon());
+  readonly loop = new LoopWatch(() => this.#parts?.health.checkSoon());
   /** Null outside of a snap. */
   readonly refresh: SnapRefresh | null;
   readonly disks: NodeDisks;
@@ -70,7 +70,7 @@ export class Daemon implements NodeContext {
   #lock: InstanceLock | undefined;
   #parts: Parts | undefined;
   readonly #stopped = new AbortController();
-  readonly #cephAhead = new CephAhead();
+  readonly #prestartedCeph = new PrestartedCeph();
   readonly #residents = new Residents();
   readonly #life: MemberLife;
   readonly #apiOpen = Promise.withResolvers<void>();
@@ -89,24 +89,27 @@ export class Daemon implements NodeContext {
       node: this,
       cephNode: (handle) => this.#cephNode(handle),
       cluster: () => {
-        const { sights, api, store } = this.#require();
+        const { discoveredPeers, api, store } = this.#require();
         // An operator may have chosen an address a moment ago.
         this.#interfaces = this.#ownInterfaces(store);
         return {
-          sights,
+          discoveredPeers,
           interfaces: () => this.#interfaces(),
           inject: async (request) => ({ ...(await api.inject(request)) }),
           restartIfIdle: deps.restartIfIdle,
           declarations: declarationsOf(features),
-          upkeep: [...features.flatMap(({ upkeep = [] }) => upkeep), this.#residents.upkeep],
+          reconcilers: [
+            ...features.flatMap(({ reconcilers = [] }) => reconcilers),
+            this.#residents.reconcilers,
+          ],
           decisions: features.flatMap(({ decisions = [] }) => decisions),
         };
       },
-      lookForPrograms: () => this.cephRuntime.readVersions(),
+      readProgramVersions: () => this.cephRuntime.readVersions(),
       checkSoleMonitor: () => this.#residents.checkSoleMonitor(),
       announce: () => this.#announce(),
     });
-    const onChange = (): void => this.#parts?.health.lookSoon();
+    const onChange = (): void => this.#parts?.health.checkSoon();
     this.refresh =
       settings.snap === undefined ? null : new SnapRefresh({ run: runProgram, log: deps.log, onChange });
     this.cephRuntime = new CephRuntime(settings.stateDir, {
@@ -115,8 +118,8 @@ export class Daemon implements NodeContext {
     });
     this.disks = new NodeDisks({
       owners: () => this.diskOwners(),
-      onChange: () => this.cluster?.upkeep.publishFacts(),
-      onDevices: () => this.#followDisks(),
+      onChange: () => this.cluster?.reconcilers.publishFacts(),
+      onDevices: () => this.#startMovedOsds(),
       log: deps.log,
     });
   }
@@ -247,7 +250,7 @@ export class Daemon implements NodeContext {
   }
 
   async #run(parts: NodeParts): Promise<void> {
-    await open(this.#opening(parts));
+    await runStartupSteps(this.#startupSteps(parts));
     parts.jobs.resume();
     parts.health.start();
     this.loop.start();
@@ -264,20 +267,21 @@ export class Daemon implements NodeContext {
     this.#require().api.handOver((await this.#onReset()).#require().api);
   }
 
-  #opening({ discovery, membership }: NodeParts): Opening {
+  #startupSteps({ discovery, membership }: NodeParts): StartupSteps {
     const paths = cephPaths(this.settings.stateDir);
     return {
       isFresh: () => membership.lifecycle.state === "fresh" && !this.#stopped.signal.aborted,
       openApi: () => this.#openApi(),
-      meetOthers: async () => {
+      startDiscovery: async () => {
         await discovery.start();
         membership.start();
         this.#announce();
       },
-      lookForPrograms: () => this.cephRuntime.readVersions(),
-      lookAtDisks: () => this.disks.start(),
+      readProgramVersions: () => this.cephRuntime.readVersions(),
+      scanDisks: () => this.disks.start(),
       warmUp: {
-        ceph: () => this.versions.ceph !== "" && startCephAhead(this.#cephAhead, { paths }, cephAheadMs),
+        ceph: () =>
+          this.versions.ceph !== "" && prestartCeph(this.#prestartedCeph, { paths }, prestartTimeoutMs),
         document: warmUpDocument,
       },
     };
@@ -298,7 +302,7 @@ export class Daemon implements NodeContext {
     const parts = this.#parts;
     if (parts) {
       this.loop.stop();
-      this.#cephAhead.stop();
+      this.#prestartedCeph.stop();
       await this.refresh?.stop();
       await parts.duplicates.stop();
       parts.health.stop();
@@ -341,7 +345,7 @@ export class Daemon implements NodeContext {
     const parts = this.#require();
     const { runner, store } = parts;
     const { kinds, settings, log } = this;
-    const ahead = this.#cephAhead;
+    const ahead = this.#prestartedCeph;
     const interfaces = (): readonly InterfaceFact[] => this.#interfaces();
     parts.cephNode ??= makeCephNode(handle, { kinds, settings, runner, store, ahead, interfaces, log });
     return parts.cephNode;
@@ -352,17 +356,17 @@ export class Daemon implements NodeContext {
   }
 
   /** Finds the OSDs' disks again, because they can get new device names while this node runs. */
-  #followDisks(): void {
+  #startMovedOsds(): void {
     const node = this.#parts?.cephNode;
     if (!node) return;
-    followDisks(node.deps).catch((error: unknown) =>
+    startMovedOsds(node.deps).catch((error: unknown) =>
       this.log.warn({ error: messageOf(error) }, "could not scan for the disks of the OSDs"),
     );
   }
 
   /** Sets the handle with which this node creates a cluster, instead of one derived from its name. */
-  keepHandle(handle: Handle): void {
-    keepHandle(this.store, handle);
+  storeHandle(handle: Handle): void {
+    storeHandle(this.store, handle);
   }
 
   /** Turns a node that no cluster needs into a fresh node with a new key. Throws RESET_REFUSED. */
@@ -386,9 +390,9 @@ export class Daemon implements NodeContext {
   }
 
   #neighboursChanged(): void {
-    const { membership, sights } = this.#require();
+    const { membership, discoveredPeers } = this.#require();
     if (this.cluster) this.cluster.lobby.changed();
-    else sights.update(membership.neighbours());
+    else discoveredPeers.update(membership.neighbours());
   }
 }
 

@@ -3,7 +3,7 @@ import type { JobTools } from "./jobs.ts";
 import type { NodeContext } from "./node-context.ts";
 
 /** Milliseconds without a majority after which a job ends: by then the one that is left of two voters has gone on. */
-export const patienceMs = 120_000;
+export const quorumWaitTimeoutMs = 120_000;
 const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";
 const help = "if the unreachable voters are permanently lost, run: microceph cluster recover --dry-run";
 
@@ -39,7 +39,7 @@ export class DecisionWait {
   async next(): Promise<void> {
     const now = this.#daemon.cluster?.deps.steadyNow() ?? 0;
     this.#since = this.#isLost ? (this.#since ?? now) : null;
-    if (this.#since !== null && now - this.#since >= patienceMs) {
+    if (this.#since !== null && now - this.#since >= quorumWaitTimeoutMs) {
       throw new MicrocephError(
         "NO_QUORUM",
         `${nobody}; ${this.#what} continues when a majority is back (${help})`,

@@ -29,16 +29,16 @@ interface Definition<Request extends z.ZodType, Needs extends keyof Work> {
   /** It asks `isCancelled` wherever it may stop. */
   readonly cancellable?: true;
   /** Runs again from the start after a crash, with its memory; what it returns is the job's result. */
-  readonly run: (asked: Shape<Request>, work: Work[Needs]) => Promise<unknown>;
+  readonly run: (request: Shape<Request>, work: Work[Needs]) => Promise<unknown>;
 }
 
-/** One kind of job; `Asked` is what a caller has to say. Only a `Call` begins one. */
-export interface JobKind<Asked> {
+/** One kind of job; `Input` is what a caller has to say. Only a `Call` begins one. */
+export interface JobKind<Input> {
   readonly kind: string;
   readonly cancellable: boolean;
   readonly needs: keyof Work;
   /** Never there: by its type `Call` knows what the job takes. */
-  readonly takes?: (asked: Asked) => void;
+  readonly takes?: (request: Input) => void;
   /** Carry one out, from where its memory says. */
   run(daemon: NodeContext, request: Json, tools: JobTools): Promise<Json>;
 }

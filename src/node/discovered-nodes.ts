@@ -1,21 +1,23 @@
 import type { PendingNode } from "../api/contract/mesh-status.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { fingerprintWords } from "../mesh/identity/fingerprint.ts";
-import { admissionInSight } from "./member/cluster-report.ts";
+import { currentAdmissionPlan } from "./member/cluster-report.ts";
 import type { NodeContext } from "./node-context.ts";
 import { resolveNode } from "./resolve-node.ts";
 
-type InSight = ReturnType<typeof admissionInSight>["pending"][number];
+type DiscoveredNode = ReturnType<typeof currentAdmissionPlan>["pending"][number];
 
 /** Nodes in the lobbies of this cluster, denied ones included. */
-export function inSight(cluster: Parameters<typeof admissionInSight>[0]): readonly InSight[] {
-  return admissionInSight(cluster).pending;
+export function discoveredNodes(
+  cluster: Parameters<typeof currentAdmissionPlan>[0],
+): readonly DiscoveredNode[] {
+  return currentAdmissionPlan(cluster).pending;
 }
 
 /** The node in sight that an operator names; a member needs no approval, and can no longer be refused. */
-export function candidate(cluster: Parameters<typeof admissionInSight>[0], text: string): InSight {
+export function candidate(cluster: Parameters<typeof currentAdmissionPlan>[0], text: string): DiscoveredNode {
   try {
-    return resolveNode(text, inSight(cluster));
+    return resolveNode(text, discoveredNodes(cluster));
   } catch (error) {
     const members = [...cluster.journal.members().values()];
     const member = members.find(({ peer, handle, name }) =>

@@ -10,7 +10,7 @@ import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import { firstMonitorEntry } from "./member/genesis.ts";
 import type { Decisions } from "./member/member-context.ts";
-import type { Upkeep } from "./member/reconciler.ts";
+import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
@@ -37,7 +37,7 @@ export interface AnyFeature {
   /** The components that run on every node for as long as the daemon does. */
   readonly resident?: ResidentKind | readonly ResidentKind[];
   /** The feature's reconcilers, which run on every member. */
-  readonly upkeep?: Upkeep;
+  readonly reconcilers?: ReconcilerFactory;
   /** The feature's planners and executors, which run on the leader. */
   readonly decisions?: Decisions;
   /** The feature's health conditions, each with a stable code. */

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { z } from "zod";
 import type { Json } from "../ids/json.ts";
 
-const kept = z.object({ boot: z.string(), at: z.number() });
+const recordSchema = z.object({ boot: z.string(), at: z.number() });
 const key = "first-start";
 
 export interface StartStore {
@@ -24,7 +24,7 @@ export function bootId(): string {
  * for claims counts, so that a restart of the daemon does not open it again and a reboot does.
  */
 export function firstStart(store: StartStore, boot: string, now: number): number {
-  const before = kept.safeParse(store.get(key));
+  const before = recordSchema.safeParse(store.get(key));
   if (boot !== "" && before.success && before.data.boot === boot && before.data.at <= now)
     return before.data.at;
   store.put(key, { boot, at: now });

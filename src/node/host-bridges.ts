@@ -1,17 +1,17 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const systemFolder = "/sys/class/net";
+const systemDirectory = "/sys/class/net";
 
 /**
  * Whether an interface is a bridge with nothing but containers or virtual machines of this host behind it, such as those
  * of Docker, libvirt and LXD. Their addresses are the same on every host that has them, and lead nowhere else.
  */
-export function isHostOnlyBridge(name: string, folder = systemFolder): boolean {
-  const home = join(folder, name);
+export function isHostOnlyBridge(name: string, directory = systemDirectory): boolean {
+  const home = join(directory, name);
   if (!existsSync(join(home, "bridge"))) return false;
   try {
-    return readdirSync(join(home, "brif")).every((port) => !leadsOut(join(folder, port)));
+    return readdirSync(join(home, "brif")).every((port) => !leadsOut(join(directory, port)));
   } catch {
     // Without a list of its ports it may lead anywhere.
     return false;

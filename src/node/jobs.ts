@@ -47,7 +47,7 @@ export interface JobsDeps {
 
 const prefix = "job/";
 const cancelPrefix = "cancelled-job/";
-const keptJobs = 100;
+const maxFinishedJobs = 100;
 
 /** The node's jobs: durable records, one runner per kind. */
 export class Jobs {
@@ -89,9 +89,9 @@ export class Jobs {
 
   /** The one that runs and was asked for the same, else a new one: whoever lost the first answer asks again. */
   join(kind: string, request: Json): JobRecord {
-    const wanted = JSON.stringify(request);
+    const serialized = JSON.stringify(request);
     const same = this.list().find(
-      (job) => job.state === "running" && job.kind === kind && JSON.stringify(job.request) === wanted,
+      (job) => job.state === "running" && job.kind === kind && JSON.stringify(job.request) === serialized,
     );
     return same ?? this.start(kind, request);
   }
@@ -204,7 +204,7 @@ export class Jobs {
 
   #forgetOld(): void {
     const ended = this.list().filter((job) => job.state !== "running");
-    for (const job of ended.slice(0, Math.max(0, ended.length - keptJobs))) {
+    for (const job of ended.slice(0, Math.max(0, ended.length - maxFinishedJobs))) {
       this.#deps.store.delete(cancelPrefix + job.id);
       this.#deps.store.delete(prefix + job.id);
     }

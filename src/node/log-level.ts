@@ -29,14 +29,16 @@ export function getLogLevel({ log }: Pick<Deps, "log">): LogLevel {
 }
 
 /** From now on, also after the daemon's next start. Throws USAGE. */
-export function setLogLevel({ log, store }: Deps, asked: string | number): LogLevel {
-  const found = levels.findIndex(({ name }, number) => name === asked || String(number) === String(asked));
+export function setLogLevel({ log, store }: Deps, requested: string | number): LogLevel {
+  const found = levels.findIndex(
+    ({ name }, number) => name === requested || String(number) === String(requested),
+  );
   const level = levels[found];
   if (level === undefined) {
     const names = levels.map(({ name }, number) => `${number} (${name})`).join(", ");
     throw new MicrocephError(
       "USAGE",
-      `"${String(asked).slice(0, 20)}" is not a log level; use one of: ${names}`,
+      `"${String(requested).slice(0, 20)}" is not a log level; use one of: ${names}`,
     );
   }
   log.level = level.log;

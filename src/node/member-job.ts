@@ -7,8 +7,8 @@ import type { PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { CallsMembers } from "./member/member-roles.ts";
 
-const begun = z.object({ id: z.string() });
-const looked = z.object({
+const startedSchema = z.object({ id: z.string() });
+const jobSchema = z.object({
   state: z.string(),
   step: z.string().default(""),
   error: z.object({ message: z.string() }).loose().nullable().default(null),
@@ -25,14 +25,16 @@ const envelope = z.object({
 export async function askMember(
   cluster: CallsMembers,
   peer: PeerId,
-  asked: ForwardRequest,
+  request: ForwardRequest,
   context: RequestContext,
 ): Promise<Json> {
   const reply =
-    peer === cluster.self ? await cluster.deps.inject(asked) : await cluster.forward(peer, asked, context);
-  const said = z.object({ body: envelope }).parse(reply).body;
-  if (said.type === "error") throw errorFromEnvelope(said as Envelope);
-  return said.metadata;
+    peer === cluster.self
+      ? await cluster.deps.inject(request)
+      : await cluster.forward(peer, request, context);
+  const answer = z.object({ body: envelope }).parse(reply).body;
+  if (answer.type === "error") throw errorFromEnvelope(answer as Envelope);
+  return answer.metadata;
 }
 
 /** GET of a member. Throws as `askMember`. */
@@ -41,14 +43,14 @@ export function readFrom(cluster: CallsMembers, peer: PeerId, path: string, cont
 }
 
 const requestMs = 10_000;
-const lookSeconds = 20;
+const waitSeconds = 20;
 
 /**
  * Have a member, this one too, begin a job by POST to `start`, and wait for its end. Throws what the member refused it
  * with, PROGRAM_FAILED with its words when it failed, DEADLINE_EXCEEDED, PEER_UNREACHABLE. `onStep` receives the step of
  * a job that is still running, and may end the wait by throwing.
  */
-export async function finishOn(
+export async function runJobOn(
   cluster: CallsMembers,
   peer: PeerId,
   start: string,
@@ -56,13 +58,15 @@ export async function finishOn(
   onStep?: (step: string) => void,
 ): Promise<Json> {
   const end = performance.now() + deadlineMs;
-  const ask = (asked: ForwardRequest, ms: number): Promise<Json> =>
-    askMember(cluster, peer, asked, { deadlineMs: ms, signal });
-  const { id } = begun.parse(await ask({ method: "POST", path: start, body: {} }, requestMs));
+  const ask = (request: ForwardRequest, ms: number): Promise<Json> =>
+    askMember(cluster, peer, request, { deadlineMs: ms, signal });
+  const { id } = startedSchema.parse(await ask({ method: "POST", path: start, body: {} }, requestMs));
   for (;;) {
     signal.throwIfAborted();
-    const path = `/1.0/jobs/${encodeURIComponent(id)}/wait?timeout=${lookSeconds}`;
-    const job = looked.parse(await ask({ method: "GET", path, body: null }, lookSeconds * 1000 + requestMs));
+    const path = `/1.0/jobs/${encodeURIComponent(id)}/wait?timeout=${waitSeconds}`;
+    const job = jobSchema.parse(
+      await ask({ method: "GET", path, body: null }, waitSeconds * 1000 + requestMs),
+    );
     if (job.state === "success") return job.result ?? null;
     if (job.state === "failure") {
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed");

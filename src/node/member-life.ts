@@ -18,10 +18,10 @@ import type { DaemonSettings } from "./settings.ts";
 
 const handleKey = "handle";
 /** Milliseconds that a monitor waits at most for what the other members know, before it starts. */
-const heardMs = 5_000;
+const journalWaitMs = 5_000;
 
 /** Remember the handle that this node founds a cluster with, instead of one after its name. */
-export function keepHandle(store: Pick<LocalStore, "put">, handle: Handle): void {
+export function storeHandle(store: Pick<LocalStore, "put">, handle: Handle): void {
   store.put(handleKey, handle);
 }
 
@@ -33,9 +33,15 @@ interface LifeDeps {
   /** What a member has of the daemon beside the node's context. */
   readonly cluster: () => Pick<
     ClusterDeps,
-    "sights" | "interfaces" | "inject" | "restartIfIdle" | "declarations" | "upkeep" | "decisions"
+    | "discoveredPeers"
+    | "interfaces"
+    | "inject"
+    | "restartIfIdle"
+    | "declarations"
+    | "reconcilers"
+    | "decisions"
   >;
-  readonly lookForPrograms: () => Promise<void>;
+  readonly readProgramVersions: () => Promise<void>;
   readonly checkSoleMonitor: () => Promise<void>;
   readonly announce: () => void;
 }
@@ -99,9 +105,9 @@ export class MemberLife {
   founded(founded: Founded): Promise<void> {
     return this.#change(async () => {
       const { node, settings } = this.#deps;
-      const kept = node.store.get(handleKey);
-      const handle = typeof kept === "string" ? (kept as Handle) : chooseHandle(settings.name, new Set());
-      keepHandle(node.store, handle);
+      const stored = node.store.get(handleKey);
+      const handle = typeof stored === "string" ? (stored as Handle) : chooseHandle(settings.name, new Set());
+      storeHandle(node.store, handle);
       await this.#run(handle, founded, []);
     });
   }
@@ -130,7 +136,8 @@ export class MemberLife {
     if (lifecycle.state !== "removed") return;
     await this.#deps.cephNode(lifecycle.tombstone.handle).retire();
     const etcd = join(this.#deps.settings.stateDir, "etcd");
-    for (const folder of [etcd, restoredFolder(etcd)]) await rm(folder, { recursive: true, force: true });
+    for (const directory of [etcd, restoredFolder(etcd)])
+      await rm(directory, { recursive: true, force: true });
   }
 
   /** Leave nothing of the cluster, so that the next start is that of a fresh node. */
@@ -155,7 +162,7 @@ export class MemberLife {
    */
   async mayMonitorJoin(): Promise<boolean> {
     const { node } = this.#deps;
-    const end = node.steadyNow() + heardMs;
+    const end = node.steadyNow() + journalWaitMs;
     const { signal } = new AbortController();
     while (!this.#stopped && this.#cluster?.hasHeardAll !== true && node.steadyNow() < end) {
       await node.events.next(signal, 200);
@@ -190,11 +197,11 @@ export class MemberLife {
 
   async #run(handle: Handle, founded: Founded | null, contacts: readonly Contact[]): Promise<void> {
     if (this.#cluster !== null) return;
-    const { settings, node, log, cephNode, lookForPrograms } = this.#deps;
+    const { settings, node, log, cephNode, readProgramVersions } = this.#deps;
     const { identity, membership, store, events, disks } = node;
     const { cluster } = membership.status();
     if (cluster === null) throw new Error("this node is a member, but has no record of its cluster");
-    await lookForPrograms();
+    await readProgramVersions();
     this.#cluster = new ClusterRuntime(
       { identity, settings, cluster, handle, founded, contacts },
       {
@@ -205,7 +212,7 @@ export class MemberLife {
           return node.versions;
         },
         disks: () => disks.all.map((disk) => ({ ...disk, reasons: [...disk.reasons] })),
-        onDisks: () => disks.look(),
+        onDisks: () => disks.refresh(),
         now: () => node.now(),
         steadyNow: () => node.steadyNow(),
       },

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import { CephClient } from "../ceph/command/ceph-client.ts";
-import type { CephAhead } from "../ceph/command/prestarted-ceph.ts";
+import type { PrestartedCeph } from "../ceph/command/prestarted-ceph.ts";
 import { cephPaths, checkSocketPaths } from "../ceph/config/ceph-paths.ts";
 import { diskOwners } from "../ceph/daemons/osd-make.ts";
 import { DeviceGuard } from "../ceph/disks/device-guard.ts";
@@ -26,7 +26,7 @@ interface CephNodeParts {
   readonly kinds: KindRegistry;
   readonly runner: ProcessRunner;
   readonly store: LocalStore;
-  readonly ahead: CephAhead;
+  readonly ahead: PrestartedCeph;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly log: Logger;
 }

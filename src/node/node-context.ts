@@ -75,7 +75,7 @@ export interface NodeContext {
   /** The OSDs that own, or may own, a disk of this node. */
   diskOwners(): Promise<DeviceOwner[]>;
   /** Sets the handle with which this node creates a cluster, instead of one derived from its name. */
-  keepHandle(handle: Handle): void;
+  storeHandle(handle: Handle): void;
   /** Turns this node into a fresh node with a new key. Throws RESET_REFUSED. */
   reset(options: { readonly keepDisks: boolean }): Promise<void>;
   /**

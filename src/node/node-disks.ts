@@ -21,8 +21,8 @@ export class NodeDisks {
   readonly #deps: NodeDisksDeps;
   readonly #watch: DiskWatch;
   #disks: readonly InventoryDisk[] = [];
-  readonly #sharedLook = sharedLook(() => this.#look());
-  #looking: Promise<void> | null = null;
+  readonly #sharedScan = sharedLook(() => this.#readDisks());
+  #scanning: Promise<void> | null = null;
   #seen = false;
   /** Why the last scan failed; null if it succeeded. */
   #failure: { readonly error: unknown } | null = null;
@@ -34,7 +34,7 @@ export class NodeDisks {
 
   #changed(): void {
     this.#deps.onDevices();
-    void this.look();
+    void this.refresh();
   }
 
   get all(): readonly InventoryDisk[] {
@@ -49,30 +49,30 @@ export class NodeDisks {
 
   async start(): Promise<void> {
     this.#watch.start();
-    await this.look();
+    await this.refresh();
   }
 
   async stop(): Promise<void> {
     this.#watch.stop();
-    await this.#looking;
+    await this.#scanning;
   }
 
   /** Look again; a look that begins after this call is what is returned. */
-  async look(): Promise<void> {
-    this.#looking = this.#sharedLook();
-    await this.#looking;
+  async refresh(): Promise<void> {
+    this.#scanning = this.#sharedScan();
+    await this.#scanning;
   }
 
   /** Scans the disks, and throws the error of a failed scan instead of returning an old or empty list. */
   async scan(): Promise<readonly InventoryDisk[]> {
-    await this.look();
+    await this.refresh();
     if (this.#failure !== null) throw this.#failure.error;
     return this.#disks;
   }
 
-  async #look(): Promise<void> {
+  async #readDisks(): Promise<void> {
     try {
-      const disks = (await surveyDisks(await this.#deps.owners())).map(shown);
+      const disks = (await surveyDisks(await this.#deps.owners())).map(toInventoryDisk);
       const before = this.#disks;
       this.#disks = disks;
       this.#failure = null;
@@ -85,7 +85,7 @@ export class NodeDisks {
   }
 }
 
-function shown({ device, reasons, wipeable }: SurveyedDisk): InventoryDisk {
+function toInventoryDisk({ device, reasons, wipeable }: SurveyedDisk): InventoryDisk {
   const { stablePath, path, byId, byPath, model, vendor, bytes, type, rotational } = device;
   return {
     path: stablePath,

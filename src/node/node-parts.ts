@@ -23,7 +23,7 @@ import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import { makeDuplicateGuard } from "./duplicates/make-guard.ts";
 import { EventLog } from "./events/event-log.ts";
 import { HealthWatch } from "./events/health-watch.ts";
-import { PeersInSight } from "./events/peer-events.ts";
+import { DiscoveredPeers } from "./events/peer-events.ts";
 import type { AnyFeature } from "./feature.ts";
 import { bootId, firstStart } from "./first-start.ts";
 import { type JobRunner, Jobs } from "./jobs.ts";
@@ -37,14 +37,14 @@ import { shownHealth } from "./shown-health.ts";
 import { StaticPeers } from "./static-peers.ts";
 
 /** Events that are kept for those who ask for them later; some hundred bytes each. */
-const keptEvents = 10_000;
+const maxStoredEvents = 10_000;
 
 /** What every node has, a member or not. */
 export interface NodeParts {
   readonly store: LocalStore;
   readonly health: HealthWatch;
   readonly events: EventLog;
-  readonly sights: PeersInSight;
+  readonly discoveredPeers: DiscoveredPeers;
   readonly identity: NodeIdentity;
   readonly runner: ProcessRunner;
   readonly lobby: LobbyHost;
@@ -79,17 +79,17 @@ export async function openParts(
   if (setAside) log.error(setAside, "the local state was damaged and has been moved aside");
   const identity = await loadOrCreateIdentity(settings.stateDir);
   const events = new EventLog({
-    ring: new EventRing({ limit: keptEvents }, { store }),
+    ring: new EventRing({ limit: maxStoredEvents }, { store }),
     self: identity.peerId,
     now: () => node.now(),
     log,
   });
-  const sights = new PeersInSight(events);
+  const discoveredPeers = new DiscoveredPeers(events);
   const health = new HealthWatch({ events, read: () => healthOf(node, features) });
   const paths = cephPaths(settings.stateDir);
   const start = settings.runner === "systemd" ? startInSystemd(runProgram, log) : startDetached;
   const runner = new ProcessRunner(
-    { folder: paths.supervisors, start, dropsPrivileges: !settings.daemonsAsRoot },
+    { directory: paths.supervisors, start, dropsPrivileges: !settings.daemonsAsRoot },
     { log },
   );
   await runner.open();
@@ -154,7 +154,7 @@ export async function openParts(
       hooks.restart();
       return true;
     },
-    onChange: () => health.lookSoon(),
+    onChange: () => health.checkSoon(),
     now: () => node.now(),
     steadyNow: () => node.steadyNow(),
   });
@@ -170,7 +170,7 @@ export async function openParts(
     onChange: (job) => {
       const { id, kind, state, step, progress } = job;
       const data = { id, kind, state, step: step.slice(0, 4096), progress };
-      if (node.cluster) node.cluster.relay.tell("job.changed", data);
+      if (node.cluster) node.cluster.relay.publish("job.changed", data);
       else events.emit("job.changed", data);
     },
   });
@@ -189,7 +189,7 @@ export async function openParts(
     store,
     identity,
     events,
-    sights,
+    discoveredPeers,
     health,
     runner,
     lobby,

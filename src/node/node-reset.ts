@@ -103,7 +103,7 @@ export async function finishReset(stateDir: string): Promise<boolean> {
   const configs = (await readdir(conf).catch(() => []))
     .filter((name) => name !== "metadata.yaml")
     .map((name) => join(conf, name));
-  for (const folder of [
+  for (const directory of [
     etcd,
     restoredFolder(etcd),
     ...configs,
@@ -113,7 +113,7 @@ export async function finishReset(stateDir: string): Promise<boolean> {
     supervisors,
     rebuild,
   ]) {
-    await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+    await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   }
   for (const name of ["state.db", "state.db-wal", "state.db-shm", nodeKeyFile]) {
     await rm(join(stateDir, name), { force: true });

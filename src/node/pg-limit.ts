@@ -1,12 +1,12 @@
 import type { CallOptions, CephCommands, OsdNode } from "../ceph/command/commands.ts";
-import { fittingPgNum, pgRoom } from "../ceph/plan/placement-groups.ts";
+import { fittingPgNum, pgCapacity } from "../ceph/plan/placement-groups.ts";
 import { inClass } from "../ceph/plan/rule-names.ts";
 import { poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { counted } from "../ids/counted.ts";
 
 /** Pools that are created together. */
-export interface WantedPools {
+export interface NewPools {
   readonly count: number;
   /** The number of replicas; undefined means the default for new pools. */
   readonly size: number | undefined;
@@ -26,19 +26,19 @@ interface Scope {
 /** The number of placement groups that each of the pools gets. Throws OSD_NEEDED if Ceph's limit leaves too few. */
 export async function fittingGroups(
   ceph: CephCommands,
-  wanted: WantedPools,
+  request: NewPools,
   call: CallOptions,
 ): Promise<number> {
-  const { osds, room, usualSize } = await roomOf(ceph, call, wanted.scope);
+  const { osds, room, usualSize } = await pgCapacityOf(ceph, call, request.scope);
   const usualPgs = await poolDefault(ceph, "osd_pool_default_pg_num", call);
-  const { count, size = usualSize, pgNum, reserved = 0 } = wanted;
+  const { count, size = usualSize, pgNum, reserved = 0 } = request;
   const fitting = fittingPgNum(room - reserved, { count, size, wanted: pgNum ?? usualPgs });
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
   const short = tooFewGroupsText(osds, room, reserved + count * size * (pgNum ?? usualPgs));
   throw needed(`${short}${pgNum === undefined ? "" : ", or request fewer placement groups with --pg-num"}`);
 }
 
-interface Room {
+interface PgCapacity {
   readonly osds: number;
   /** How many more placement group replicas Ceph's limit allows. */
   readonly room: number;
@@ -46,7 +46,11 @@ interface Room {
   readonly usualSize: number;
 }
 
-export async function roomOf(ceph: CephCommands, call: CallOptions, scope?: Scope): Promise<Room> {
+export async function pgCapacityOf(
+  ceph: CephCommands,
+  call: CallOptions,
+  scope?: Scope,
+): Promise<PgCapacity> {
   const [tree, pools, usualSize, perOsd] = await Promise.all([
     ceph.osdTree(call),
     ceph.pools(call),
@@ -55,7 +59,7 @@ export async function roomOf(ceph: CephCommands, call: CallOptions, scope?: Scop
   ]);
   const sharing = pools.filter(({ name }) => scope?.pools.includes(name) ?? true);
   const osds = inClass(tree.osds, scope?.deviceClass).filter(({ reweight }) => reweight > 0).length;
-  return { osds, room: pgRoom({ pools: sharing, osds, perOsd }), usualSize };
+  return { osds, room: pgCapacity({ pools: sharing, osds, perOsd }), usualSize };
 }
 
 export const tooFewGroupsText = (osds: number, room: number, copies: number): string =>
@@ -66,7 +70,7 @@ function needed(message: string): MicrocephError {
 }
 
 /** The number of distinct disks, hosts or racks that these OSDs are on. */
-export function placesOf(osds: readonly Pick<OsdNode, "host" | "rack">[], domain: string): number {
+export function countDomains(osds: readonly Pick<OsdNode, "host" | "rack">[], domain: string): number {
   if (domain === "osd") return osds.length;
   return new Set(osds.map(({ host, rack }) => (domain === "rack" ? (rack ?? host) : host))).size;
 }

@@ -2,7 +2,7 @@
 export abstract class Poller {
   protected abstract readonly everyMs: number;
   #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> | null = null;
+  #polling: Promise<void> | null = null;
   #stop = new AbortController();
 
   /** One look; the signal aborts at the stop. Must not reject. */
@@ -10,20 +10,20 @@ export abstract class Poller {
 
   start(): void {
     this.#stop = new AbortController();
-    this.#timer = setInterval(() => void this.look(), this.everyMs).unref();
+    this.#timer = setInterval(() => void this.pollNow(), this.everyMs).unref();
   }
 
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     this.#stop.abort();
-    await this.#looking;
+    await this.#polling;
   }
 
   /** The look that is under way, else a new one. */
-  look(): Promise<void> {
-    this.#looking ??= this.poll(this.#stop.signal).finally(() => {
-      this.#looking = null;
+  pollNow(): Promise<void> {
+    this.#polling ??= this.poll(this.#stop.signal).finally(() => {
+      this.#polling = null;
     });
-    return this.#looking;
+    return this.#polling;
   }
 }

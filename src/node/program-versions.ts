@@ -10,13 +10,13 @@ export interface ProgramVersions {
 const deadlineMs = 10_000;
 
 /** What it answers to `--version`; empty when it is not installed. */
-async function saidBy(program: Program, runtime?: string): Promise<string> {
+async function versionOutput(program: Program, runtime?: string): Promise<string> {
   const options = { deadlineMs, ...(runtime !== undefined && { env: { PATH: `${runtime}/bin` } }) };
   return (await runProgram(program, ["--version"], options).catch(() => null))?.stdout ?? "";
 }
 
 async function versionOf(program: Program, runtime?: string): Promise<string> {
-  return /\b\d+\.\d+\.\d+/.exec(await saidBy(program, runtime))?.[0] ?? "";
+  return /\b\d+\.\d+\.\d+/.exec(await versionOutput(program, runtime))?.[0] ?? "";
 }
 
 /** The version of the Ceph in a runtime that need not be the active one; empty if it has none. */
@@ -31,7 +31,7 @@ export function etcdVersion(): Promise<string> {
 
 /** Ceph's full version line, from the active runtime unless another is named; empty if Ceph is not installed. */
 export async function cephBuild(runtime?: string): Promise<string> {
-  return (await saidBy("ceph-mon", runtime)).split("\n")[0]?.trim() ?? "";
+  return (await versionOutput("ceph-mon", runtime)).split("\n")[0]?.trim() ?? "";
 }
 
 /** Versions of the installed programs, as they say themselves. */

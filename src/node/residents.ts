@@ -1,5 +1,5 @@
 import type { AnyFeature } from "./feature.ts";
-import type { Upkeep } from "./member/reconciler.ts";
+import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 
 /** The residents of all features. */
@@ -7,10 +7,10 @@ export class Residents {
   #all: readonly Resident[] = [];
 
   /** On a member they follow the document. */
-  readonly upkeep: Upkeep = () => [
+  readonly reconcilers: ReconcilerFactory = () => [
     {
-      follows: ["document"],
-      trouble: "could not apply a change of the cluster's settings",
+      triggers: ["document"],
+      failureMessage: "could not apply a change of the cluster's settings",
       run: () => this.follow(),
     },
   ];

@@ -37,7 +37,7 @@ export function readSettingsFile(path: string): SettingsFile {
 }
 
 /** The words of a command line; quotes hold blanks together. */
-export function wordsOf(line: string): string[] {
-  const words = line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
-  return words.map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));
+export function splitArguments(line: string): string[] {
+  const args = line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
+  return args.map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));
 }

@@ -4,7 +4,7 @@ import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { closest } from "../ids/closest.ts";
 import { initialFormat } from "../version/formats.ts";
 import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
-import { readSettingsFile, wordsOf } from "./settings-file.ts";
+import { readSettingsFile, splitArguments } from "./settings-file.ts";
 import { parsePeer, type StaticPeer } from "./static-peers.ts";
 
 export type RunnerKind = "process" | "systemd";
@@ -178,10 +178,10 @@ export function parseSettings(
     ),
   ];
   /** Adopts the settings that result from these words and variables, or returns what is wrong with them. */
-  const attempt = (words: readonly string[], variables: Environment, text: string): string | null => {
+  const attempt = (args: readonly string[], variables: Environment, text: string): string | null => {
     if (typographicQuote.test(text)) return `${text} has typographic quotes; use straight quotes (") or none`;
     try {
-      settings = settingsOf(words, variables);
+      settings = settingsOf(args, variables);
       return null;
     } catch (error) {
       return `${text}: ${messageOf(error)}`;
@@ -192,13 +192,13 @@ export function parseSettings(
     if (mistake === null) environment[name] = given[name];
     else mistakes.push(mistake);
   }
-  const options = file === undefined ? [] : wordsOf(given.MICROCEPH_OPTIONS ?? "");
+  const options = file === undefined ? [] : splitArguments(given.MICROCEPH_OPTIONS ?? "");
   if (attempt([...args, ...options], environment, options.join(" ")) !== null) {
     // One wrong option must not discard the others, such as a port or the state directory.
-    const words = [...args];
+    const tokens = [...args];
     for (const option of optionsIn(options)) {
-      const mistake = attempt([...words, ...option], environment, option.join(" "));
-      if (mistake === null) words.push(...option);
+      const mistake = attempt([...tokens, ...option], environment, option.join(" "));
+      if (mistake === null) tokens.push(...option);
       else mistakes.push(`MICROCEPH_OPTIONS: ${mistake}`);
     }
   }
@@ -213,9 +213,9 @@ export function parseSettings(
 }
 
 /** Groups words into options, each with its value. */
-function optionsIn(words: readonly string[]): string[][] {
+function optionsIn(args: readonly string[]): string[][] {
   const options: string[][] = [];
-  for (const word of words) {
+  for (const word of args) {
     const last = options.at(-1);
     const takesValue = last?.length === 1 && !last[0]?.includes("=") && last[0] !== "--window-shut";
     if (takesValue && !word.startsWith("-")) last.push(word);

@@ -44,7 +44,7 @@ export class SnapRefresh extends Poller {
 
   override start(): void {
     super.start();
-    void this.look();
+    void this.pollNow();
   }
 
   protected async poll(signal: AbortSignal): Promise<void> {

@@ -36,7 +36,7 @@ async function member(mesh: MeshHost, folder: string) {
     log: quietLog,
   });
   mesh.handle("events.pull", async (_from, body) => relay.answer(body));
-  mesh.subscribe("events", (from, body) => relay.hear(from, body));
+  mesh.subscribe("events", (from, body) => relay.receive(from, body));
   const streams = new EventStreams();
   const source = {
     head: () => events.head,
@@ -120,7 +120,7 @@ export const bench: Bench = {
       count += 1;
       const id = `job-${count}`;
       const shown = Promise.all(others.map((one) => one.shows(id)));
-      first.relay.tell("job.changed", { id, kind: "bench", state: "running", step: "", progress: 0 });
+      first.relay.publish("job.changed", { id, kind: "bench", state: "running", step: "", progress: 0 });
       await shown;
     };
     const mean = async (once: () => Promise<void>): Promise<number> => {

@@ -18,7 +18,7 @@ const [handle = "", address = "", fast, paced] = process.argv.slice(2);
 const log = pino({ level: "silent" });
 const paths = cephPaths(nodeStateDir);
 const kinds = kindsOf(features);
-const runner = new ProcessRunner({ folder: paths.supervisors, start: startDetached }, { log });
+const runner = new ProcessRunner({ directory: paths.supervisors, start: startDetached }, { log });
 const { deps } = partialMember({
   deps: { cephNode: { deps: { paths, runner, addressIn: () => address, memory: { get: () => undefined } } } },
 }).deps.cephNode;
@@ -37,7 +37,7 @@ const member = partialMember({
   document: { view: () => view },
   journal: { entries: () => entries },
   cephView: { answers: true, health: { checks: [] } },
-  upkeep: {
+  reconcilers: {
     reportProbe: (service, failure) => {
       throw new Error(`the probe of ${service} failed: ${JSON.stringify(failure)}`);
     },

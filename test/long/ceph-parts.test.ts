@@ -18,7 +18,7 @@ import {
   mgrCapabilities,
 } from "../../src/ceph/config/keyring.ts";
 import { writeAdminKeyring, writeCephConf } from "../../src/ceph/config/write-conf.ts";
-import { type DaemonDeps, ensureCephFolders } from "../../src/ceph/daemons/deps.ts";
+import { type DaemonDeps, ensureCephDirectories } from "../../src/ceph/daemons/deps.ts";
 import { installedKeyKind } from "../../src/ceph/daemons/key-kind.ts";
 import { answersOnSocket } from "../../src/ceph/daemons/keyed-daemon.ts";
 import { prepareMds, startMds } from "../../src/ceph/daemons/mds.ts";
@@ -101,9 +101,9 @@ interface Node {
 
 async function makeNode(name: string): Promise<Node> {
   const paths = cephPaths(await mkdtemp(join(tmpdir(), `${name}-`)));
-  const runner = new ProcessRunner({ folder: paths.supervisors }, { log });
+  const runner = new ProcessRunner({ directory: paths.supervisors }, { log });
   await runner.open();
-  await ensureCephFolders(paths);
+  await ensureCephDirectories(paths);
   const guard = new DeviceGuard({
     ...systemDeps,
     owners: () => diskOwners({ paths }),

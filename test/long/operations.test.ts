@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
-import type { PanelReport } from "../../src/features/cluster/mgr-modules/contract.ts";
+import type { ModuleReport } from "../../src/features/cluster/mgr-modules/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/lifecycle/upgrade/contract.ts";
 import { grafanaDashboard } from "../../src/features/monitoring/prometheus/grafana-dashboard.ts";
 import type { FileSystemRow } from "../../src/features/storage/file-systems/contract.ts";
@@ -495,7 +495,7 @@ labSuite("a cluster in operation", () => {
     await cluster.run("n1", "enable", "ingress", "--vip", `${vip}/24`);
     const enabled = JSON.parse(
       await cluster.run("n2", "enable", "dashboard", "--format", "json"),
-    ) as PanelReport;
+    ) as ModuleReport;
     expect(enabled.urls).toHaveLength(2);
     expect(enabled.urls[0]).toBe(`https://${vip}:8444/`);
     const again = await cluster.run("n1", "enable", "dashboard");

@@ -141,13 +141,13 @@ export class VoterHost {
         presence: { stateOf: (peer: PeerId) => (isUp(peer) ? "alive" : "failed"), view: () => new Map() },
         document: { view: () => ({ labels: {}, nodes: {}, settings: {}, services: {}, removals: {} }) },
         quorum: { refresh: () => undefined },
-        upkeep: { publishFacts: () => undefined },
+        reconcilers: { publishFacts: () => undefined },
         losses: this.#cluster.losses,
         voters: () => votersOf(this.journal.entries()),
         isGone: (peer: PeerId) => !isUp(peer),
         publicAddress: () => null,
         addressesOf: () => [],
-        tellVote: (isLost: boolean) => {
+        publishVoteLoss: (isLost: boolean) => {
           if (isLost) lostVoters.add(this.peer);
           else lostVoters.delete(this.peer);
           for (const host of hosts) host.voter.wake();

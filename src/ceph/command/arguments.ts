@@ -16,30 +16,33 @@ const flags = new Set([
 const withValue = /^--(?:(?:pg_num_min|uid|gid|mode)=[0-9]+|fs=[\w.-]+)$/;
 
 /** Words that a line on the standard input of `ceph` cannot carry; they need a process of their own. */
-export function needsOwnProcess(words: readonly string[]): boolean {
-  return words[0] === "tell" || words[0] === "injectargs" || words[0] === "daemon" || words[0] === "ping";
+export function needsOwnProcess(command: readonly string[]): boolean {
+  return (
+    command[0] === "tell" || command[0] === "injectargs" || command[0] === "daemon" || command[0] === "ping"
+  );
 }
 
 /** Throws USAGE for words that would be taken for something else than one argument of the command. */
-export function checkWords(words: readonly string[]): void {
-  if (words.length === 0 || words[0] === "") throw new MicrocephError("USAGE", "the Ceph command is empty");
-  for (const word of words) {
+export function checkArguments(command: readonly string[]): void {
+  if (command.length === 0 || command[0] === "")
+    throw new MicrocephError("USAGE", "the Ceph command is empty");
+  for (const word of command) {
     if (/[\n\r\0\u0085\u2028\u2029\v\f]/.test(word)) {
       throw new MicrocephError("USAGE", "an argument of a Ceph command must be one line", {
-        data: { command: words[0] },
+        data: { command: command[0] },
       });
     }
     if (word.startsWith("-") && !flags.has(word) && !withValue.test(word)) {
       throw new MicrocephError("USAGE", "an argument of a Ceph command must not start with '-'", {
-        data: { command: words[0], argument: word.slice(0, 80) },
+        data: { command: command[0], argument: word.slice(0, 80) },
       });
     }
   }
 }
 
 /** One line from which Python's `shlex.split` makes exactly these words again. */
-export function quoteWords(words: readonly string[]): string {
-  return words
+export function quoteArguments(command: readonly string[]): string {
+  return command
     .map((word) => (/^[A-Za-z0-9_./:=,@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'"'"'`)}'`))
     .join(" ");
 }
@@ -59,11 +62,11 @@ export function refusalIn(stderr: string): Refusal | undefined {
 }
 
 /** The error of a refused command. Its words are named without their arguments, which may be secrets. */
-export function refusedError(words: readonly string[], refusal: Refusal): MicrocephError {
+export function refusedError(command: readonly string[], refusal: Refusal): MicrocephError {
   return new MicrocephError(
     "CEPH_REFUSED",
-    `Ceph refused \`${words.slice(0, 3).join(" ")}\`: ${refusal.errno}: ${refusal.message.slice(0, 1000)}`,
-    { data: { errno: refusal.errno, command: words.slice(0, 3).join(" ") } },
+    `Ceph refused \`${command.slice(0, 3).join(" ")}\`: ${refusal.errno}: ${refusal.message.slice(0, 1000)}`,
+    { data: { errno: refusal.errno, command: command.slice(0, 3).join(" ") } },
   );
 }
 

@@ -2,9 +2,16 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import { checkWords, parseOutput, quoteWords, type Refusal, refusalIn, refusedError } from "./arguments.ts";
+import {
+  checkArguments,
+  parseOutput,
+  quoteArguments,
+  type Refusal,
+  refusalIn,
+  refusedError,
+} from "./arguments.ts";
 import { CephProcess, type WaitEnd } from "./ceph-process.ts";
-import type { CephAhead } from "./prestarted-ceph.ts";
+import type { PrestartedCeph } from "./prestarted-ceph.ts";
 
 export interface CephChildOptions {
   /** Program and arguments of a `ceph` that reads commands from its standard input and answers in JSON. */
@@ -14,7 +21,7 @@ export interface CephChildOptions {
   /** Milliseconds that a question may stay unanswered before the child is given up; default 8 s. */
   readonly answerMs?: number;
   /** Where one may wait that was started before. */
-  readonly ahead?: CephAhead;
+  readonly ahead?: PrestartedCeph;
 }
 
 export interface ChildCallOptions {
@@ -49,7 +56,7 @@ const connectMs = 60_000;
 const answerMs = 8_000;
 
 /** Most bytes of one answer. */
-export const mostBytes = 64 * 1024 * 1024;
+export const maxReplyBytes = 64 * 1024 * 1024;
 
 /** Closes commands that may answer nothing: its answer has a known shape and so marks the end of the one before. */
 const sentinel = "osd stat";
@@ -67,7 +74,7 @@ export class CephChild {
   #working: Promise<void> | undefined;
   #process: CephProcess | undefined;
   /** What the child has still to say before it takes another command, and until when it is waited for. */
-  #owes: { readonly look: () => unknown; readonly by: number } | null = null;
+  #pendingOutput: { readonly findOutput: () => unknown; readonly by: number } | null = null;
   #stopped = false;
 
   constructor(options: CephChildOptions, deps: { readonly log: Logger }) {
@@ -100,12 +107,12 @@ export class CephChild {
    * Run one command. Throws CEPH_UNREACHABLE (no monitor; nothing was run), CEPH_REFUSED (data.errno),
    * DEADLINE_EXCEEDED (data.begun says whether it may have been carried out: then re-read), CANCELLED, USAGE.
    */
-  run(words: readonly string[], options: ChildCallOptions): Promise<Json> {
+  run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
     return new Promise((resolve, reject) => {
-      checkWords(words);
+      checkArguments(command);
       if (this.#stopped) throw stoppingError();
       const call: Call = {
-        words,
+        words: command,
         deadlineAt: performance.now() + options.deadlineMs,
         signal: options.signal,
         answers: options.answers ?? false,
@@ -149,12 +156,12 @@ export class CephChild {
       }
       call.leaveQueue();
       // Who waits with the same question now is answered with it: the answer will be younger than their asking.
-      const line = quoteWords(call.words);
+      const line = quoteArguments(call.words);
       const twins = call.answers
-        ? this.#queue.filter(({ answers, words }) => answers && quoteWords(words) === line)
+        ? this.#queue.filter(({ answers, words }) => answers && quoteArguments(words) === line)
         : [];
       try {
-        const value = await this.#carryOut(call);
+        const value = await this.#execute(call);
         call.resolve(value);
         for (const twin of twins.filter((each) => this.#queue.includes(each))) {
           this.#queue = this.#queue.filter((each) => each !== twin);
@@ -177,7 +184,7 @@ export class CephChild {
     }
   }
 
-  async #carryOut(call: Call): Promise<Json> {
+  async #execute(call: Call): Promise<Json> {
     const fresh = this.#process === undefined || this.#process.ended !== null;
     let outcome = await this.#exchange(call);
     if (outcome.refusal?.message === "invalid command" && !fresh) {
@@ -192,13 +199,13 @@ export class CephChild {
   async #exchange(call: Call): Promise<Outcome> {
     const process = await this.#ready(call);
     process.clear();
-    const line = quoteWords(call.words);
+    const line = quoteArguments(call.words);
     if (call.answers || line === sentinel) {
       process.write(`${line}\n`);
-      const look = (): Outcome | undefined => answeredIn(process);
-      this.#owes = { look, by: performance.now() + (this.#options.answerMs ?? answerMs) };
-      const outcome = await this.#until(process, call, true, look);
-      this.#owes = null;
+      const findOutput = (): Outcome | undefined => answeredIn(process);
+      this.#pendingOutput = { findOutput, by: performance.now() + (this.#options.answerMs ?? answerMs) };
+      const outcome = await this.#until(process, call, true, findOutput);
+      this.#pendingOutput = null;
       return outcome;
     }
     process.write(`${line}\n${sentinel}\n`);
@@ -214,11 +221,11 @@ export class CephChild {
   /** The child once it has said all that it owes, so that a failure up to here means: nothing was run. */
   async #ready(call: Call): Promise<CephProcess> {
     const process = this.#process?.ended === null ? this.#process : this.#start();
-    if (this.#owes === null) return process;
-    const { look, by } = this.#owes;
-    const waited = await process.until(look, Math.min(by, call.deadlineAt), call.signal);
+    if (this.#pendingOutput === null) return process;
+    const { findOutput, by } = this.#pendingOutput;
+    const waited = await process.until(findOutput, Math.min(by, call.deadlineAt), call.signal);
     if ("found" in waited) {
-      this.#owes = null;
+      this.#pendingOutput = null;
       return process;
     }
     if (waited.end === "late" && performance.now() < call.deadlineAt) {
@@ -226,15 +233,15 @@ export class CephChild {
       process.kill();
       return this.#ready(call);
     }
-    throw this.#givenUp(process, call, false, waited.end);
+    throw this.#abandon(process, call, false, waited.end);
   }
 
   #start(): CephProcess {
-    const { argv, maxBytes = mostBytes, ahead } = this.#options;
+    const { argv, maxBytes = maxReplyBytes, ahead } = this.#options;
     const process = ahead?.take(argv) ?? new CephProcess(argv, maxBytes);
     this.#process = process;
-    this.#owes = {
-      look: () => process.lines.find(isSentinelAnswer),
+    this.#pendingOutput = {
+      findOutput: () => process.lines.find(isSentinelAnswer),
       by: performance.now() + connectMs,
     };
     this.#log.debug({ pid: process.pid }, "started a `ceph` process to run commands");
@@ -243,24 +250,29 @@ export class CephChild {
   }
 
   /** `begun`: the command itself was written to the child. */
-  async #until<T>(process: CephProcess, call: Call, begun: boolean, look: () => T | undefined): Promise<T> {
-    const waited = await process.until(look, call.deadlineAt, call.signal);
+  async #until<T>(
+    process: CephProcess,
+    call: Call,
+    begun: boolean,
+    findOutput: () => T | undefined,
+  ): Promise<T> {
+    const waited = await process.until(findOutput, call.deadlineAt, call.signal);
     if ("found" in waited) return waited.found;
-    throw this.#givenUp(process, call, begun, waited.end);
+    throw this.#abandon(process, call, begun, waited.end);
   }
 
   /** Why a call ends without its answer. The child is ended, too, unless it may take longer for what it owes. */
-  #givenUp(process: CephProcess, call: Call, begun: boolean, end: WaitEnd): MicrocephError {
+  #abandon(process: CephProcess, call: Call, begun: boolean, end: WaitEnd): MicrocephError {
     const { ended } = process;
-    const isAwaited = end !== "ended" && performance.now() < (this.#owes?.by ?? 0);
+    const isAwaited = end !== "ended" && performance.now() < (this.#pendingOutput?.by ?? 0);
     if (!isAwaited || this.#stopped) process.kill();
     if (this.#stopped) return stoppingError();
     if (end !== "ended" || begun) return endError(call, end, begun);
     if (/ENOENT$|failed to execute .*No such file/.test(`${process.stderr.trim()}${ended}`)) {
       return new MicrocephError("MISSING_PROGRAM", "the program ceph is not installed");
     }
-    const words = process.stderr.trim().split("\n").slice(-2).join("; ").slice(0, 500);
-    return new MicrocephError("CEPH_UNREACHABLE", `the monitors do not answer: ${words || ended}`);
+    const command = process.stderr.trim().split("\n").slice(-2).join("; ").slice(0, 500);
+    return new MicrocephError("CEPH_UNREACHABLE", `the monitors do not answer: ${command || ended}`);
   }
 }
 

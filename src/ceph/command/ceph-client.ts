@@ -88,12 +88,12 @@ export class CephClient implements CephCommands {
     this.#ceph.reconnect();
   }
 
-  run(words: readonly string[], options?: CallOptions): Promise<Json> {
-    return this.#ceph.run(words, options);
+  run(command: readonly string[], options?: CallOptions): Promise<Json> {
+    return this.#ceph.run(command, options);
   }
 
-  runWithInput(words: readonly string[], input: string, options?: CallOptions): Promise<Json> {
-    return this.#ceph.once(words, options, { args: ["-i", "-"], input, secrets: [input] });
+  runWithInput(command: readonly string[], input: string, options?: CallOptions): Promise<Json> {
+    return this.#ceph.once(command, options, { args: ["-i", "-"], input, secrets: [input] });
   }
 
   async monStatus(handle: string, options: CallOptions = {}): Promise<MonStatus> {
@@ -155,13 +155,13 @@ export class CephClient implements CephCommands {
   }
 
   async placementGroupsOf(osd: OsdId, options?: CallOptions): Promise<PlacementGroup[]> {
-    const words = ["pg", "ls-by-osd", `osd.${osd}`];
-    return parseAnswer("pg ls-by-osd", groupsOfOsdSchema, await this.#ceph.read(words, options));
+    const command = ["pg", "ls-by-osd", `osd.${osd}`];
+    return parseAnswer("pg ls-by-osd", groupsOfOsdSchema, await this.#ceph.read(command, options));
   }
 
   async placementGroups(options?: CallOptions): Promise<PlacementGroup[]> {
-    const words = ["pg", "dump", "pgs_brief"];
-    return parseAnswer("pg dump", placementGroupsSchema, await this.#ceph.read(words, options));
+    const command = ["pg", "dump", "pgs_brief"];
+    return parseAnswer("pg dump", placementGroupsSchema, await this.#ceph.read(command, options));
   }
 
   /**
@@ -242,9 +242,9 @@ export class CephClient implements CephCommands {
     const dump = await this.#ceph.read(["osd", "dump"], options);
     const version = parseAnswer("osd dump", crushVersionSchema, dump).crush_version;
     const map = await this.crushMapBinary(options);
-    const folder = await mkdtemp(join(this.#paths.run, "crush-"));
+    const directory = await mkdtemp(join(this.#paths.run, "crush-"));
     try {
-      const [before, after] = [join(folder, "before"), join(folder, "after")];
+      const [before, after] = [join(directory, "before"), join(directory, "after")];
       await writeFile(before, map);
       await edit(before, after, async (...args) => {
         await this.#runProgram("crushtool", args, { deadlineMs: options?.deadlineMs ?? processDeadlineMs });
@@ -252,7 +252,7 @@ export class CephClient implements CephCommands {
       // With the version it follows from, so that no change made meanwhile is undone.
       await this.#ceph.once(["osd", "setcrushmap", String(version)], options, { args: ["-i", after] });
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     }
   }
 
@@ -296,20 +296,20 @@ export class CephClient implements CephCommands {
 
   async createPool(pool: string, options: CallOptions & NewPool = {}): Promise<void> {
     const { pgNum, fixed, rule, size, erasureProfile } = options;
-    const words = ["osd", "pool", "create", pool];
-    if (pgNum !== undefined) words.push(String(pgNum), String(pgNum));
-    words.push(...(erasureProfile === undefined ? ["replicated"] : ["erasure", erasureProfile]));
-    if (rule !== undefined) words.push(rule);
-    if (fixed === true) words.push("--autoscale_mode=off");
-    else if (pgNum !== undefined) words.push(`--pg_num_min=${pgNum}`);
-    await this.run(words, options);
+    const command = ["osd", "pool", "create", pool];
+    if (pgNum !== undefined) command.push(String(pgNum), String(pgNum));
+    command.push(...(erasureProfile === undefined ? ["replicated"] : ["erasure", erasureProfile]));
+    if (rule !== undefined) command.push(rule);
+    if (fixed === true) command.push("--autoscale_mode=off");
+    else if (pgNum !== undefined) command.push(`--pg_num_min=${pgNum}`);
+    await this.run(command, options);
     const isHidden = pool.startsWith(".");
     if (size === undefined && !isHidden) return;
     const find = async () => (await this.pools(options)).find(({ name }) => name === pool);
     let made = await find();
     if (made === undefined && isHidden) {
       // From Ceph 18 on such a name needs a flag, which Ceph 16 does not know; without it there is no pool and no error.
-      await this.run([...words, "--yes-i-really-mean-it"], options);
+      await this.run([...command, "--yes-i-really-mean-it"], options);
       made = await find();
     }
     if (size === undefined) return;
@@ -381,9 +381,9 @@ export class CephClient implements CephCommands {
 }
 
 /** A question that Ceph may refuse instead of answering no. False for EBUSY, null for what it cannot tell. */
-async function orUnknown(asked: Promise<Json>): Promise<Json> {
+async function orUnknown(reply: Promise<Json>): Promise<Json> {
   try {
-    return await asked;
+    return await reply;
   } catch (error) {
     if (isRefusal(error, "EBUSY")) return false;
     if (isMicrocephError(error, "CEPH_REFUSED")) return null;

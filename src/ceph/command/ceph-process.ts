@@ -74,12 +74,12 @@ export class CephProcess {
 
   /** Wait until `look` finds something in the output. `deadlineAt` is on the clock of `performance.now()`. */
   async until<T>(
-    look: () => T | undefined,
+    find: () => T | undefined,
     deadlineAt: number,
     signal: AbortSignal | undefined,
   ): Promise<{ readonly found: T } | { readonly end: WaitEnd }> {
     for (;;) {
-      const found = look();
+      const found = find();
       if (found !== undefined) return { found };
       if (this.ended !== null) return { end: "ended" };
       if (signal?.aborted) return { end: "aborted" };

@@ -5,10 +5,10 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { Json } from "../../ids/json.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { checkWords, needsOwnProcess, parseOutput, refusalIn, refusedError } from "./arguments.ts";
-import { CephChild, mostBytes } from "./ceph-child.ts";
+import { checkArguments, needsOwnProcess, parseOutput, refusalIn, refusedError } from "./arguments.ts";
+import { CephChild, maxReplyBytes } from "./ceph-child.ts";
 import type { CallOptions } from "./commands.ts";
-import type { CephAhead } from "./prestarted-ceph.ts";
+import type { PrestartedCeph } from "./prestarted-ceph.ts";
 import { UrgentChild } from "./urgent-child.ts";
 
 export interface CephClientOptions {
@@ -22,7 +22,7 @@ export interface CephClientDeps {
   /** Runs a program to its end; `runProgram` outside tests. */
   readonly run: typeof runProgram;
   /** Where a `ceph` may wait that was started before. */
-  readonly ahead?: CephAhead;
+  readonly ahead?: PrestartedCeph;
 }
 
 const defaultDeadlineMs = 10_000;
@@ -57,14 +57,14 @@ export class CephRunner {
   }
 
   /** A command that always answers in JSON. */
-  read(words: readonly string[], options: CallOptions = {}): Promise<Json> {
+  read(command: readonly string[], options: CallOptions = {}): Promise<Json> {
     const deadlineMs = options.deadlineMs ?? defaultDeadlineMs;
-    return this.#childFor(options).run(words, { ...options, deadlineMs, answers: true });
+    return this.#childFor(options).run(command, { ...options, deadlineMs, answers: true });
   }
 
-  run(words: readonly string[], options: CallOptions = {}): Promise<Json> {
-    if (needsOwnProcess(words)) return this.once(words, options);
-    return this.#childFor(options).run(words, {
+  run(command: readonly string[], options: CallOptions = {}): Promise<Json> {
+    if (needsOwnProcess(command)) return this.once(command, options);
+    return this.#childFor(options).run(command, {
       ...options,
       deadlineMs: options.deadlineMs ?? defaultDeadlineMs,
     });
@@ -75,20 +75,20 @@ export class CephRunner {
   }
 
   /** What a command writes into a file. */
-  async binary(words: readonly string[], options?: CallOptions): Promise<Uint8Array> {
-    const folder = await mkdtemp(join(this.#paths.run, "answer-"));
+  async binary(command: readonly string[], options?: CallOptions): Promise<Uint8Array> {
+    const directory = await mkdtemp(join(this.#paths.run, "answer-"));
     try {
-      const path = join(folder, "file");
-      await this.once(words, options, { args: ["-o", path] });
+      const path = join(directory, "file");
+      await this.once(command, options, { args: ["-o", path] });
       return await readFile(path);
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     }
   }
 
   /** A process for one command: for those that need input or output files. */
   async once(
-    words: readonly string[],
+    command: readonly string[],
     options: CallOptions = {},
     how: {
       readonly args?: readonly string[];
@@ -97,9 +97,9 @@ export class CephRunner {
       readonly secrets?: readonly string[];
     } = {},
   ): Promise<Json> {
-    checkWords(words);
+    checkArguments(command);
     try {
-      const args = [...this.#arguments, ...(how.args ?? []), ...words];
+      const args = [...this.#arguments, ...(how.args ?? []), ...command];
       // One that waits for its input must not outlive this process: it would take the end of it for all.
       const [program, all] =
         how.input === undefined
@@ -116,7 +116,7 @@ export class CephRunner {
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       const stderr = String(error.data.stderr ?? "");
       const refusal = refusalIn(stderr);
-      if (refusal) throw refusedError(words, refusal);
+      if (refusal) throw refusedError(command, refusal);
       throw new MicrocephError(
         "CEPH_UNREACHABLE",
         `the monitors do not answer: ${stderr.trim().split("\n").slice(-2).join("; ").slice(0, 500)}`,
@@ -127,8 +127,8 @@ export class CephRunner {
 }
 
 /** Start the `ceph` of a client that will be made with these options. `keepMs`: milliseconds that it waits for it. */
-export function startCephAhead(ahead: CephAhead, options: CephClientOptions, keepMs: number): void {
-  ahead.start(childArgv(cephArguments(options)), { maxBytes: mostBytes, keepMs });
+export function prestartCeph(ahead: PrestartedCeph, options: CephClientOptions, keepMs: number): void {
+  ahead.start(childArgv(cephArguments(options)), { maxBytes: maxReplyBytes, keepMs });
 }
 
 function cephArguments({ paths, connectTimeoutSeconds = 5 }: CephClientOptions): readonly string[] {

@@ -26,12 +26,12 @@ export async function ciphersOf(ceph: CephCommands, call: CallOptions): Promise<
 
 /** Reads the key types from the output of `mon dump`. */
 export function readCiphers(dump: Json): Ciphers | null {
-  const said = ciphersSchema.safeParse(dump).data;
-  if (said === undefined) return null;
+  const parsed = ciphersSchema.safeParse(dump).data;
+  if (parsed === undefined) return null;
   return {
-    allowed: said.auth_allowed_ciphers.map(({ name }) => name),
-    preferred: said.auth_preferred_cipher.name,
-    service: said.auth_service_cipher.name,
+    allowed: parsed.auth_allowed_ciphers.map(({ name }) => name),
+    preferred: parsed.auth_preferred_cipher.name,
+    service: parsed.auth_service_cipher.name,
   };
 }
 

@@ -333,8 +333,8 @@ export interface CephCommands {
   removeSecret(key: string, options?: CallOptions): Promise<void>;
 
   /** A command that reads a file (`-i`): what is in it goes over standard input, and is in no argument, log or error. */
-  runWithInput(words: readonly string[], input: string, options?: CallOptions): Promise<Json>;
+  runWithInput(command: readonly string[], input: string, options?: CallOptions): Promise<Json>;
 
   /** Any other command, each word an argument; flags are words that start with `--`. */
-  run(words: readonly string[], options?: CallOptions): Promise<Json>;
+  run(command: readonly string[], options?: CallOptions): Promise<Json>;
 }

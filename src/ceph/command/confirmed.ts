@@ -10,13 +10,13 @@ const flag = "--yes-i-really-mean-it";
  */
 export async function runConfirmed(
   ceph: Pick<CephCommands, "run">,
-  words: readonly string[],
+  command: readonly string[],
   call: CallOptions,
 ): Promise<Json> {
   try {
-    return await ceph.run(words, call);
+    return await ceph.run(command, call);
   } catch (error) {
     if (!isRefusal(error, "EPERM") || !error.message.includes(flag)) throw error;
-    return ceph.run([...words, flag], call);
+    return ceph.run([...command, flag], call);
   }
 }

@@ -66,7 +66,7 @@ export async function changeMute(
   }
   // The middle of the year leaves room for a wrong clock.
   const ttl = `${Math.floor((Date.UTC(markYear, 6) - Date.now()) / 1000)}s`;
-  const words = ["health", "mute", code, ttl, ...(mute === "sticky" ? ["--sticky"] : [])];
+  const command = ["health", "mute", code, ttl, ...(mute === "sticky" ? ["--sticky"] : [])];
   // ENOENT: the check has cleared in the meantime.
-  await ceph.run(words, call).catch(tolerate("ENOENT"));
+  await ceph.run(command, call).catch(tolerate("ENOENT"));
 }

@@ -16,7 +16,7 @@ export interface OsdRegistry {
  */
 export class OsdIds {
   /** Ids that this process is asking for, so that the disks of one request do not all try the same. */
-  readonly #asked = new Set<number>();
+  readonly #pending = new Set<number>();
 
   /** The same uuid gives the same id again. */
   async register(uuid: string, registry: OsdRegistry): Promise<OsdId> {
@@ -24,8 +24,8 @@ export class OsdIds {
     for (;;) {
       const known = osds.find((osd) => osd.uuid === uuid);
       if (known !== undefined) return known.id;
-      const id = lowestFree(new Set([...this.#asked, ...osds.map((osd) => osd.id)]));
-      this.#asked.add(id);
+      const id = lowestFree(new Set([...this.#pending, ...osds.map((osd) => osd.id)]));
+      this.#pending.add(id);
       try {
         return await registry.create(id);
       } catch (error) {
@@ -34,7 +34,7 @@ export class OsdIds {
         // Only a lost race is tried again, so each round follows a new entry in the map.
         if (!osds.some((osd) => osd.id === id || osd.uuid === uuid)) throw error;
       } finally {
-        this.#asked.delete(id);
+        this.#pending.delete(id);
       }
     }
   }

@@ -4,7 +4,7 @@ import { CephProcess } from "./ceph-process.ts";
  * A `ceph` that was started before anybody needs it: its Python loads what `ceph` uses, a quarter of a second of
  * processor time, and waits for one line (sitecustomize.py). One that is not taken in time is ended.
  */
-export class CephAhead {
+export class PrestartedCeph {
   #waiting: { readonly process: CephProcess; readonly line: string; readonly timer: NodeJS.Timeout } | null =
     null;
 

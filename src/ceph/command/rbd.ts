@@ -49,10 +49,10 @@ export class CephProgram {
   }
 
   /** Throws CEPH_REFUSED with the words of the program (data: errno), DEADLINE_EXCEEDED, CANCELLED, MISSING_PROGRAM. */
-  async text(program: "rbd" | "ceph", words: readonly string[], call: CallOptions = {}): Promise<string> {
+  async text(program: "rbd" | "ceph", command: readonly string[], call: CallOptions = {}): Promise<string> {
     const { deadlineMs = 30_000, signal } = call;
     try {
-      const { stdout } = await runProgram(program, [...this.#connection, ...words], {
+      const { stdout } = await runProgram(program, [...this.#connection, ...command], {
         ...{ deadlineMs, secrets: this.#secrets },
         ...(signal === undefined ? {} : { signal }),
       });
@@ -61,15 +61,15 @@ export class CephProgram {
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       const { exitCode, stderr } = error.data as { exitCode?: number | null; stderr?: string };
       // The exit code of `rbd` is Ceph's errno; the lines before the last are its log.
-      const said = (stderr ?? "").trim().split("\n").at(-1) ?? "";
-      throw new MicrocephError("CEPH_REFUSED", said === "" ? error.message : said.slice(0, 500), {
+      const lastLine = (stderr ?? "").trim().split("\n").at(-1) ?? "";
+      throw new MicrocephError("CEPH_REFUSED", lastLine === "" ? error.message : lastLine.slice(0, 500), {
         ...{ cause: error, data: { errno: errnoOf(exitCode) } },
       });
     }
   }
 
-  async json(program: "rbd" | "ceph", words: readonly string[], call: CallOptions = {}): Promise<unknown> {
-    const text = await this.text(program, [...words, "--format", "json"], call);
+  async json(program: "rbd" | "ceph", command: readonly string[], call: CallOptions = {}): Promise<unknown> {
+    const text = await this.text(program, [...command, "--format", "json"], call);
     try {
       return JSON.parse(text);
     } catch (error) {
@@ -91,12 +91,12 @@ export async function withKeyFile<T>(
   key: string,
   work: (file: string) => Promise<T>,
 ): Promise<T> {
-  const folder = await mkdtemp(join(run, "key-"));
+  const directory = await mkdtemp(join(run, "key-"));
   try {
-    const file = join(folder, "key");
+    const file = join(directory, "key");
     await writeFile(file, key, { mode: 0o600 });
     return await work(file);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }

@@ -8,7 +8,7 @@ import type { CallOptions, CephCommands, PlacementGroup } from "./commands.ts";
  * group wait for it, or objects unfound. null while the others are still finding each other, or have not told anything
  * since it went down.
  */
-export async function wholeWithout(
+export async function isCompleteWithout(
   osd: OsdId,
   ceph: Pick<CephCommands, "placementGroups" | "pools" | "status">,
   call?: CallOptions,

@@ -24,13 +24,13 @@ export class UrgentChild {
   }
 
   /** Run a command once, by whichever child answers first. Throws as `CephChild.run`. */
-  async run(words: readonly string[], options: ChildCallOptions): Promise<Json> {
+  async run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
     const end = performance.now() + options.deadlineMs;
     clearTimeout(this.#idle);
     this.#calls += 1;
     try {
       const child = await this.#answering(options);
-      return await child.run(words, { ...options, deadlineMs: Math.max(1, end - performance.now()) });
+      return await child.run(command, { ...options, deadlineMs: Math.max(1, end - performance.now()) });
     } finally {
       this.#calls -= 1;
       if (this.#calls === 0) this.#idle = setTimeout(() => this.reconnect(), this.#idleMs).unref();

@@ -2,7 +2,7 @@ import { isIPv6 } from "node:net";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Fsid, Handle } from "../../ids/ids.ts";
 import type { CephPaths } from "./ceph-paths.ts";
-import { written } from "./config-text.ts";
+import { checkedAddress } from "./config-text.ts";
 import { monitorAddressVector } from "./monitor-address.ts";
 
 export interface CephConfInput {
@@ -70,7 +70,7 @@ export function renderCephConf(input: CephConfInput): string {
   const hasIpv6 = networks.some((network) => isIPv6(network.split("/")[0] ?? ""));
   const hasIpv4 = networks.some((network) => !isIPv6(network.split("/")[0] ?? ""));
   const publicAddr =
-    input.address === null ? [] : [["public addr", written("address", input.address)] as const];
+    input.address === null ? [] : [["public addr", checkedAddress("address", input.address)] as const];
   // By default an OSD replicates over the first address in the network. That can be the address of a Wi-Fi interface,
   // an IPv6 privacy address, or the virtual IP.
   const extra = input.extra?.trim() ?? "";
@@ -226,7 +226,7 @@ function unlessGlobal(extra: string, options: readonly Option[]): Option[] {
 }
 
 function networksIn(list: string): string[] {
-  return list.split(",").map((network) => written("network", network.trim()));
+  return list.split(",").map((network) => checkedAddress("network", network.trim()));
 }
 
 function entry(key: string, value: string): string {

@@ -12,7 +12,7 @@ const kinds: Readonly<Record<Kind, (text: unknown) => boolean>> = {
  * An address on its way into a configuration file or a command line. What came from another node was looked at when it
  * came; here it is once more, so that no way around that leads into a file that root's programs read. Throws USAGE.
  */
-export function written(kind: Kind, text: string): string {
+export function checkedAddress(kind: Kind, text: string): string {
   if (kinds[kind](text)) return text;
   throw new MicrocephError("USAGE", `not an IP ${kind}: ${JSON.stringify(text.slice(0, 80))}`);
 }

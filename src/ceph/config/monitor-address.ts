@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net";
-import { written } from "./config-text.ts";
+import { checkedAddress } from "./config-text.ts";
 
 /** Ports of the two messenger protocols. */
 export const monitorPorts = { v2: 3300, v1: 6789 } as const;
@@ -26,7 +26,7 @@ export function speakV2Only(
 export function addressVector(
   addresses: readonly { readonly type: string; readonly address: string }[],
 ): string {
-  return `[${addresses.map(({ type, address }) => `${type}:${written("endpoint", address)}`).join(",")}]`;
+  return `[${addresses.map(({ type, address }) => `${type}:${checkedAddress("endpoint", address)}`).join(",")}]`;
 }
 
 /** Both protocols on Ceph's own ports, or the second alone (Ceph doc: msgr2). */

@@ -6,10 +6,10 @@ import { parseMonStatus } from "../command/schemas.ts";
 import { joiningProbeSeconds } from "../config/ceph-conf.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { callElection, wouldLead } from "./elect-without.ts";
-import { greets, type Listens } from "./listens.ts";
+import { type Listens, sendsBanner } from "./listens.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
-type Paced = "mon" | "mgr" | "osd";
+type DaemonType = "mon" | "mgr" | "osd";
 
 /**
  * Timers that are right only while a cluster is being built, when every change of a map is waited for: Ceph's
@@ -19,7 +19,7 @@ type Paced = "mon" | "mgr" | "osd";
  * They are set over a daemon's admin socket, in the layer that nothing stores, so the daemon's next start forgets them,
  * too (Ceph doc: ceph daemon config set).
  */
-const buildTimers: Readonly<Record<Paced, Readonly<Record<string, string>>>> = {
+const buildTimers: Readonly<Record<DaemonType, Readonly<Record<string, string>>>> = {
   mon: {
     paxos_propose_interval: "0.02",
     paxos_min_wait: "0.02",
@@ -47,25 +47,25 @@ type Timers = Readonly<Record<string, string>>;
 type AdminSockets = Pick<CephPaths, "adminSocket">;
 
 /** Let a daemon that was just started keep up with the building. False while it does not answer. */
-export function useBuildTimers(paths: AdminSockets, type: Paced, id: string): Promise<boolean> {
+export function useBuildTimers(paths: AdminSockets, type: DaemonType, id: string): Promise<boolean> {
   return set(paths.adminSocket(type, id), buildTimers[type]);
 }
 
 /** Let a monitor that joins try the others without a pause, as soon as it listens. */
-export function callOthersOften(paths: AdminSockets, id: string, options: WaitOptions): Promise<void> {
+export function shortenReconnectDelay(paths: AdminSockets, id: string, options: WaitOptions): Promise<void> {
   const socket = paths.adminSocket("mon", id);
   return onceUp(`mon.${id} listening`, () => set(socket, joiningTimers), options);
 }
 
 /** It has joined, or is no longer awaited: it pauses as usual. False when it does not answer. */
-export function callOthersAsUsual(paths: AdminSockets, id: string): Promise<boolean> {
+export function restoreReconnectDelay(paths: AdminSockets, id: string): Promise<boolean> {
   return unset(paths.adminSocket("mon", id), joiningTimers);
 }
 
 /** As `useBuildTimers`, as soon as a daemon that is starting listens. One that does not is for others to notice. */
 export function useBuildTimersOnceUp(
   paths: AdminSockets,
-  type: Paced,
+  type: DaemonType,
   id: string,
   options: WaitOptions,
 ): Promise<void> {
@@ -81,15 +81,15 @@ export function useBuildTimersOnceUp(
 export function useBootTimers(
   paths: AdminSockets,
   id: string,
-  { listens = greets, ...options }: WaitOptions & { readonly listens?: Listens },
+  { listens = sendsBanner, ...options }: WaitOptions & { readonly listens?: Listens },
 ): Promise<void> {
   const socket = paths.adminSocket("mon", id);
   const ask = (request: AdminRequest): Promise<Json> => askAdminSocket(socket, request);
-  const look = () => ask({ prefix: "mon_status" }).then(parseMonStatus, () => undefined);
-  const isElecting = async (): Promise<boolean> => (await look())?.state === "electing";
+  const readStatus = () => ask({ prefix: "mon_status" }).then(parseMonStatus, () => undefined);
+  const isElecting = async (): Promise<boolean> => (await readStatus())?.state === "electing";
   let hasTimers = false;
-  const told = async (): Promise<boolean> => {
-    const status = await look();
+  const applied = async (): Promise<boolean> => {
+    const status = await readStatus();
     if (status === undefined || status.rank < 0) return false;
     const leads = status.rank === 0 && status.electsByRank;
     hasTimers ||= await set(socket, { ...bootTimers, ...(leads && shortElection) });
@@ -109,34 +109,36 @@ export function useBootTimers(
     }
     return true;
   };
-  return onceUp(`mon.${id} electing`, told, options);
+  return onceUp(`mon.${id} electing`, applied, options);
 }
 
 const bootTimers: Timers = { paxos_propose_interval: "0.02", paxos_min_wait: "0.02" };
 const shortElection: Timers = { mon_election_timeout: "1" };
 
-async function onceUp(what: string, told: () => Promise<boolean>, options: WaitOptions): Promise<void> {
+async function onceUp(what: string, applied: () => Promise<boolean>, options: WaitOptions): Promise<void> {
   try {
-    await waitUntil(what, async () => (await told()) || undefined, options);
+    await waitUntil(what, async () => (await applied()) || undefined, options);
   } catch (error) {
     if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
   }
 }
 
 /** Give a daemon its usual timers back. Idempotent. False when it does not answer: it has no others then. */
-export async function slowDown(paths: AdminSockets, type: Paced, id: string): Promise<boolean> {
+export async function restoreTimers(paths: AdminSockets, type: DaemonType, id: string): Promise<boolean> {
   const socket = paths.adminSocket(type, id);
   // Whoever waited for a monitor to join may have been killed.
-  const told = await unset(socket, { ...buildTimers[type], ...(type === "mon" ? joiningTimers : {}) });
-  if (told && type === "mon") await probeAsUsual(socket);
-  return told;
+  const applied = await unset(socket, { ...buildTimers[type], ...(type === "mon" ? joiningTimers : {}) });
+  if (applied && type === "mon") await probeAsUsual(socket);
+  return applied;
 }
 
 /** A monitor that joined has read in its ceph.conf to ask often: there is nothing to unset. */
 async function probeAsUsual(socket: string): Promise<void> {
   const name = "mon_probe_timeout";
-  const said = probeTimeout.safeParse(await askAdminSocket(socket, { prefix: "config get", var: name })).data;
-  if (said?.[name] !== Number(joiningProbeSeconds)) return;
+  const parsed = probeTimeout.safeParse(
+    await askAdminSocket(socket, { prefix: "config get", var: name }),
+  ).data;
+  if (parsed?.[name] !== Number(joiningProbeSeconds)) return;
   await askAdminSocket(socket, { prefix: "config set", var: name, val: [usualProbeSeconds] });
 }
 
@@ -145,14 +147,14 @@ const probeTimeout = z.object({ mon_probe_timeout: z.coerce.number() });
 const usualProbeSeconds = "2";
 
 function set(socket: string, timers: Timers): Promise<boolean> {
-  return tell(socket, timers, (name, value) => ({ prefix: "config set", var: name, val: [value] }));
+  return sendAll(socket, timers, (name, value) => ({ prefix: "config set", var: name, val: [value] }));
 }
 
 function unset(socket: string, timers: Timers): Promise<boolean> {
-  return tell(socket, timers, (name) => ({ prefix: "config unset", var: name }));
+  return sendAll(socket, timers, (name) => ({ prefix: "config unset", var: name }));
 }
 
-async function tell(
+async function sendAll(
   socket: string,
   timers: Timers,
   request: (name: string, value: string) => AdminRequest,
@@ -168,12 +170,12 @@ async function tell(
   }
 }
 
-export interface BuildPaceDeps {
+export interface BuildPhaseDeps {
   /** Milliseconds without a decision about Ceph after which it counts as built. */
   readonly quietMs: number;
   /** Give the daemons of this node their usual timers back. */
-  readonly slowDown: () => Promise<unknown>;
-  /** True while a failover needs short timers, which `slowDown` would reset too. */
+  readonly restoreTimers: () => Promise<unknown>;
+  /** True while a failover needs short timers, which `restoreTimers` would reset too. */
   readonly isFailingOver: () => boolean;
   readonly onError: (error: unknown) => void;
 }
@@ -182,13 +184,13 @@ export interface BuildPaceDeps {
  * Knows when the building is over: no decision for a while. It holds from the daemon's start on, so that what a
  * run with build timers that was killed is put back by the next one.
  */
-export class BuildPace {
-  readonly #deps: BuildPaceDeps;
+export class BuildPhase {
+  readonly #deps: BuildPhaseDeps;
   #timer: NodeJS.Timeout | undefined;
   #seen = -1;
   #isOver = false;
 
-  constructor(deps: BuildPaceDeps) {
+  constructor(deps: BuildPhaseDeps) {
     this.#deps = deps;
   }
 
@@ -198,7 +200,7 @@ export class BuildPace {
   }
 
   /** Told of every change of the journal, with the number of decisions in it. */
-  look(decisions: number): void {
+  noteDecisions(decisions: number): void {
     if (decisions === this.#seen) return;
     this.#seen = decisions;
     this.#isOver = false;
@@ -206,7 +208,7 @@ export class BuildPace {
     this.#timer = setTimeout(() => {
       if (this.#deps.isFailingOver()) return void this.#timer?.refresh();
       this.#isOver = true;
-      this.#deps.slowDown().catch(this.#deps.onError);
+      this.#deps.restoreTimers().catch(this.#deps.onError);
     }, this.#deps.quietMs);
     this.#timer.unref();
   }

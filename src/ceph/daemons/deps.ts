@@ -59,7 +59,10 @@ export function daemonSpec(
 /**
  * Creates the node's missing directories for Ceph. The calls are synchronous, because usually all directories exist.
  */
-export async function ensureCephFolders(paths: CephPaths, services: readonly string[] = []): Promise<void> {
+export async function ensureCephDirectories(
+  paths: CephPaths,
+  services: readonly string[] = [],
+): Promise<void> {
   for (const path of [paths.conf, paths.data, paths.run, paths.logs, paths.crash, paths.supervisors]) {
     mkdirSync(path, { recursive: true, mode: 0o755 });
   }

@@ -4,7 +4,7 @@ import type { Json } from "../../ids/json.ts";
 import type { AdminRequest } from "../command/admin-socket.ts";
 import type { MonStatus } from "../command/commands.ts";
 import { parseMonStatus } from "../command/schemas.ts";
-import { answersAt, greets, type Listens } from "./listens.ts";
+import { answersAt, type Listens, sendsBanner } from "./listens.ts";
 import type { PaxosInterval } from "./paxos-interval.ts";
 
 /**
@@ -34,7 +34,7 @@ export interface ElectDeps {
  * when the other monitor answers, or has left the quorum. True when there is a quorum without it in the end.
  */
 export async function electWithout(failed: string, deps: ElectDeps): Promise<boolean> {
-  const { ask, signal, listens = greets, takeOverMs = 20_000 } = deps;
+  const { ask, signal, listens = sendsBanner, takeOverMs = 20_000 } = deps;
   const status = async (): Promise<MonStatus> => parseMonStatus(await ask({ prefix: "mon_status" }));
   const before = await status();
   const other = before.monMap.monitors.find(({ name }) => name === failed);
@@ -80,10 +80,10 @@ export async function wouldLead(status: MonStatus, listens: Listens, failed?: st
 }
 
 /** Whether this monitor and one that it misses undo each other's elections: they do if one of them would lead. */
-export async function areTorn(
+export async function electionsConflict(
   status: MonStatus,
   missed: Pick<Monitor, "rank">,
-  listens: Listens = greets,
+  listens: Listens = sendsBanner,
 ): Promise<boolean> {
   const lower = status.monMap.monitors.filter(({ rank }) => rank < Math.min(status.rank, missed.rank));
   return status.electsByRank && !(await anyLives(lower, listens));

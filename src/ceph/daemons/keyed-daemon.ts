@@ -6,7 +6,7 @@ import { askAdminSocket } from "../command/admin-socket.ts";
 import { keyOf, renderKeyring } from "../config/keyring.ts";
 import { prepareManagerModules } from "../orchestrator/manager-modules.ts";
 import { daemonReadable } from "./accounts.ts";
-import { type DaemonDeps, ensureCephFolders, startDaemon, unitName } from "./deps.ts";
+import { type DaemonDeps, ensureCephDirectories, startDaemon, unitName } from "./deps.ts";
 import { prepareMgrPython } from "./mgr-python.ts";
 
 /**
@@ -32,7 +32,7 @@ export async function prepareHostedDaemon(
   type: string,
   daemon: { readonly handle: Handle; readonly key: string; readonly entity: string },
 ): Promise<void> {
-  await ensureCephFolders(deps.paths, [type]);
+  await ensureCephDirectories(deps.paths, [type]);
   const home = deps.paths.dataDir(type, daemon.handle);
   await mkdir(home, { recursive: true, mode: 0o700 });
   const keyring = renderKeyring([{ entity: daemon.entity, key: daemon.key }]);
@@ -41,7 +41,7 @@ export async function prepareHostedDaemon(
 }
 
 /** The key in a daemon's keyring; undefined if the daemon has not been prepared. */
-export async function keptKey(
+export async function storedKey(
   deps: Pick<DaemonDeps, "paths">,
   type: string,
   handle: Handle,
@@ -49,7 +49,7 @@ export async function keptKey(
   return hostedKey(deps, type, { handle, entity: entityOf(type, handle) });
 }
 
-/** Like `keptKey`, for a daemon whose Ceph user is not named after the host. */
+/** Like `storedKey`, for a daemon whose Ceph user is not named after the host. */
 export async function hostedKey(
   deps: Pick<DaemonDeps, "paths">,
   type: string,

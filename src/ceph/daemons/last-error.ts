@@ -7,13 +7,13 @@ import type { DaemonDeps } from "./deps.ts";
  * A daemon's last error, from the end of its supervisor's log; null when nothing stands out.
  * @param since ignores what was logged before this time, in milliseconds since the epoch
  */
-export async function lastComplaint(
+export async function lastLoggedError(
   deps: Pick<DaemonDeps, "paths">,
   unit: string,
   since = 0,
 ): Promise<string | null> {
   const log = await readTail(join(deps.paths.supervisors, unit, "log"), logTail);
-  return log === undefined ? null : complaintIn(log, since);
+  return log === undefined ? null : lastErrorIn(log, since);
 }
 
 /** Bytes; behind the last word of a crash comes a dump of what went before it. */
@@ -29,7 +29,7 @@ const noise = new RegExp(
     "restore process\\(\\) returned error r=-16",
   ].join("|"),
 );
-const telling =
+const errorPattern =
   /error|fail|No such|denied|not permitted|abort|full|unable|cannot|corrupt|bad |terminate|what\(\):|need=|No valid/i;
 /** What only follows from a cause; the later ones say less. */
 const consequences = [
@@ -39,15 +39,15 @@ const consequences = [
   /failed initializing frontend|initialize frontend fail/,
 ];
 
-interface Said {
+interface LogLine {
   readonly at: number;
   readonly text: string;
 }
 
 /** Ceph's lines are `TIME THREAD LEVEL TEXT`; what the C++ library and assertions print has the text alone. */
-export function complaintIn(log: string, since = 0): string | null {
+export function lastErrorIn(log: string, since = 0): string | null {
   let at = 0;
-  const said = log.split("\n").flatMap((coloured): Said[] => {
+  const lines = log.split("\n").flatMap((coloured): LogLine[] => {
     // Ceph colours its last word also where nobody sees colours.
     const line = stripVTControlCharacters(coloured);
     const [, time, own] = /^(\S+) [0-9a-f]+ +-1 +(.*)$/.exec(line) ?? [];
@@ -60,10 +60,10 @@ export function complaintIn(log: string, since = 0): string | null {
       /^ +(what\(\): .*)$/.exec(line)?.[1];
     return text === undefined || at < since || noise.test(text) ? [] : [{ at, text }];
   });
-  const end = said.at(-1)?.at ?? 0;
-  const complaints = said.filter((one) => end - one.at <= causeMs && telling.test(one.text));
-  const least = Math.min(...complaints.map(({ text }) => rank(text)));
-  const shown = (complaints.findLast(({ text }) => rank(text) === least) ?? said.at(-1))?.text
+  const end = lines.at(-1)?.at ?? 0;
+  const errors = lines.filter((one) => end - one.at <= causeMs && errorPattern.test(one.text));
+  const least = Math.min(...errors.map(({ text }) => rank(text)));
+  const shown = (errors.findLast(({ text }) => rank(text) === least) ?? lines.at(-1))?.text
     .replace(/\*+/g, "")
     .replace(/[^\x20-\x7e]/g, " ")
     .trim();

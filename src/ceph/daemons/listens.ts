@@ -5,21 +5,21 @@ const answerMs = 1_000;
 const bannerMs = 2_000;
 
 /** Whether something takes connections there. */
-export function listens(place: NetConnectOpts): Promise<boolean> {
-  return gets("connect", place);
+export function listens(endpoint: NetConnectOpts): Promise<boolean> {
+  return gets("connect", endpoint);
 }
 
 /**
  * Whether a Ceph daemon sends its banner there, which it does unasked (Ceph doc: msgr2 protocol). The kernel takes
  * connections for a frozen one, too.
  */
-export function greets(place: NetConnectOpts): Promise<boolean> {
-  return gets("data", place);
+export function sendsBanner(endpoint: NetConnectOpts): Promise<boolean> {
+  return gets("data", endpoint);
 }
 
-function gets(event: "connect" | "data", place: NetConnectOpts): Promise<boolean> {
+function gets(event: "connect" | "data", endpoint: NetConnectOpts): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
-  const socket = connect({ ...place, timeout: answerMs });
+  const socket = connect({ ...endpoint, timeout: answerMs });
   const end = (answer: boolean) => (): void => {
     socket.destroy();
     resolve(answer);
@@ -32,10 +32,10 @@ function gets(event: "connect" | "data", place: NetConnectOpts): Promise<boolean
 }
 
 /** How `listens` is asked, or what stands for it in a test. */
-export type Listens = (place: { readonly host: string; readonly port: number }) => Promise<boolean>;
+export type Listens = (endpoint: { readonly host: string; readonly port: number }) => Promise<boolean>;
 
 /** Whether something takes connections at `192.0.2.1:6800` or `[2001:db8::1]:6800`. A lost packet does not pass for a lost host. */
-export async function answersAt(endpoint: string, tryPlace: Listens = listens): Promise<boolean> {
+export async function answersAt(endpoint: string, probe: Listens = listens): Promise<boolean> {
   const place = { host: hostOf(endpoint), port: Number(endpoint.slice(endpoint.lastIndexOf(":") + 1)) };
-  return (await Promise.all([tryPlace(place), tryPlace(place)])).includes(true);
+  return (await Promise.all([probe(place), probe(place)])).includes(true);
 }

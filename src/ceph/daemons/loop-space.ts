@@ -15,11 +15,11 @@ export interface LoopSpace {
 }
 
 export async function measureLoopSpace(paths: CephPaths): Promise<LoopSpace> {
-  const folder = join(paths.data, "osd");
-  const { bavail, bsize } = await statfs(folder).catch(() => statfs(paths.state));
+  const directory = join(paths.data, "osd");
+  const { bavail, bsize } = await statfs(directory).catch(() => statfs(paths.state));
   let promisedBytes = 0;
-  for (const name of await readdir(folder).catch(() => [])) {
-    const file = await stat(join(folder, name, backingFile)).catch(() => undefined);
+  for (const name of await readdir(directory).catch(() => [])) {
+    const file = await stat(join(directory, name, backingFile)).catch(() => undefined);
     if (file) promisedBytes += Math.max(0, file.size - file.blocks * 512);
   }
   return { freeBytes: bavail * bsize, promisedBytes };

@@ -4,7 +4,7 @@ import type { Handle } from "../../ids/ids.ts";
 import { pythonFinds } from "../../process/program-environment.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { DaemonDeps } from "./deps.ts";
-import { putOwnFile } from "./install-file.ts";
+import { installFile } from "./install-file.ts";
 
 /** Ours, by the names under which a manager looks for the system's; each says why it is there. */
 const modules = {
@@ -25,10 +25,10 @@ export async function prepareMgrPython(
   handle: Handle,
   common: string | null = null,
 ): Promise<Readonly<Record<string, string>>> {
-  const folder = join(deps.paths.dataDir("mgr", handle), "python");
-  await mkdir(folder, { recursive: true, mode: 0o755 });
+  const directory = join(deps.paths.dataDir("mgr", handle), "python");
+  await mkdir(directory, { recursive: true, mode: 0o755 });
   for (const [name, source] of Object.entries(modules)) {
-    await putOwnFile(join(import.meta.dirname, source), join(folder, name));
+    await installFile(join(import.meta.dirname, source), join(directory, name));
   }
-  return { ...pythonFinds(folder, common), MICROCEPH_CONF_DIR: deps.paths.conf };
+  return { ...pythonFinds(directory, common), MICROCEPH_CONF_DIR: deps.paths.conf };
 }

@@ -2,7 +2,7 @@ import type { Handle } from "../../ids/ids.ts";
 import { mgrCapabilities } from "../config/keyring.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
 import { prepareKeyedDaemon, removeKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
-import { goAsUsual, goBehind } from "./priority.ts";
+import { lowerPriority, restorePriority } from "./priority.ts";
 
 /** Milliseconds in which the supervisor has started the program, or else something is wrong with it. */
 const runsMs = 3_000;
@@ -25,15 +25,15 @@ export function prepareMgr(
 
 /**
  * Start it, or adopt the running one. A manager takes a second of processor time to start, while monitors and OSDs are
- * waited for: they go first until `endMgrStart`.
+ * waited for: they go first until `restoreMgrPriority`.
  */
 export async function startMgr(deps: DaemonDeps, handle: Handle): Promise<void> {
   await startKeyedDaemon(deps, "mgr", handle);
-  await putMgrBehind(deps, handle);
+  await lowerMgrPriority(deps, handle);
 }
 
-/** Let a manager that is starting go behind the others until `endMgrStart`. */
-export async function putMgrBehind(deps: DaemonDeps, handle: Handle): Promise<void> {
+/** Let a manager that is starting go behind the others until `restoreMgrPriority`. */
+export async function lowerMgrPriority(deps: DaemonDeps, handle: Handle): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<number | null>();
   const unsubscribe = deps.runner.onChange(({ unit, pid }) => {
     if (unit === unitName("mgr", handle) && pid !== null) resolve(pid);
@@ -41,7 +41,7 @@ export async function putMgrBehind(deps: DaemonDeps, handle: Handle): Promise<vo
   const deadline = setTimeout(resolve, runsMs, null);
   try {
     const pid = (await mgrPid(deps, handle)) ?? (await promise);
-    if (pid !== null) await goBehind(pid);
+    if (pid !== null) await lowerPriority(pid);
   } finally {
     clearTimeout(deadline);
     unsubscribe();
@@ -49,11 +49,11 @@ export async function putMgrBehind(deps: DaemonDeps, handle: Handle): Promise<vo
 }
 
 /** The build has ended: a manager goes beside the others. Idempotent. */
-export async function endMgrStart(deps: DaemonDeps, handle: Handle): Promise<void> {
+export async function restoreMgrPriority(deps: DaemonDeps, handle: Handle): Promise<void> {
   const status = await deps.runner.status(unitName("mgr", handle));
   // Its next run is in its supervisor's session, and has that session's priority.
   const pid = status?.pid ?? status?.supervisorPid ?? null;
-  if (pid !== null) await goAsUsual(pid);
+  if (pid !== null) await restorePriority(pid);
 }
 
 /** Null while it does not run. */

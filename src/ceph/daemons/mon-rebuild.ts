@@ -7,7 +7,7 @@ import type { MonitorAddress } from "../command/commands.ts";
 import { configText } from "../config/config-text.ts";
 import { adminCapabilities, monCapabilities, renderKeyring } from "../config/keyring.ts";
 import { addressVector } from "../config/monitor-address.ts";
-import { type DaemonDeps, ensureCephFolders } from "./deps.ts";
+import { type DaemonDeps, ensureCephDirectories } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { cipherOptions } from "./key-kind.ts";
 import { injectMonMap, monMarker, setMonAside } from "./mon.ts";
@@ -97,13 +97,13 @@ export interface RebuiltMon {
 export async function rebuildMon(deps: DaemonDeps, mon: RebuiltMon): Promise<() => Promise<void>> {
   const { paths } = deps;
   const { handle, fsid, store, monKey, adminKey, addresses, signal } = mon;
-  await ensureCephFolders(paths);
+  await ensureCephDirectories(paths);
   const home = paths.dataDir("mon", handle);
   const work = `${home}.new-rebuilt`;
   const inputs = `${work}.in`;
-  for (const folder of [work, inputs]) {
-    await rm(folder, { recursive: true, force: true });
-    await mkdir(folder, { mode: 0o700 });
+  for (const directory of [work, inputs]) {
+    await rm(directory, { recursive: true, force: true });
+    await mkdir(directory, { mode: 0o700 });
   }
   const options = { deadlineMs: rebuildMs, secrets: [monKey, adminKey], ...(signal ? { signal } : {}) };
   try {

@@ -12,8 +12,8 @@ import { parseMonStatus } from "../command/schemas.ts";
 import { type KeyringEntry, keyOf, monCapabilities, renderKeyring } from "../config/keyring.ts";
 import { addressVector, monitorAddresses, monitorAddressVector } from "../config/monitor-address.ts";
 import type { PlacedMonitor } from "../plan/moves.ts";
-import { callOthersAsUsual, callOthersOften } from "./build-timers.ts";
-import { type DaemonDeps, ensureCephFolders, startDaemon, unitName } from "./deps.ts";
+import { restoreReconnectDelay, shortenReconnectDelay } from "./build-timers.ts";
+import { type DaemonDeps, ensureCephDirectories, startDaemon, unitName } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { cipherOptions } from "./key-kind.ts";
 import { assertNotHalted } from "./mon-halt.ts";
@@ -41,9 +41,9 @@ export interface BootstrapMon {
  * Throws STATE_CORRUPT when a store of another cluster is in the way.
  */
 export async function bootstrapMon(deps: DaemonDeps, mon: BootstrapMon): Promise<"made" | "present"> {
-  return makeStore(deps, mon, async (folder) => {
+  return makeStore(deps, mon, async (directory) => {
     const own = { name: mon.handle, addresses: monitorAddresses(mon.address, mon.v2Only) };
-    await makeMap(deps, mon, [own], folder);
+    await makeMap(deps, mon, [own], directory);
     return [{ entity: "mon.", key: mon.monKey, capabilities: monCapabilities }, ...mon.keys];
   });
 }
@@ -66,8 +66,8 @@ export async function prepareMon(deps: DaemonDeps, mon: PrepareMon): Promise<"ma
   const isFormer = keyring !== undefined && keyOf(keyring, "mon.") !== mon.monKey;
   // Its monitor was away while the others got another key, or were made anew: with this store it never joins them.
   if (isFormer && (await storeFsid(deps, mon.handle)) === mon.fsid) await setMonAside(deps, mon.handle);
-  return makeStore(deps, mon, async (folder) => {
-    await makeMap(deps, mon, mon.monitors, folder);
+  return makeStore(deps, mon, async (directory) => {
+    await makeMap(deps, mon, mon.monitors, directory);
     return [{ entity: "mon.", key: mon.monKey, capabilities: monCapabilities }];
   });
 }
@@ -77,14 +77,18 @@ async function makeMap(
   deps: DaemonDeps,
   { fsid, monKey, signal }: StoreOf & Pick<PrepareMon, "monKey">,
   monitors: readonly PlacedMonitor[],
-  folder: string,
+  directory: string,
 ): Promise<void> {
   const members = monitors.flatMap(({ name, addresses }) => ["--addv", name, addressVector(addresses)]);
   const ciphers = await cipherOptions(deps, monKey);
-  await deps.run("monmaptool", ["--create", ...ciphers, ...members, "--fsid", fsid, join(folder, mapFile)], {
-    deadlineMs: mkfsDeadlineMs,
-    ...(signal ? { signal } : {}),
-  });
+  await deps.run(
+    "monmaptool",
+    ["--create", ...ciphers, ...members, "--fsid", fsid, join(directory, mapFile)],
+    {
+      deadlineMs: mkfsDeadlineMs,
+      ...(signal ? { signal } : {}),
+    },
+  );
 }
 
 /** Written last: a store with it is whole. */
@@ -92,7 +96,7 @@ export const monMarker = "microceph.json";
 
 const mapFile = "monmap";
 
-type Inputs = (folder: string) => Promise<readonly KeyringEntry[]>;
+type Inputs = (directory: string) => Promise<readonly KeyringEntry[]>;
 type StoreOf = Pick<PrepareMon, "handle" | "fsid" | "signal">;
 
 function makeStore(deps: DaemonDeps, mon: StoreOf, writeInputs: Inputs): Promise<"made" | "present"> {
@@ -117,7 +121,7 @@ async function makeWholeStore(
       data: { path: home, fsid: present, wanted: mon.fsid },
     });
   }
-  await ensureCephFolders(paths);
+  await ensureCephDirectories(paths);
   await removeLeftOvers(deps, mon.handle);
   const work = `${home}.new-${randomUUID().slice(0, 8)}`;
   const inputs = `${work}.in`;
@@ -335,7 +339,7 @@ export async function joinQuorum(
 ): Promise<MonStatus> {
   const { handle } = mon;
   const join = async (deadlineMs: number): Promise<MonStatus> => {
-    await callOthersOften(deps.paths, handle, { ...options, ...listenMs });
+    await shortenReconnectDelay(deps.paths, handle, { ...options, ...listenMs });
     return waitMonInQuorum(deps, handle, { ...options, deadlineMs });
   };
   try {
@@ -351,7 +355,7 @@ export async function joinQuorum(
     }
     return await join(options.deadlineMs);
   } finally {
-    await callOthersAsUsual(deps.paths, handle);
+    await restoreReconnectDelay(deps.paths, handle);
   }
 }
 

@@ -18,7 +18,7 @@ import {
   mappingPath,
 } from "../disks/luks.ts";
 import { identifyStore } from "../disks/store-identity.ts";
-import { type DaemonDeps, ensureCephFolders } from "./deps.ts";
+import { type DaemonDeps, ensureCephDirectories } from "./deps.ts";
 import { listLocalOsds, readyMarker, stoppedMarker } from "./osd.ts";
 import { keyPath } from "./osd-encryption.ts";
 import { noticeFile } from "./osd-notice.ts";
@@ -129,7 +129,7 @@ export interface AdoptTools {
   readonly partitionOf: (device: BlockDevice) => Promise<OsdAux["partition"]>;
   /** The OSD's key, as the monitors have it. */
   readonly key: string;
-  /** True if the OSD must not start before monitors answer. `letRun` starts it. */
+  /** True if the OSD must not start before monitors answer. `resumeOsd` starts it. */
   readonly waitsForMonitors?: boolean;
 }
 
@@ -153,7 +153,7 @@ export async function awaitingMonitors(deps: Pick<DaemonDeps, "paths">): Promise
 export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTools): Promise<void> {
   const { osd, uuid, main, wal, db } = found;
   if ((await listLocalOsds(deps)).some((one) => one.uuid === uuid)) return;
-  await ensureCephFolders(deps.paths);
+  await ensureCephDirectories(deps.paths);
   const home = deps.paths.dataDir("osd", osd);
   const work = join(dirname(home), `adopt-${uuid}`);
   await rm(work, { recursive: true, force: true });

@@ -8,7 +8,7 @@ import type { OsdId } from "../../ids/ids.ts";
 import { makeLuksKey } from "../disks/luks.ts";
 import type { UnitStatus } from "../runner/runner.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
-import { lastComplaint } from "./last-error.ts";
+import { lastLoggedError } from "./last-error.ts";
 import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker } from "./osd.ts";
 import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
 import { movedParts } from "./osd-moved-parts.ts";
@@ -52,7 +52,7 @@ export type OsdAction = "restart" | "stop" | "start";
 
 /** The state of a unit's process. Without `complaint`, the last error is read from the unit's log. */
 export interface ProcessReport extends Pick<UnitStatus, "state" | "reason"> {
-  readonly complaint?: string | null;
+  readonly lastError?: string | null;
 }
 
 /** All OSDs of this node, each looked at for itself. `processes` replaces the runner's status, by unit. */
@@ -85,13 +85,13 @@ async function reportOsd(
       reason: "locked: waiting for the monitors, which store the OSD's encryption key",
     };
   }
-  const said = status?.complaint === undefined ? await lastComplaint(deps, unit) : status.complaint;
-  const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is missing`, said];
+  const lastError = status?.lastError === undefined ? await lastLoggedError(deps, unit) : status.lastError;
+  const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is missing`, lastError];
   return { ...osd, state, reason: parts.filter((part) => part !== null && part !== "").join("; ") };
 }
 
 /** Start an OSD that was stopped, without waiting for it. */
-export async function letRun(deps: DaemonDeps, osd: OsdId): Promise<void> {
+export async function resumeOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   await rm(join(deps.paths.dataDir("osd", osd), stoppedMarker), { force: true });
   await setNotice(deps, osd, null);
   await startOsd(deps, osd);
@@ -116,7 +116,7 @@ export async function movedOsds(deps: Pick<DaemonDeps, "paths" | "runner">): Pro
 }
 
 /** After disks came or went: OSDs follow theirs, without a restart of this node. */
-export async function followDisks(deps: DaemonDeps): Promise<void> {
+export async function startMovedOsds(deps: DaemonDeps): Promise<void> {
   for (const { osd } of await movedOsds(deps)) {
     await startOsd(deps, osd).catch((error: unknown) =>
       deps.log.warn({ osd, error: messageOf(error) }, "the OSD did not start after its device path changed"),

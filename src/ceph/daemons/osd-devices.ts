@@ -4,11 +4,11 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { systemRoots } from "../disks/inventory.ts";
 import { attachLoop } from "../disks/loop-device.ts";
-import { partitionPath, tellKernel } from "../disks/partitions.ts";
+import { partitionPath, syncKernelPartitions } from "../disks/partitions.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { type EncryptedOsd, isUnlocked, unlock } from "./osd-encryption.ts";
 import { learnHeaders } from "./osd-headers.ts";
-import { followParts, movedParts, relink } from "./osd-moved-parts.ts";
+import { movedParts, relink, relinkParts } from "./osd-moved-parts.ts";
 import { encryptedDevices, type OsdAux, osdParts } from "./osd-parts.ts";
 
 /**
@@ -16,10 +16,10 @@ import { encryptedDevices, type OsdAux, osdParts } from "./osd-parts.ts";
  * devices are attached again, the OSD is led to where its store is now, and what is encrypted is unlocked with the key
  * that the monitors keep. Throws CEPH_UNREACHABLE while they do not answer.
  */
-export async function bringDevices(deps: DaemonDeps, osd: OsdId, uuid: string): Promise<void> {
+export async function activateDevices(deps: DaemonDeps, osd: OsdId, uuid: string): Promise<void> {
   const isEncrypted = encryptedDevices(uuid, await osdParts(deps, osd)).length > 0;
   await (isEncrypted ? learnHeaders(deps, osd, uuid) : attachLoops(deps, osd));
-  await followParts(deps, osd, await movedParts(deps, osd, uuid));
+  await relinkParts(deps, osd, await movedParts(deps, osd, uuid));
   if (!isEncrypted) return;
   await unlockOsd(deps, { osd, uuid, devices: encryptedDevices(uuid, await osdParts(deps, osd)) });
   await learnHeaders(deps, osd, uuid);
@@ -42,7 +42,7 @@ async function attachLoops(deps: DaemonDeps, osd: OsdId): Promise<void> {
       await relink(join(home, `block.${kind}`), device);
     } else {
       // The kernel looks for no partitions on a loop device by itself.
-      await tellKernel(device, tools);
+      await syncKernelPartitions(device, tools);
       await relink(join(home, `block.${kind}`), await partitionPath(device, aux.partition.uuid, tools));
     }
   }

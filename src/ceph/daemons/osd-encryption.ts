@@ -64,9 +64,9 @@ export function rotationKeyPaths(uuid: string): string[] {
 
 /** The key of an OSD, made and stored before anything is encrypted with it: no data without a key in the store. */
 export async function ensureKey(store: KeyStore, uuid: string, makeKey: () => string): Promise<string> {
-  const kept = await store.secret(keyPath(uuid));
+  const stored = await store.secret(keyPath(uuid));
   // An empty one was never a key: nothing is encrypted before the monitors have shown a whole one.
-  if (kept !== undefined && kept !== "") return checked(kept);
+  if (stored !== undefined && stored !== "") return checked(stored);
   await store.setSecret(keyPath(uuid), makeKey());
   // What the monitors say afterwards counts, not what was sent.
   return checked((await store.secret(keyPath(uuid))) ?? "");

@@ -10,7 +10,7 @@ import type { NewOsd } from "../command/commands.ts";
 import { renderKeyring } from "../config/keyring.ts";
 import type { DeviceOwner } from "../disks/device-owners.ts";
 import { type LuksRole, makeLuksKey } from "../disks/luks.ts";
-import { type DaemonDeps, ensureCephFolders } from "./deps.ts";
+import { type DaemonDeps, ensureCephDirectories } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { deviceKey, ownersOf } from "./disk-owners.ts";
 import { checkLoopSpace, measureLoopSpace } from "./loop-space.ts";
@@ -70,7 +70,7 @@ export interface MakeOsdOptions {
 }
 
 const planFile = "plan.json";
-const planFolder = /^new-([0-9a-f-]{36})$/;
+const planDirectoryPattern = /^new-([0-9a-f-]{36})$/;
 
 export interface PlannedDevice {
   readonly part: "block" | "wal" | "db";
@@ -85,7 +85,7 @@ export interface PlannedDevice {
  */
 export function planOsd(
   deps: DaemonDeps,
-  wanted: {
+  desired: {
     readonly uuid: string;
     readonly source: OsdSource;
     readonly wal?: OsdAux | null;
@@ -94,9 +94,9 @@ export function planOsd(
   },
   makeReady: (devices: readonly PlannedDevice[]) => Promise<void>,
 ): Promise<OsdPlan> {
-  const { uuid, source, wal = null, db = null, encrypt = false } = wanted;
+  const { uuid, source, wal = null, db = null, encrypt = false } = desired;
   return orDiskFull("another OSD", async () => {
-    await ensureCephFolders(deps.paths);
+    await ensureCephDirectories(deps.paths);
     const existing = await readPlan(deps, uuid);
     if (existing) return existing;
     checkOsdSize(source.bytes, source.kind === "loop" ? "the loop file" : source.path);
@@ -108,7 +108,7 @@ export function planOsd(
       ...(db === null ? [] : [{ part: "db" as const, path: db.path }]),
     ]);
     const plan = planSchema.parse({ v: 1, uuid, source, wal, db, encrypt });
-    const work = workFolder(deps, uuid);
+    const work = workDirectory(deps, uuid);
     await mkdir(work, { recursive: true, mode: 0o700 });
     await writeFileAtomic(join(work, planFile), `${JSON.stringify(plan)}\n`);
     await syncDirectory(dirname(work));
@@ -138,7 +138,7 @@ async function checkNotTaken(
   const space = await measureLoopSpace(deps.paths);
   let promisedBytes = space.promisedBytes;
   for (const plan of plans) {
-    const made = await exists(join(workFolder(deps, plan.uuid), backingFile));
+    const made = await exists(join(workDirectory(deps, plan.uuid), backingFile));
     if (plan.source.kind === "loop" && !made) promisedBytes += plan.source.bytes;
   }
   checkLoopSpace({ ...space, promisedBytes }, source.bytes);
@@ -158,7 +158,7 @@ export async function diskOwners(deps: Pick<DaemonDeps, "paths">): Promise<Devic
 export async function listOsdPlans(deps: Pick<DaemonDeps, "paths">): Promise<OsdPlan[]> {
   const plans: OsdPlan[] = [];
   for (const name of await readdir(join(deps.paths.data, "osd")).catch(() => [])) {
-    const uuid = planFolder.exec(name)?.[1];
+    const uuid = planDirectoryPattern.exec(name)?.[1];
     const plan = uuid === undefined ? undefined : await readPlan(deps, uuid);
     if (plan) plans.push(plan);
   }
@@ -167,7 +167,7 @@ export async function listOsdPlans(deps: Pick<DaemonDeps, "paths">): Promise<Osd
 
 /** Give up a plan that was not finished. Touches no device and no finished OSD. Idempotent. */
 export async function abandonOsdPlan(deps: Pick<DaemonDeps, "paths">, uuid: string): Promise<void> {
-  await rm(workFolder(deps, uuid), { recursive: true, force: true });
+  await rm(workDirectory(deps, uuid), { recursive: true, force: true });
 }
 
 /**
@@ -227,9 +227,9 @@ async function format(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const plan = await requirePlan(deps, uuid);
-  const folder = workFolder(deps, uuid);
+  const directory = workDirectory(deps, uuid);
   const home = deps.paths.dataDir("osd", registered.osd);
-  const make = (): Promise<void> => makeStore(deps, { ...registered, uuid, folder }, signal);
+  const make = (): Promise<void> => makeStore(deps, { ...registered, uuid, folder: directory }, signal);
   await layOut(deps, plan, registered);
   await make().catch(async (error: unknown) => {
     // It claims its devices anew several times, and gives up where a look at them has one at that moment.
@@ -238,8 +238,8 @@ async function format(
     await layOut(deps, plan, registered);
     await make();
   });
-  await writeFileAtomic(join(folder, readyMarker), "");
-  await rename(folder, home);
+  await writeFileAtomic(join(directory, readyMarker), "");
+  await rename(directory, home);
   await syncDirectory(dirname(home));
   await rm(join(home, planFile), { force: true });
 }
@@ -247,8 +247,8 @@ async function format(
 /** Fill the plan's folder anew with what the store is made from. Throws DISK_IN_USE. */
 async function layOut(deps: DaemonDeps, plan: OsdPlan, { osd, key }: NewOsd): Promise<void> {
   const { uuid } = plan;
-  const work = workFolder(deps, uuid);
-  await emptyFolder(work);
+  const work = workDirectory(deps, uuid);
+  await emptyDirectory(work);
   // Since the plan was made this node may have started anew, and given other disks these names.
   const plain = [
     plan.source.kind === "device" && !plan.encrypt ? plan.source.path : null,
@@ -292,7 +292,7 @@ export function partsOf({ source, wal, db, encrypt }: OsdPlan): OsdParts {
 }
 
 /** What an interrupted run left beside the plan: all of it is ours and is made again. */
-async function emptyFolder(work: string): Promise<void> {
+async function emptyDirectory(work: string): Promise<void> {
   for (const name of await readdir(work)) {
     if (name !== planFile) await rm(join(work, name), { recursive: true, force: true });
   }
@@ -317,13 +317,13 @@ async function checkNotOurs(deps: DaemonDeps, uuid: string, path: string): Promi
   }
 }
 
-function workFolder(deps: Pick<DaemonDeps, "paths">, uuid: string): string {
-  if (!planFolder.test(`new-${uuid}`)) throw new MicrocephError("USAGE", "not an OSD uuid");
+function workDirectory(deps: Pick<DaemonDeps, "paths">, uuid: string): string {
+  if (!planDirectoryPattern.test(`new-${uuid}`)) throw new MicrocephError("USAGE", "not an OSD uuid");
   return join(deps.paths.data, "osd", `new-${uuid}`);
 }
 
 async function readPlan(deps: Pick<DaemonDeps, "paths">, uuid: string): Promise<OsdPlan | undefined> {
-  const path = join(workFolder(deps, uuid), planFile);
+  const path = join(workDirectory(deps, uuid), planFile);
   const text = await readFileIfPresent(path);
   if (text === undefined) return undefined;
   try {

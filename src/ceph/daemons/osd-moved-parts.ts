@@ -65,7 +65,7 @@ async function identifyAll(
 }
 
 /** Lead an OSD to where its parts are now. Idempotent; the devices are not written to. */
-export async function followParts(
+export async function relinkParts(
   deps: Pick<DaemonDeps, "paths" | "log">,
   osd: OsdId,
   moved: readonly MovedPart[],

@@ -7,10 +7,10 @@ import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { StoreFiles } from "../runner/runner.ts";
-import { slowDown, useBuildTimers } from "./build-timers.ts";
+import { restoreTimers, useBuildTimers } from "./build-timers.ts";
 import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts";
 import { deviceRecordsFile } from "./osd-device-records.ts";
-import { bringDevices } from "./osd-devices.ts";
+import { activateDevices } from "./osd-devices.ts";
 import { partsFile, partsIn, reserveParts } from "./osd-parts.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
@@ -49,12 +49,12 @@ export interface LocalOsd {
 
 /** The finished OSDs on this node, sorted by id. Directories that are none are left out. */
 export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<LocalOsd[]> {
-  const folder = join(deps.paths.data, "osd");
+  const directory = join(deps.paths.data, "osd");
   const found: LocalOsd[] = [];
-  for (const name of await readdir(folder).catch(() => [])) {
+  for (const name of await readdir(directory).catch(() => [])) {
     const id = Number(/^ceph-([0-9]{1,9})$/.exec(name)?.[1] ?? Number.NaN);
     if (!isOsdId(id)) continue;
-    const home = join(folder, name);
+    const home = join(directory, name);
     if ((await readFileIfPresent(join(home, readyMarker))) === undefined) continue;
     const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
     const target = await readlink(join(home, "block")).catch(() => undefined);
@@ -101,7 +101,7 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   // Ceph 20 leaves it out where the device had the label of a formatting that was cut off, and does not start without it.
   if (!(await exists(join(home, "type")))) await writeFileAtomic(join(home, "type"), "bluestore\n");
   await reserveParts(home);
-  await bringDevices(deps, osd, uuid);
+  await activateDevices(deps, osd, uuid);
   // In a file it would measure a disk that it shares with others, and fill 400 MiB of it for good.
   const args = (await exists(join(home, backingFile))) ? [skipBenchmark] : [];
   await startDaemon(deps, "osd", osd, { args, needs: { store: storeFiles } });
@@ -134,14 +134,14 @@ export async function waitOsdUp(
   options: WaitOptions,
 ): Promise<void> {
   let hasBuildTimers = false;
-  const look = async (): Promise<true | undefined> => {
+  const check = async (): Promise<true | undefined> => {
     if ((await osdState(deps, osd)) === "active") return true;
     hasBuildTimers ||= await useBuildTimers(deps.paths, "osd", String(osd));
     return undefined;
   };
   try {
-    await waitUntil(`osd.${osd} to come up`, look, options);
+    await waitUntil(`osd.${osd} to come up`, check, options);
   } finally {
-    if (hasBuildTimers) await slowDown(deps.paths, "osd", String(osd));
+    if (hasBuildTimers) await restoreTimers(deps.paths, "osd", String(osd));
   }
 }

@@ -2,21 +2,21 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 
 /** Nice values (setpriority(2)) that a program gets beyond our own while others are to go first. */
-const behind = 6;
+const niceIncrement = 6;
 const lowest = 19;
 
 /**
  * Let a program that was just started go behind the others while there is too little processor time for all, until
- * `goAsUsual`. Nothing is done where this process could not undo it (in a user namespace, or without CAP_SYS_NICE).
+ * `restorePriority`. Nothing is done where this process could not undo it (in a user namespace, or without CAP_SYS_NICE).
  */
-export async function goBehind(pid: number): Promise<void> {
+export async function lowerPriority(pid: number): Promise<void> {
   if (!mayRaise()) return;
-  await setNice(pid, Math.min(lowest, getPriority() + behind));
-  await setSessionNice(pid, behind);
+  await setNice(pid, Math.min(lowest, getPriority() + niceIncrement));
+  await setSessionNice(pid, niceIncrement);
 }
 
 /** Let it go beside the others again. Idempotent; nothing is done when it has ended. */
-export async function goAsUsual(pid: number): Promise<void> {
+export async function restorePriority(pid: number): Promise<void> {
   if (!mayRaise()) return;
   await setNice(pid, getPriority());
   await setSessionNice(pid, 0);

@@ -5,9 +5,9 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 
 /** Rotates each file NAME.log of a directory that has grown past `mostBytes`. */
-export async function rotateLogs(folder: string, mostBytes: number): Promise<void> {
-  for (const name of (await readdir(folder)).filter((one) => one.endsWith(".log")))
-    await rotateLog(join(folder, name), mostBytes);
+export async function rotateLogs(directory: string, mostBytes: number): Promise<void> {
+  for (const name of (await readdir(directory)).filter((one) => one.endsWith(".log")))
+    await rotateLog(join(directory, name), mostBytes);
 }
 
 /** Rotates the output of each supervised daemon. The NFS gateway, haproxy and keepalived have no other log. */

@@ -15,13 +15,13 @@ export interface WaitOptions {
  */
 export async function waitUntil<T>(
   what: string,
-  look: () => Promise<T | undefined>,
+  check: () => Promise<T | undefined>,
   { deadlineMs, intervalMs = 50, signal }: WaitOptions,
 ): Promise<T> {
   const end = performance.now() + deadlineMs;
   for (;;) {
     if (signal?.aborted) throw new MicrocephError("CANCELLED", `waiting for ${what} was cancelled`);
-    const found = await look();
+    const found = await check();
     if (found !== undefined) return found;
     if (performance.now() >= end) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `timed out after ${deadlineMs} ms waiting for ${what}`, {

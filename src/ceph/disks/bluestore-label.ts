@@ -4,7 +4,7 @@ import type { Buffer } from "node:buffer";
 export const labelBytes = 4096;
 
 /** Where Ceph 20 keeps further copies, in bytes from the start, on devices that reach there (bdev_label_positions). */
-export const labelPlaces: readonly number[] = [1, 10, 100, 1000].map((count) => count * 1024 ** 3);
+export const labelOffsets: readonly number[] = [1, 10, 100, 1000].map((count) => count * 1024 ** 3);
 
 /** What BlueStore writes at the start of each device of an OSD. It also holds the OSD's key, which stays where it is. */
 export interface BluestoreLabel {
@@ -69,7 +69,7 @@ export function parseBluestoreLabel(bytes: Buffer): BluestoreLabel | undefined {
 }
 
 /** The OSD that a label tells of, in words: `osd.3 of the Ceph cluster …`. */
-export function labelInWords({ osdUuid, part, cephFsid, osd }: BluestoreLabel): string {
+export function describeLabel({ osdUuid, part, cephFsid, osd }: BluestoreLabel): string {
   if (osd !== null && cephFsid !== null) return `osd.${osd} of the Ceph cluster ${cephFsid}`;
   const what = { "bluefs wal": "the WAL of ", "bluefs db": "the DB of " }[part] ?? "";
   return `${what}the OSD with the uuid ${osdUuid}`;

@@ -48,7 +48,7 @@ export class DeviceGuard {
     const { device, around } = await this.#find(path);
     const elsewhere = ownersElsewhere(await this.#deps.registered(), around.owners);
     const owners = [...around.owners, ...(await locateOwners(elsewhere))];
-    const { reasons, wipeable } = await judge(device, { ...around, owners }, this.#deps, looks);
+    const { reasons, wipeable } = await judge(device, { ...around, owners }, this.#deps, judgeOptions);
     if (reasons.length > 0 && !wipeable) throw inUse(path, reasons);
     await this.#refuseLocked(path, device, around.devices);
     return writable(device);
@@ -60,7 +60,12 @@ export class DeviceGuard {
    */
   async toFill(path: string, own?: OwnStore): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
-    const { reasons, wipeable } = await judge(device, own ? { ...around, own } : around, this.#deps, looks);
+    const { reasons, wipeable } = await judge(
+      device,
+      own ? { ...around, own } : around,
+      this.#deps,
+      judgeOptions,
+    );
     // Scripts for MicroCeph search for "is not pristine".
     if (reasons.length > 0) throw inUse(path, reasons, wipeable ? " (the disk is not pristine)" : "");
     return writable(device);
@@ -73,7 +78,7 @@ export class DeviceGuard {
   async toErase(path: string, own: OwnStore): Promise<WritableDevice | null> {
     const { device, around } = await this.#find(path);
     if (!isOwn(await identifyStore(device.path), own)) return null;
-    const { reasons, wipeable } = await judge(device, { ...around, own }, this.#deps, looks);
+    const { reasons, wipeable } = await judge(device, { ...around, own }, this.#deps, judgeOptions);
     if (reasons.length > 0 && !wipeable) throw inUse(path, reasons);
     await this.#refuseLocked(path, device, around.devices);
     return writable(device);
@@ -130,7 +135,7 @@ export class DeviceGuard {
 }
 
 /** Of one device the answer is waited for: a disk that sleeps needs seconds. A log may be smaller than an OSD. */
-const looks = { lookMs: diskTimeoutMs, leastBytes: 0 };
+const judgeOptions = { readTimeoutMs: diskTimeoutMs, leastBytes: 0 };
 
 function writable(device: BlockDevice): WritableDevice {
   return device as BlockDevice & WritableDevice;

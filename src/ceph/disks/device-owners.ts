@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import { labelInWords } from "./bluestore-label.ts";
+import { describeLabel } from "./bluestore-label.ts";
 import { type BlockDevice, deviceNumber } from "./inventory.ts";
 import { markOf } from "./luks.ts";
 import type { OwnStore, StoreIdentity } from "./store-identity.ts";
@@ -110,7 +110,7 @@ export function osdsOn(
     if (owner !== undefined) reasons.push(`${part.device.name} is ${owner.who} already`);
     // Another cluster's, or its DB: who names the whole disk need not know of it.
     else if (part.store.label !== null)
-      reasons.push(`${part.device.name} holds ${labelInWords(part.store.label)}`);
+      reasons.push(`${part.device.name} holds ${describeLabel(part.store.label)}`);
   }
   const holders = [content, ...partitions.map((part) => part.content)];
   if (reasons.length === 0 && holders.some((text) => text !== null && container.test(text))) {

@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 
 /** Folders of /dev in which devices and their stable names come and go. */
-const folders = ["", "disk", "disk/by-id", "disk/by-path", "mapper"];
+const directories = ["", "disk", "disk/by-id", "disk/by-path", "mapper"];
 /** Milliseconds that a burst of changes is given to end: udev makes a disk's names one after the other. */
 const settleMs = 200;
 
@@ -42,8 +42,8 @@ export class DiskWatch {
   }
 
   #watchAll(): void {
-    for (const folder of folders) {
-      const path = join(this.#dev, folder);
+    for (const directory of directories) {
+      const path = join(this.#dev, directory);
       const known = this.#watchers.get(path);
       if (known !== undefined && existsSync(path)) continue;
       known?.close();

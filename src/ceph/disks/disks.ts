@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { runProgram } from "../../process/run-program.ts";
 import { smallestOsdBytes } from "../daemons/osd-size.ts";
-import { labelPlaces } from "./bluestore-label.ts";
+import { labelOffsets } from "./bluestore-label.ts";
 import { findDevice } from "./device-guard.ts";
 import { isOnRbd, namedOnlyReason } from "./device-kinds.ts";
 import { type DeviceOwner, locateOwners } from "./device-owners.ts";
@@ -14,7 +14,7 @@ import { endOfDevice, startOfDevice, writeZeros } from "./zeros.ts";
 
 export const systemDeps: DiskDeps = { roots: systemRoots, run: runProgram };
 /** Milliseconds that one disk may take before it is left out of the list: a dead disk must not hold up a read. */
-const lookDeadlineMs = 1000;
+const defaultReadTimeoutMs = 1000;
 
 /** A whole disk of this node with what keeps it from being made an OSD. */
 export interface SurveyedDisk extends Judgement {
@@ -28,19 +28,19 @@ export interface SurveyedDisk extends Judgement {
 export async function surveyDisks(
   owners: readonly DeviceOwner[] = [],
   deps: DiskDeps = systemDeps,
-  lookMs: number = lookDeadlineMs,
+  readTimeoutMs: number = defaultReadTimeoutMs,
 ): Promise<SurveyedDisk[]> {
   const devices = await listBlockDevices(deps.roots);
   const around = { devices, owners: await locateOwners(owners) };
   const whole = devices.filter(
     (device) => device.type !== "partition" && device.type !== "volume" && !isOnRbd(device, devices),
   );
-  const look = { lookMs, leastBytes: smallestOsdBytes };
+  const options = { readTimeoutMs, leastBytes: smallestOsdBytes };
   const surveyed = await Promise.all(
     whole.map(async (device): Promise<SurveyedDisk> => {
       const reason = namedOnlyReason(device);
       const isOsd = around.owners.some((owner) => owner.device === device.device);
-      if (reason === null || isOsd) return { device, ...(await judge(device, around, deps, look)) };
+      if (reason === null || isOsd) return { device, ...(await judge(device, around, deps, options)) };
       return {
         device,
         reasons: [...device.usedBy, reason],
@@ -53,7 +53,7 @@ export async function surveyDisks(
 }
 
 /** A block device as `disk add` needs to know it. */
-export interface StatedDisk {
+export interface DiskInfo {
   /** Its stable path. */
   readonly path: string;
   readonly bytes: number;
@@ -64,7 +64,7 @@ export interface StatedDisk {
 }
 
 /** A block device, or what links to it. Throws NOT_FOUND, USAGE. */
-export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promise<StatedDisk> {
+export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promise<DiskInfo> {
   const device = deviceNumber((await stat(path).catch(() => undefined))?.rdev ?? 0);
   const listed = await listBlockDevices(deps.roots, { device });
   const { stablePath, bytes, name, partOf, backingFile } = await findDevice(path, listed);
@@ -94,4 +94,4 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
   await deps.run("partx", ["--delete", device.path], { deadlineMs: diskTimeoutMs, okCodes: [0, 1] });
 }
 
-const labelCopies = labelPlaces.map((offset) => ({ offset, length: 4096 }));
+const labelCopies = labelOffsets.map((offset) => ({ offset, length: 4096 }));

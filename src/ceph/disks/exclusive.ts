@@ -6,10 +6,10 @@ export class Exclusive {
   readonly #last = new Map<string, Promise<void>>();
 
   async run<T>(keys: readonly string[], act: () => Promise<T>): Promise<T> {
-    const wanted = [...new Set(keys)].sort();
+    const desired = [...new Set(keys)].sort();
     const releases: (() => void)[] = [];
     try {
-      for (const key of wanted) releases.push(await this.#acquire(key));
+      for (const key of desired) releases.push(await this.#acquire(key));
       return await act();
     } finally {
       for (const release of releases) release();

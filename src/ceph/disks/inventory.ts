@@ -68,19 +68,19 @@ export async function listBlockDevices(
   ]);
   const found: BlockDevice[] = [];
   for (const name of names.sort()) {
-    const folder = join(roots.sys, name);
-    const device = await attribute(folder, "dev");
+    const directory = join(roots.sys, name);
+    const device = await attribute(directory, "dev");
     if (only.device !== undefined && device !== only.device) continue;
     const path = nodes.get(device);
-    const sectors = Number(await attribute(folder, "size"));
+    const sectors = Number(await attribute(directory, "size"));
     if (path === undefined || !Number.isSafeInteger(sectors) || sectors <= 0) continue;
-    const partitions = await partitionNames(folder, name);
+    const partitions = await partitionNames(directory, name);
     const usedBy = [
       ...uses.filter((use) => use.device === device).map(({ where }) => `is currently mounted at ${where}`),
       ...(await holdersOf(roots, name)),
     ];
     for (const partition of partitions) {
-      const own = await attribute(join(folder, partition), "dev");
+      const own = await attribute(join(directory, partition), "dev");
       usedBy.push(
         ...uses.filter((use) => use.device === own).map(({ where }) => `${partition} mounted at ${where}`),
         ...(await holdersOf(roots, `${name}/${partition}`)).map((use) => `${partition} ${use}`),
@@ -96,15 +96,15 @@ export async function listBlockDevices(
       byPath,
       // Sectors of 512 bytes, whatever the device's own are.
       bytes: sectors * 512,
-      vendor: await vendorOf(folder),
-      model: await modelOf(folder),
-      type: await typeOf(folder, name),
-      rotational: (await attribute(folder, "queue/rotational")) === "1",
-      readOnly: (await attribute(folder, "ro")) === "1",
+      vendor: await vendorOf(directory),
+      model: await modelOf(directory),
+      type: await typeOf(directory, name),
+      rotational: (await attribute(directory, "queue/rotational")) === "1",
+      readOnly: (await attribute(directory, "ro")) === "1",
       partitions,
-      partOf: await parentOf(folder),
-      madeOf: (await readdir(join(folder, "slaves")).catch(() => [])).sort(),
-      backingFile: (await attribute(folder, "loop/backing_file")) || null,
+      partOf: await parentOf(directory),
+      madeOf: (await readdir(join(directory, "slaves")).catch(() => [])).sort(),
+      backingFile: (await attribute(directory, "loop/backing_file")) || null,
       usedBy,
     });
   }
@@ -123,8 +123,8 @@ export async function isClaimed(path: string): Promise<boolean> {
 }
 
 /** Times that a claimed device is looked at, and milliseconds between two looks. */
-const claimLooks = 5;
-const claimLookMs = 50;
+const claimAttempts = 5;
+const claimRetryMs = 50;
 
 /**
  * Open a block device and claim it until it is closed. A look at a disk, ours at its inventory among them, claims
@@ -132,27 +132,27 @@ const claimLookMs = 50;
  * claimed.
  */
 export async function openClaimed(path: string, flags: number): Promise<FileHandle> {
-  for (let look = 1; ; look += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       return await open(path, flags | constants.O_EXCL);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EBUSY" || look === claimLooks) throw error;
+      if ((error as NodeJS.ErrnoException).code !== "EBUSY" || attempt === claimAttempts) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, claimLookMs));
+    await new Promise((resolve) => setTimeout(resolve, claimRetryMs));
   }
 }
 
-async function attribute(folder: string, name: string): Promise<string> {
-  const text = await readFile(join(folder, name), "utf8").catch(() => "");
+async function attribute(directory: string, name: string): Promise<string> {
+  const text = await readFile(join(directory, name), "utf8").catch(() => "");
   return text.slice(0, 4096).trim();
 }
 
 /** Block device nodes by `major:minor`; of several the first by name. */
 async function deviceNodes(dev: string): Promise<Map<string, string>> {
   const nodes = new Map<string, string>();
-  for (const folder of [dev, join(dev, "mapper")]) {
-    for (const name of (await readdir(folder).catch(() => [])).sort()) {
-      const path = join(folder, name);
+  for (const directory of [dev, join(dev, "mapper")]) {
+    for (const name of (await readdir(directory).catch(() => [])).sort()) {
+      const path = join(directory, name);
       // Links are left out: the node itself is listed too.
       const found = await lstat(path).catch(() => undefined);
       if (!found?.isBlockDevice()) continue;
@@ -179,14 +179,14 @@ interface StableNames {
 async function stableNames(dev: string): Promise<Map<string, StableNames>> {
   const names = new Map<string, StableNames>();
   for (const kind of ["byId", "byPath"] as const) {
-    const folder = join(dev, "disk", kind === "byId" ? "by-id" : "by-path");
-    const links = (await readdir(folder).catch(() => [])).sort(
+    const directory = join(dev, "disk", kind === "byId" ? "by-id" : "by-path");
+    const links = (await readdir(directory).catch(() => [])).sort(
       // A maker's name says more than a number.
       (a, b) => Number(a.startsWith("wwn-")) - Number(b.startsWith("wwn-")) || (a < b ? -1 : 1),
     );
     for (const link of links) {
       if (link.startsWith("lvm-pv-uuid-") || link.startsWith("dm-uuid-")) continue;
-      const path = join(folder, link);
+      const path = join(directory, link);
       const target = await realpath(path).catch(() => undefined);
       if (target === undefined) continue;
       const known = names.get(target) ?? {};
@@ -207,10 +207,10 @@ async function deviceUses(roots: DiskRoots): Promise<DeviceUse[]> {
   return mounts;
 }
 
-async function partitionNames(folder: string, name: string): Promise<string[]> {
+async function partitionNames(directory: string, name: string): Promise<string[]> {
   const names: string[] = [];
-  for (const entry of await readdir(folder).catch(() => [])) {
-    if (entry.startsWith(name) && (await attribute(join(folder, entry), "partition")) !== "") {
+  for (const entry of await readdir(directory).catch(() => [])) {
+    if (entry.startsWith(name) && (await attribute(join(directory, entry), "partition")) !== "") {
       names.push(entry);
     }
   }
@@ -234,24 +234,24 @@ async function holdersOf(roots: DiskRoots, name: string): Promise<string[]> {
   );
 }
 
-async function parentOf(folder: string): Promise<BlockDevice["partOf"]> {
-  const number = Number(await attribute(folder, "partition"));
+async function parentOf(directory: string): Promise<BlockDevice["partOf"]> {
+  const number = Number(await attribute(directory, "partition"));
   if (!Number.isSafeInteger(number) || number <= 0) return null;
-  const real = await realpath(folder).catch(() => folder);
+  const real = await realpath(directory).catch(() => directory);
   return { disk: basename(dirname(real)), number };
 }
 
-async function vendorOf(folder: string): Promise<string> {
-  const vendor = await attribute(folder, "device/vendor");
+async function vendorOf(directory: string): Promise<string> {
+  const vendor = await attribute(directory, "device/vendor");
   // virtio's vendor is a PCI number.
   if (vendor !== "" && !vendor.startsWith("0x")) return printable(vendor);
   // MicroCeph's way: the first word of the model.
-  return printable(await attribute(folder, "device/model")).split(/[ _]/)[0] ?? "";
+  return printable(await attribute(directory, "device/model")).split(/[ _]/)[0] ?? "";
 }
 
-async function modelOf(folder: string): Promise<string> {
-  const vendor = await attribute(folder, "device/vendor");
-  const model = await attribute(folder, "device/model");
+async function modelOf(directory: string): Promise<string> {
+  const vendor = await attribute(directory, "device/vendor");
+  const model = await attribute(directory, "device/model");
   return printable(`${vendor.startsWith("0x") ? "" : vendor} ${model}`);
 }
 
@@ -264,11 +264,11 @@ function printable(text: string): string {
     .slice(0, 64);
 }
 
-async function typeOf(folder: string, name: string): Promise<BlockDevice["type"]> {
-  if ((await attribute(folder, "partition")) !== "") return "partition";
+async function typeOf(directory: string, name: string): Promise<BlockDevice["type"]> {
+  if ((await attribute(directory, "partition")) !== "") return "partition";
   if (name.startsWith("nvme")) return "nvme";
   if (name.startsWith("sd")) {
-    const bus = await realpath(folder).catch(() => "");
+    const bus = await realpath(directory).catch(() => "");
     if (/\/ata[0-9]+\//.test(bus)) return "sata";
     return /\/usb[0-9]+\//.test(bus) ? "usb" : "scsi";
   }
@@ -276,7 +276,7 @@ async function typeOf(folder: string, name: string): Promise<BlockDevice["type"]
   if (name.startsWith("loop")) return "loop";
   if (name.startsWith("mmcblk")) return "mmc";
   if (name.startsWith("dm-")) {
-    return (await attribute(folder, "dm/uuid")).startsWith("mpath-") ? "multipath" : "volume";
+    return (await attribute(directory, "dm/uuid")).startsWith("mpath-") ? "multipath" : "volume";
   }
   if (name.startsWith("md")) return "volume";
   return "other";

@@ -1,12 +1,12 @@
 import type { runProgram } from "../../process/run-program.ts";
 import { unavailability } from "./availability.ts";
-import { labelInWords } from "./bluestore-label.ts";
+import { describeLabel } from "./bluestore-label.ts";
 import { isOnRbd } from "./device-kinds.ts";
 import { type LocatedOwner, osdsOn, type ReadDevice, relativesOf } from "./device-owners.ts";
 import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
 import { type BlockDevice, type DiskRoots, isClaimed } from "./inventory.ts";
 import { contentOf, hasEmptyEnds } from "./pristine.ts";
-import { isOwn, nobodys, type OwnStore, readIdentity } from "./store-identity.ts";
+import { isOwn, type OwnStore, readIdentity, unidentified } from "./store-identity.ts";
 
 /** What is handed in; the defaults are the real system. */
 export interface DiskDeps {
@@ -39,7 +39,7 @@ export async function judge(
   device: BlockDevice,
   { devices, owners, own }: Surroundings,
   deps: DiskDeps,
-  { lookMs, leastBytes }: { readonly lookMs: number; readonly leastBytes: number },
+  { readTimeoutMs, leastBytes }: { readonly readTimeoutMs: number; readonly leastBytes: number },
 ): Promise<Judgement> {
   const others = owners.filter(({ uuid }) => uuid !== own?.uuid);
   const { partitions, beneath } = relativesOf(device, devices);
@@ -47,7 +47,7 @@ export async function judge(
     ...unavailability(device, found, leastBytes),
     partitioned: device.partitions.length > 0 || /partition table/.test(found.content ?? ""),
   });
-  const unread = (one: BlockDevice): ReadDevice => ({ device: one, store: nobodys, content: null });
+  const unread = (one: BlockDevice): ReadDevice => ({ device: one, store: unidentified, content: null });
   const onRecord = osdsOn(unread(device), { partitions: partitions.map(unread), beneath }, others);
   const found = { osds: onRecord, claimed: false, content: null, unreadable: null };
   if (isOnRbd(device, devices)) {
@@ -65,13 +65,14 @@ export async function judge(
     for (const part of partitions) parts.push(await readDevice(part, deps));
     return { claimed, self, parts };
   };
-  const looked = await readInTurn(device.path, read, lookMs).catch(({ code }: NodeJS.ErrnoException) =>
-    code === "ETIMEDOUT"
-      ? "cannot be read yet, because it did not answer in time; if it is only busy or spinning up, try again"
-      : "cannot be read",
+  const result = await readInTurn(device.path, read, readTimeoutMs).catch(
+    ({ code }: NodeJS.ErrnoException) =>
+      code === "ETIMEDOUT"
+        ? "cannot be read yet, because it did not answer in time; if it is only busy or spinning up, try again"
+        : "cannot be read",
   );
-  if (typeof looked === "string") return judged({ ...found, unreadable: looked });
-  const { claimed, self, parts } = looked;
+  if (typeof result === "string") return judged({ ...found, unreadable: result });
+  const { claimed, self, parts } = result;
   return judged({
     osds: osdsOn(self, { partitions: parts, beneath }, others),
     claimed,
@@ -86,7 +87,7 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   const found = await contentOf(path, bytes);
   // A disk whose first label was lost still holds its OSD (`ceph-bluestore-tool repair` writes the label anew).
   if (store.label !== null && store.isCopy && (found === undefined || /^data at/.test(found))) {
-    const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${labelInWords(store.label)}`;
+    const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
     return { device, store, content };
   }
   // A program for each disk takes longer than a look that says that there is nothing to find.
@@ -110,11 +111,11 @@ async function signatureOf(path: string, deps: DiskDeps): Promise<string | undef
     .filter((line) => line !== "" && !/^(?:DEVNAME|PART_ENTRY_[A-Z]+)=/.test(line));
   if (found.length === 0) return undefined;
   const type = /^(?:TYPE|PTTYPE)=([A-Za-z0-9_-]{1,40})$/m.exec(stdout)?.[1];
-  return type === undefined ? "a signature" : (inWords[type] ?? type);
+  return type === undefined ? "a signature" : (descriptions[type] ?? type);
 }
 
 /** What `blkid` calls in a way that only who knows it understands. */
-const inWords: Readonly<Record<string, string>> = {
+const descriptions: Readonly<Record<string, string>> = {
   linux_raid_member: "a member of a RAID array",
   zfs_member: "a member of a ZFS pool",
   LVM2_member: "an LVM physical volume",

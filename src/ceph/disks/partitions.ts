@@ -17,8 +17,8 @@ export const partitionTypes: Readonly<Record<AuxKind, string>> = {
 
 const programMs = 30_000;
 /** Milliseconds that udev, or whoever makes the files of devices, has to make that of a new partition. */
-const nodeMs = 15_000;
-const lookMs = 50;
+const deviceNodeTimeoutMs = 15_000;
+const pollIntervalMs = 50;
 
 export interface PartitionDeps {
   readonly roots: DiskRoots;
@@ -109,7 +109,7 @@ export async function writeEmptyTable(
  */
 export async function makePartition(
   { path }: WritableDevice,
-  wanted: {
+  desired: {
     readonly kind: AuxKind;
     readonly uuid: string;
     readonly name: string;
@@ -118,21 +118,21 @@ export async function makePartition(
   deps: PartitionDeps,
 ): Promise<void> {
   const table = await readTable(path, deps);
-  if (!table?.partitions.some(({ uuid }) => uuid === wanted.uuid)) {
+  if (!table?.partitions.some(({ uuid }) => uuid === desired.uuid)) {
     const line = [
-      `start=${wanted.start / 2 ** 20}MiB`,
-      `size=${wanted.bytes / 2 ** 20}MiB`,
-      `type=${partitionTypes[wanted.kind]}`,
-      `uuid=${wanted.uuid}`,
-      `name="${wanted.name}"`,
+      `start=${desired.start / 2 ** 20}MiB`,
+      `size=${desired.bytes / 2 ** 20}MiB`,
+      `type=${partitionTypes[desired.kind]}`,
+      `uuid=${desired.uuid}`,
+      `name="${desired.name}"`,
     ];
     await deps.run(
       "sfdisk",
       [...["--quiet", "--append", "--no-reread", "--no-tell-kernel"], ...["--wipe", "never", path]],
-      { deadlineMs: programMs, input: `${wanted.number}: ${line.join(", ")}\n` },
+      { deadlineMs: programMs, input: `${desired.number}: ${line.join(", ")}\n` },
     );
   }
-  await tellKernel(path, deps);
+  await syncKernelPartitions(path, deps);
 }
 
 /**
@@ -173,7 +173,7 @@ const tableEnds = (bytes: number) => [0, bytes - 2 ** 20].map((offset) => ({ off
  * Make the kernel know the partitions of the table that it does not know yet, or knows from before: one of the same
  * number somewhere else would be written to.
  */
-export async function tellKernel(path: string, deps: PartitionDeps): Promise<void> {
+export async function syncKernelPartitions(path: string, deps: PartitionDeps): Promise<void> {
   const known = await kernelPartitions(path, deps.roots);
   for (const { number, start, bytes } of (await readTable(path, deps))?.partitions ?? []) {
     const extent = known.get(number);
@@ -198,7 +198,7 @@ export async function partitionPath(path: string, uuid: string, deps: PartitionD
   }
   const stable = join(deps.roots.dev, "disk/by-partuuid", uuid);
   const udev = await exists("/run/udev/control");
-  const end = performance.now() + nodeMs;
+  const end = performance.now() + deviceNodeTimeoutMs;
   for (;;) {
     if (await exists(stable)) return stable;
     const node = (await nodeOf(path, found.number, deps.roots))?.path;
@@ -211,7 +211,7 @@ export async function partitionPath(path: string, uuid: string, deps: PartitionD
         { data: { path, number: found.number } },
       );
     }
-    await new Promise((resolve) => setTimeout(resolve, lookMs));
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
 }
 
@@ -238,7 +238,7 @@ async function kernelPartitions(path: string, roots: DiskRoots): Promise<Map<num
  * Throws DISK_IN_USE when somebody goes on.
  */
 async function forgetPartition(path: string, number: number, deps: PartitionDeps): Promise<void> {
-  const end = performance.now() + nodeMs;
+  const end = performance.now() + deviceNodeTimeoutMs;
   for (;;) {
     await deps.run("partx", ["--delete", "--nr", String(number), path], {
       deadlineMs: programMs,
@@ -250,6 +250,6 @@ async function forgetPartition(path: string, number: number, deps: PartitionDeps
         data: { path, number },
       });
     }
-    await new Promise((resolve) => setTimeout(resolve, lookMs));
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
   }
 }

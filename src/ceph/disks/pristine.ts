@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { labelBytes, labelInWords, parseBluestoreLabel } from "./bluestore-label.ts";
+import { describeLabel, labelBytes, parseBluestoreLabel } from "./bluestore-label.ts";
 import { signatureIn, signatureOffsets } from "./signature.ts";
 
 const sampleBytes = 512;
@@ -30,7 +30,7 @@ export async function contentOf(path: string, bytes: number): Promise<string | u
       if (!samples.has(offset)) samples.set(offset, await readAt(device, offset));
     }
     const label = parseBluestoreLabel(await readAt(device, 0, labelBytes));
-    if (label !== undefined) return `an OSD (BlueStore): ${labelInWords(label)}`;
+    if (label !== undefined) return `an OSD (BlueStore): ${describeLabel(label)}`;
     return signatureIn(samples) ?? `data at byte ${first}`;
   } finally {
     await device.close();

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { type BluestoreLabel, labelBytes, labelPlaces, parseBluestoreLabel } from "./bluestore-label.ts";
+import { type BluestoreLabel, labelBytes, labelOffsets, parseBluestoreLabel } from "./bluestore-label.ts";
 import { readInTurn } from "./device-reads.ts";
 
 /** The store of an OSD, or a part of it, as its device tells it. */
@@ -22,7 +22,7 @@ export interface StoreIdentity {
 }
 
 /** Of a device that does not say whose it is, or was not read. */
-export const nobodys: StoreIdentity = { label: null, isCopy: false, luks: null };
+export const unidentified: StoreIdentity = { label: null, isCopy: false, luks: null };
 
 /** Both versions have the UUID in the same place (LUKS1 specification, 2.3; LUKS2 specification, 2.2). */
 const luksMagic = "LUKS\xba\xbe";
@@ -43,7 +43,7 @@ export async function identifyStore(path: string): Promise<StoreIdentity> {
     return await readInTurn(path, () => readIdentity(path));
   } catch (error) {
     // Failing disks answer with many codes; what cannot be read says nothing, and is neither erased nor followed.
-    if ((error as NodeJS.ErrnoException).code !== undefined) return nobodys;
+    if ((error as NodeJS.ErrnoException).code !== undefined) return unidentified;
     throw error;
   }
 }
@@ -54,14 +54,14 @@ export async function readIdentity(path: string): Promise<StoreIdentity> {
   try {
     const start = await readAt(device, 0);
     const label = parseBluestoreLabel(start);
-    if (label !== undefined) return { ...nobodys, label };
+    if (label !== undefined) return { ...unidentified, label };
     const luks = parseLuksUuid(start);
-    if (luks !== null) return { ...nobodys, luks };
-    for (const place of labelPlaces) {
+    if (luks !== null) return { ...unidentified, luks };
+    for (const place of labelOffsets) {
       const copy = parseBluestoreLabel(await readAt(device, place));
-      if (copy !== undefined) return { ...nobodys, label: copy, isCopy: true };
+      if (copy !== undefined) return { ...unidentified, label: copy, isCopy: true };
     }
-    return nobodys;
+    return unidentified;
   } finally {
     await device.close();
   }

@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 import type { Handle } from "../../ids/ids.ts";
 import { activeRuntime, systemRuntime } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { putOwnFile } from "../daemons/install-file.ts";
+import { installFile } from "../daemons/install-file.ts";
 
 /** The directory of Ceph's own manager modules in the active runtime. */
 export function cephsModules(): string {
@@ -43,42 +43,43 @@ export async function prepareManagerModules(
   // Each runtime has its own directory, because a running manager keeps importing from the one that it started with.
   const runtime = activeRuntime();
   const suffix = runtime === systemRuntime ? "" : `-${basename(runtime)}`;
-  const folder = join(paths.dataDir("mgr", handle), `modules${suffix}`);
-  await mkdir(folder, { recursive: true, mode: 0o755 });
+  const directory = join(paths.dataDir("mgr", handle), `modules${suffix}`);
+  await mkdir(directory, { recursive: true, mode: 0o755 });
   const links = names.filter((name) => !(name in ours));
-  for (const name of await readdir(folder)) {
-    if (!links.includes(name) && !(name in ours)) await rm(join(folder, name), { recursive: true });
+  for (const name of await readdir(directory)) {
+    if (!links.includes(name) && !(name in ours)) await rm(join(directory, name), { recursive: true });
   }
-  await Promise.all(links.map((name) => link(join(folder, name), join(system, name))));
+  await Promise.all(links.map((name) => link(join(directory, name), join(system, name))));
   for (const [name, files] of Object.entries(ours)) {
     const wraps = !("module.py" in files);
     // An older version linked to Ceph's folder, where our files must not go.
-    if ((await lstat(join(folder, name)).catch(() => null))?.isSymbolicLink()) await rm(join(folder, name));
+    if ((await lstat(join(directory, name)).catch(() => null))?.isSymbolicLink())
+      await rm(join(directory, name));
     if (wraps && !names.includes(name)) continue;
-    await mkdir(join(folder, name), { recursive: true, mode: 0o755 });
+    await mkdir(join(directory, name), { recursive: true, mode: 0o755 });
     for (const [file, source] of Object.entries(files)) {
-      await putOwnFile(join(import.meta.dirname, source), join(folder, name, file));
+      await installFile(join(import.meta.dirname, source), join(directory, name, file));
     }
     if (!wraps) continue;
     // A manager that was started with a link to Ceph's directory still reads its files through this path.
     for (const entry of await readdir(join(system, name))) {
       const isOurs = entry in files || entry === "__pycache__";
-      if (!isOurs) await link(join(folder, name, entry), join(system, name, entry));
+      if (!isOurs) await link(join(directory, name, entry), join(system, name, entry));
     }
   }
   return {
-    args: [`--mgr-module-path=${folder}`],
+    args: [`--mgr-module-path=${directory}`],
     env: { MICROCEPH_CONTROL_SOCKET: join(paths.state, "control.socket") },
     common: system,
   };
 }
 
 /** Names of folders that a manager takes for modules. */
-async function modulesIn(folder: string): Promise<string[]> {
-  const names = await readdir(folder).catch(() => []);
+async function modulesIn(directory: string): Promise<string[]> {
+  const names = await readdir(directory).catch(() => []);
   const found = await Promise.all(
     names.map((name) =>
-      access(join(folder, name, "module.py")).then(
+      access(join(directory, name, "module.py")).then(
         () => [name],
         () => [],
       ),

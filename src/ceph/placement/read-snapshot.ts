@@ -34,8 +34,8 @@ export async function readSnapshot(
   ceph: Pick<CephCommands, "run" | "mgrStat">,
   { brief = false, withoutUsage = false, ...call }: SnapshotOptions = {},
 ): Promise<PlacementSnapshot> {
-  const read = async <Answer>(words: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
-    parseAnswer(words.join(" "), schema, await ceph.run(words, call));
+  const read = async <Answer>(command: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
+    parseAnswer(command.join(" "), schema, await ceph.run(command, call));
   if (!withoutUsage && !(await ceph.mgrStat(call)).available) {
     throw new MicrocephError("NOT_READY", "no Ceph manager is active, so the usage of the OSDs is unknown");
   }

@@ -3,7 +3,7 @@ import { twoHostRule } from "./failure-domain.ts";
 import { inClass } from "./rule-names.ts";
 
 /** How often CRUSH looks for a place of a copy unless it is told otherwise. */
-export const cephsTries = 50;
+export const defaultTries = 50;
 /** What it is told instead: few values, so that few changes of the map follow as a cluster grows. */
 const raised = [200, 1_000, 5_000] as const;
 /** One placement group in a million may stay without a copy. */
@@ -44,8 +44,8 @@ export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly Spread
       triesFor(placesOf(inClass(osds, deviceClass), over), size),
     ),
   );
-  if (needed <= cephsTries) return cephsTries;
-  return raised.find((tries) => tries >= needed) ?? raised[raised.length - 1] ?? cephsTries;
+  if (needed <= defaultTries) return defaultTries;
+  return raised.find((tries) => tries >= needed) ?? raised[raised.length - 1] ?? defaultTries;
 }
 
 /** Weights of the places in which an OSD takes data, the heaviest first, and what all weigh. */

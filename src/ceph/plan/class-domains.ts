@@ -5,8 +5,8 @@ import {
   type CrushPlan,
   type CrushStep,
   type FailureDomain,
-  fewestPlaces,
   isNarrower,
+  minDomains,
   planFailureDomain,
 } from "./failure-domain.ts";
 import { inClass, type RuleShape } from "./rule-names.ts";
@@ -76,7 +76,7 @@ export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
 /** Erasure-coded pools are never narrowed for a removal, because one host could then hold too many of their shards. */
 function isCramped(facts: ClassFacts, pool: ClassPool): boolean {
   const { erasure, domain } = pool.shape;
-  return !erasure && domain !== "osd" && placesOf(facts, pool, domain) < Math.min(fewestPlaces, pool.size);
+  return !erasure && domain !== "osd" && placesOf(facts, pool, domain) < Math.min(minDomains, pool.size);
 }
 
 /** The failure domain that a pool should change to; null if it stays. */
@@ -92,7 +92,7 @@ function dueLevel(facts: ClassFacts, pool: ClassPool): FailureDomain | null {
   const wider = (["rack", "host"] as const).filter(
     (to) => !isNarrower(widest, to) && (isNarrower(domain, to) || pairs !== undefined),
   );
-  return wider.find((to) => placesOf(facts, pool, to) >= Math.max(fewestPlaces, pool.size)) ?? null;
+  return wider.find((to) => placesOf(facts, pool, to) >= Math.max(minDomains, pool.size)) ?? null;
 }
 
 /** Racks count only if every OSD of the class is in one, because the others would receive no data. */

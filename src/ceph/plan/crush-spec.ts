@@ -29,7 +29,7 @@ export function parseDomainSpec(text: string | undefined): DomainSpec {
 }
 
 /** What is kept when a step down is confirmed with a removal. Members of an earlier version read the level alone. */
-export function requestToGiveWay(uuids: readonly string[]): DomainSpec {
+export function narrowingForRemoval(uuids: readonly string[]): DomainSpec {
   return { level: "osd", downgrade: true, giveWayTo: uuids };
 }
 

@@ -1,5 +1,5 @@
 import { counted } from "../../ids/counted.ts";
-import { fewestPlaces } from "./failure-domain.ts";
+import { minDomains } from "./failure-domain.ts";
 import type { RuleShape } from "./rule-names.ts";
 
 /** Each object is split into `k` data shards and `m` parity shards. Any `k` of them restore it. */
@@ -27,7 +27,7 @@ export function minShards({ k, m }: ErasureProfile): number {
  * none. `disks` is the number of disks of each host.
  */
 export function automaticProfile(disks: readonly number[]): ErasureProfile | null {
-  if (disks.length > fewestPlaces) return { k: Math.min(mostAutomaticDataShards, disks.length - 2), m: 2 };
+  if (disks.length > minDomains) return { k: Math.min(mostAutomaticDataShards, disks.length - 2), m: 2 };
   const paired = { k: 3, m: 3 };
   return spreadOf(paired, disks)?.pairs === undefined ? null : paired;
 }
@@ -36,7 +36,7 @@ export function automaticProfile(disks: readonly number[]): ErasureProfile | nul
 export function spreadOf({ k, m }: ErasureProfile, disks: readonly number[]): Spread | null {
   const shards = k + m;
   if (disks.length >= shards) return { domain: "host" };
-  if (disks.length < fewestPlaces) {
+  if (disks.length < minDomains) {
     return disks.reduce((sum, count) => sum + count, 0) >= shards ? { domain: "osd" } : null;
   }
   // CRUSH may choose any host, so each needs two disks. A lost host takes two shards, and writes need one spare shard.
@@ -49,7 +49,7 @@ export function spreadOf({ k, m }: ErasureProfile, disks: readonly number[]): Sp
 export function shortageText(profile: ErasureProfile, disks: readonly number[], kind: string): string {
   const shards = profile.k + profile.m;
   const total = disks.reduce((sum, count) => sum + count, 0);
-  return disks.length < fewestPlaces
+  return disks.length < minDomains
     ? `erasure coding ${profileText(profile)} needs ${shards} ${kind}, but the cluster has ${total}`
     : `erasure coding ${profileText(profile)} needs ${kind} on ${shards} hosts to keep working when one host fails, but the cluster has ${kind} on only ${counted(disks.length, "host")}`;
 }

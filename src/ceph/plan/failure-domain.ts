@@ -55,11 +55,11 @@ export interface CrushPlan {
 
 const levels: readonly FailureDomain[] = ["osd", "host", "rack"];
 /** Hosts or racks with OSDs from which on copies are spread over them. */
-export const fewestPlaces = 3;
+export const minDomains = 3;
 
 /** How many hosts or racks must be left for copies to stay spread over them. */
-export function placesToStay(sizes: readonly number[]): number {
-  return Math.min(fewestPlaces, Math.max(1, ...sizes));
+export function domainsToKeep(sizes: readonly number[]): number {
+  return Math.min(minDomains, Math.max(1, ...sizes));
 }
 
 /**
@@ -91,7 +91,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     );
   if (facts.givesWay && current !== "osd") {
     const left = bucketsOf(facts.osds, current).size;
-    const needed = placesToStay(ours.map(({ size }) => size));
+    const needed = domainsToKeep(ours.map(({ size }) => size));
     if (left < needed)
       return down(
         "osd",
@@ -122,10 +122,10 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
   // In a cluster without zones, "0 racks" would read like an outage.
   if (count === 0 && to === "rack" && spec.level === "auto")
     return late() ?? stay("the failure domain remains host, because no running OSD is in a zone");
-  if (count < fewestPlaces)
+  if (count < minDomains)
     return (
       late() ??
-      stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} ${to}s are needed`)
+      stay(`OSDs are running on ${counted(count, to)}, but at least ${minDomains} ${to}s are needed`)
     );
   const without = to === "rack" ? facts.osds.find(({ rack }) => rack === null) : undefined;
   if (without)

@@ -75,7 +75,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
     .sort((a, b) => Number(b.alive) - Number(a.alive))
     .slice(0, free);
   const chosen = spread(candidates, [...targets, ...kept], free - kept.length);
-  const wanted = [...targets, ...kept, ...chosen];
+  const desired = [...targets, ...kept, ...chosen];
 
   const reasons: string[] = [];
   if (targets.length > 0) reasons.push(`the service is enabled on ${named(targets)}`);
@@ -95,10 +95,12 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
 
   const settingsOf = (host: GatewayHost): string | undefined =>
     placed.find(({ handle }) => handle === host.handle)?.settings;
-  const toldTo = (host: GatewayHost): string => host.settings ?? spec.settings;
+  const settingsFor = (host: GatewayHost): string => host.settings ?? spec.settings;
   const reason = reasons.join("; ");
-  const added = wanted.filter((host) => host.alive && !isPlaced(host));
-  const changed = wanted.filter((host) => host.alive && isPlaced(host) && settingsOf(host) !== toldTo(host));
+  const added = desired.filter((host) => host.alive && !isPlaced(host));
+  const changed = desired.filter(
+    (host) => host.alive && isPlaced(host) && settingsOf(host) !== settingsFor(host),
+  );
   // One that is decided on for a host that died meanwhile is not waited for.
   const isChanging = placed.some(
     ({ handle, open }) => open && hosts.some((one) => one.alive && one.handle === handle),
@@ -109,9 +111,11 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
     reason,
   }));
   const isThere = (host: GatewayHost): boolean =>
-    placed.some(({ handle, settings, open }) => handle === host.handle && settings === toldTo(host) && !open);
-  const ready = spec.offFirst === true || wanted.every((host) => !host.alive || isThere(host));
-  const unwanted = hosts.filter((host) => isPlaced(host) && !wanted.includes(host));
+    placed.some(
+      ({ handle, settings, open }) => handle === host.handle && settings === settingsFor(host) && !open,
+    );
+  const ready = spec.offFirst === true || desired.every((host) => !host.alive || isThere(host));
+  const unwanted = hosts.filter((host) => isPlaced(host) && !desired.includes(host));
   const remove = ready
     ? unwanted.map(({ handle }) => ({
         handle,

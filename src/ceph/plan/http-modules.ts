@@ -1,17 +1,19 @@
 import type { Json } from "../../ids/json.ts";
 
 /** Services of the managers that people look at: the one that is active serves. */
-export const panels = ["dashboard", "prometheus"] as const;
-export type Panel = (typeof panels)[number];
+export const httpModules = ["dashboard", "prometheus"] as const;
+export type HttpModule = (typeof httpModules)[number];
 
 /** Ports on which managers serve, as the document wants it; the ingress listens on the next one. */
-export function panelPorts(services: Readonly<Record<string, Json>>): Partial<Record<Panel, number>> {
+export function httpModulePorts(
+  services: Readonly<Record<string, Json>>,
+): Partial<Record<HttpModule, number>> {
   return Object.fromEntries(
-    panels.flatMap((panel) => {
-      const spec = services[panel];
+    httpModules.flatMap((mgrModule) => {
+      const spec = services[mgrModule];
       const port = spec !== null && typeof spec === "object" && !Array.isArray(spec) ? spec?.port : undefined;
       return Number.isInteger(port) && Number(port) > 0 && Number(port) < 65_535
-        ? [[panel, Number(port)]]
+        ? [[mgrModule, Number(port)]]
         : [];
     }),
   );

@@ -15,18 +15,18 @@ export interface PgFacts {
 }
 
 /** Copies of placement groups that may be made yet. */
-export function pgRoom({ pools, osds, perOsd }: PgFacts): number {
+export function pgCapacity({ pools, osds, perOsd }: PgFacts): number {
   const made = pools.reduce((sum, { pgNumSoon, size }) => sum + pgNumSoon * size, 0);
   return Math.max(0, perOsd * Math.max(osds, countedOsds) - made);
 }
 
 /** Placement groups that each of so many pools can have: what is wanted, or a smaller power of two; null: none fit. */
 export function fittingPgNum(
-  room: number,
+  capacity: number,
   { count, size, wanted }: { readonly count: number; readonly size: number; readonly wanted: number },
 ): number | null {
   for (let pgNum = wanted; pgNum >= Math.min(wanted, fewest); pgNum = Math.floor(pgNum / 2)) {
-    if (pgNum * size * count <= room) return pgNum;
+    if (pgNum * size * count <= capacity) return pgNum;
   }
   return null;
 }

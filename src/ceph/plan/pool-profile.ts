@@ -52,8 +52,8 @@ export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileS
   // An OSD that is down neither raises nor lowers the default: a pool created meanwhile would keep that size for good.
   const retainedSize = Math.min(facts.defaultSize, facts.osds + (facts.downOsds ?? 0));
   const size = facts.members >= 3 ? fullSize : Math.min(fullSize, Math.max(facts.osds, retainedSize));
-  const namesOf = (wanted: (pool: OwnPool) => boolean): string[] =>
-    facts.ourPools.filter(wanted).map(({ name }) => name);
+  const namesOf = (desired: (pool: OwnPool) => boolean): string[] =>
+    facts.ourPools.filter(desired).map(({ name }) => name);
   const tooWide = facts.givesWay === true ? namesOf((pool) => pool.size > facts.osds) : [];
   if (tooWide.length > 0) {
     const reason = `only ${counted(facts.osds, "OSD")} will remain`;

@@ -4,7 +4,7 @@ import { chooseInTurn, crowding } from "./zones.ts";
 interface Candidate {
   readonly peer: string;
   readonly zone: string | null;
-  readonly seats: "away" | "preferred" | null;
+  readonly rolePreference: "away" | "preferred" | null;
   readonly steady: boolean;
   readonly maintained?: boolean;
   readonly admitted: number;
@@ -21,7 +21,7 @@ export function spread<T extends Candidate>(
 ): T[] {
   const byPeer = from.toSorted((a, b) => (a.peer < b.peer ? -1 : 1));
   return chooseInTurn(byPeer, count, (member, chosen) => [
-    Number(member.seats !== "preferred"),
+    Number(member.rolePreference !== "preferred"),
     Number(member.maintained === true),
     crowding(member, [...incumbents, ...chosen]),
     Number(!member.steady),

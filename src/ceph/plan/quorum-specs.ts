@@ -27,14 +27,15 @@ export function desiredQuorum(
   const staying = members.filter(({ leaving }) => leaving === null);
   const target = quorumSize(staying.length);
   if (target === 1) return { members, reasons: [] };
-  const free = staying.filter(({ seats }) => seats === null);
+  const free = staying.filter(({ rolePreference }) => rolePreference === null);
   const refusing = free.filter(({ peer }) => off.includes(peer));
   const isVoter = ({ peer }: QuorumMember): boolean => voters.includes(peer);
   const spared = new Set(spare(staying, refusing, target, isVoter));
   const isAway = (member: QuorumMember): boolean =>
-    member.seats === "away" || (refusing.includes(member) && !spared.has(member));
+    member.rolePreference === "away" || (refusing.includes(member) && !spared.has(member));
 
-  const isNamed = ({ peer, seats }: QuorumMember): boolean => seats === null && targets.includes(peer);
+  const isNamed = ({ peer, rolePreference }: QuorumMember): boolean =>
+    rolePreference === null && targets.includes(peer);
   const named = staying.filter(
     (member) => isNamed(member) && !isAway(member) && (isVoter(member) || (member.alive && member.steady)),
   );
@@ -47,9 +48,9 @@ export function desiredQuorum(
     }
   }
   const spec = (member: QuorumMember): QuorumMember => {
-    if (member.leaving !== null || member.seats !== null) return member;
-    if (isAway(member) || yielding.has(member)) return { ...member, seats: "away" };
-    return named.includes(member) ? { ...member, seats: "preferred" } : member;
+    if (member.leaving !== null || member.rolePreference !== null) return member;
+    if (isAway(member) || yielding.has(member)) return { ...member, rolePreference: "away" };
+    return named.includes(member) ? { ...member, rolePreference: "preferred" } : member;
   };
   const pinned = members.map(spec);
   // A lost monitor is replaced first. A member that gives up its roles would keep it until a successor runs.
@@ -70,7 +71,8 @@ function spare(
   isVoter: (member: QuorumMember) => boolean,
 ): QuorumMember[] {
   const able = staying.filter(
-    (member) => !refusing.includes(member) && member.seats !== "away" && (member.alive || !member.lost),
+    (member) =>
+      !refusing.includes(member) && member.rolePreference !== "away" && (member.alive || !member.lost),
   );
   return [...refusing]
     .sort((a, b) => Number(isVoter(b)) - Number(isVoter(a)) || a.admitted - b.admitted)

@@ -8,7 +8,7 @@ export interface QuorumRoles {
   readonly monitors: ReadonlySet<Handle>;
 }
 
-type Candidate = Pick<QuorumMember, "peer" | "handle" | "zone" | "seats" | "admitted">;
+type Candidate = Pick<QuorumMember, "peer" | "handle" | "zone" | "rolePreference" | "admitted">;
 
 /** The `target` candidates that are spread most evenly over the zones. Pins come first, and few roles move. */
 export function bestQuorum<T extends Candidate>(
@@ -17,7 +17,7 @@ export function bestQuorum<T extends Candidate>(
   { voters, monitors }: QuorumRoles,
 ): T[] {
   return chooseInTurn(candidates, target, (member, chosen) => [
-    Number(member.seats !== "preferred"),
+    Number(member.rolePreference !== "preferred"),
     crowding(member, chosen),
     Number(!monitors.has(member.handle)),
     Number(!voters.includes(member.peer)),
@@ -39,8 +39,8 @@ export function followZones(
   const voters = members.filter(({ peer }) => roles.voters.includes(peer));
   const monitors = members.filter(({ handle }) => roles.monitors.has(handle));
   const incumbents = [...new Set([...voters, ...monitors])];
-  const isAvailable = ({ alive, maintained, leaving, seats }: QuorumMember): boolean =>
-    alive && !maintained && leaving === null && seats !== "away";
+  const isAvailable = ({ alive, maintained, leaving, rolePreference }: QuorumMember): boolean =>
+    alive && !maintained && leaving === null && rolePreference !== "away";
   if (voters.length < target || !incumbents.every(isAvailable)) return null;
   const candidates = members.filter(
     (member) =>
@@ -53,7 +53,7 @@ export function followZones(
   // While there are too many incumbents, the zones decide which of them remain.
   if (zonesToleratedByQuorum(best) <= (incumbents.length > target ? 0 : present)) return null;
   return members.map((member) => {
-    if (best.includes(member)) return { ...member, seats: "preferred" };
-    return incumbents.includes(member) ? { ...member, seats: "away" } : member;
+    if (best.includes(member)) return { ...member, rolePreference: "preferred" };
+    return incumbents.includes(member) ? { ...member, rolePreference: "away" } : member;
   });
 }

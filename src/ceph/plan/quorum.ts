@@ -14,7 +14,7 @@ export interface QuorumMember {
   /** It is to leave the cluster: `moving` while it works, `dead` when it is gone for good. */
   readonly leaving: Leaving | null;
   /** Its vote and monitor are to go to others, or those of others to it. */
-  readonly seats: QuorumSpec | null;
+  readonly rolePreference: QuorumSpec | null;
   /** It has been away for longer than the grace time: its vote and monitor are for others to take. */
   readonly lost: boolean;
   /** It has been there for long enough to take the place of one that is lost. */
@@ -76,7 +76,8 @@ export function quorumSize(members: number): number {
 }
 
 /** Whether it may get a vote or monitor, and keep one while others have theirs. */
-const mayServe = ({ leaving, seats }: QuorumMember): boolean => leaving === null && seats !== "away";
+const mayServe = ({ leaving, rolePreference }: QuorumMember): boolean =>
+  leaving === null && rolePreference !== "away";
 
 /**
  * The next single change of the voters or the monitors. Both come from one plan (monitors run where voters are). The
@@ -385,7 +386,7 @@ function tooMany(
   const why =
     leaving !== null
       ? `${handle} is leaving the cluster`
-      : last.seats === "away"
+      : last.rolePreference === "away"
         ? `${handle} is handing its voter and monitor roles over to other members`
         : `the cluster needs ${counted(target, kind)} and has ${kept.length}`;
   return { kind: `${kind}-out`, peer, handle, reason: why };

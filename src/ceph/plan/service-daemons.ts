@@ -47,7 +47,7 @@ export interface DaemonFacts {
 
 type Member = DaemonFacts["members"][number];
 
-const nothingSaid: CountedSpec = { targets: [], off: [] };
+const emptySpec: CountedSpec = { targets: [], off: [] };
 
 export interface DaemonStep {
   readonly type: CountedDaemon;
@@ -74,13 +74,13 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
     const free = members.filter((member) => member.alive && !have.includes(member.handle));
     const lost = have.filter((handle) => isLost(facts, handle));
     const missing = Math.max(0, Math.min(facts.limit[type], members.length) - have.length + lost.length);
-    const wanted = Math.max(missing, free.filter(isTarget).length);
+    const desired = Math.max(missing, free.filter(isTarget).length);
     const need =
       lost.length > 0
         ? `the ${type} on ${lost.join(", ")} is lost and needs a replacement`
         : `the cluster should have ${counted(have.length + missing, `${type} daemon`)}, but had ${have.length}`;
     const present = members.filter(({ handle }) => have.includes(handle) && !lost.includes(handle));
-    const chosen = chooseInTurn(free, wanted, (member, before) => [
+    const chosen = chooseInTurn(free, desired, (member, before) => [
       Number(!isTarget(member)),
       Number(!member.preferred),
       Number(member.maintained === true),
@@ -184,8 +184,11 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
     const { targets } = specOf(facts, type);
     const named = facts.members.flatMap((one) => (targets.includes(one.peer) ? [one.handle] : []));
     const chosen = running(type).filter((one) => !named.includes(one));
-    const room = Math.max(0, facts.limit[type] - running(type).filter((one) => named.includes(one)).length);
-    const displaced = named.length === 0 ? [] : chosen.slice(room);
+    const freeSlots = Math.max(
+      0,
+      facts.limit[type] - running(type).filter((one) => named.includes(one)).length,
+    );
+    const displaced = named.length === 0 ? [] : chosen.slice(freeSlots);
     if (displaced.length === 0 || !canSpare(type, displaced)) {
       if (crowded(type) !== handle) return [];
       return [
@@ -209,7 +212,7 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
 
 /** None is wanted where it would not start, either. */
 function specOf({ specs, members }: DaemonFacts, type: CountedDaemon): CountedSpec {
-  const { targets, off } = specs?.[type] ?? nothingSaid;
+  const { targets, off } = specs?.[type] ?? emptySpec;
   if (type !== "mds") return { targets, off };
   const unable = members.flatMap(({ peer, handle }) => (isMdsName(handle) ? [] : [peer]));
   return { targets: targets.filter((peer) => !unable.includes(peer)), off: [...off, ...unable] };

@@ -1,5 +1,5 @@
 import type { CrushRule, OsdNode, Pool } from "../command/commands.ts";
-import { domainOfRule, fewestPlaces } from "./failure-domain.ts";
+import { domainOfRule, minDomains } from "./failure-domain.ts";
 import { inClass, ruleShape } from "./rule-names.ts";
 import { twoHostTarget } from "./two-hosts.ts";
 
@@ -32,8 +32,7 @@ export function sharedHosts(
     const classRules = rules.filter((rule) => rule.deviceClass === deviceClass);
     const classOsds = inClass(osds, deviceClass);
     const hosts = hostsOf(classOsds);
-    if (hosts >= Math.min(fewestPlaces, hostsOf(osds)))
-      return sharedInClass(classPools, classRules, classOsds);
+    if (hosts >= Math.min(minDomains, hostsOf(osds))) return sharedInClass(classPools, classRules, classOsds);
     const loose = classPools.filter(({ size, crushRule }) => {
       const rule = rules.find(({ id }) => id === crushRule);
       return (
@@ -64,7 +63,7 @@ function sharedInClass(
       ruleOf(pool)?.failureDomain === "osd" &&
       ruleOf(pool)?.name !== twoHostTarget.rule,
   );
-  const enough = loose.filter(({ size }) => hosts >= Math.max(fewestPlaces, size) && most > 1);
+  const enough = loose.filter(({ size }) => hosts >= Math.max(minDomains, size) && most > 1);
   const isOurs = (pool: Pool): boolean => ruleShape(ruleOf(pool)?.name ?? "") !== null;
   const apart = rules
     .filter(({ name, failureDomain }) => failureDomain === "host" && !ruleShape(name)?.erasure)

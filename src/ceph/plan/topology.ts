@@ -83,8 +83,8 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
     if (zone === undefined || (zone === null && (host.items === 0 || facts.needsRacks))) continue;
     // `disk add` has chosen this place for an OSD that is about to start, and an empty host cannot be judged.
     if (host.items === 0 && host.parent === awaitingZone.root) continue;
-    const wanted = zone === null ? ourRoot : rackOf(zone);
-    if (host.parent === wanted) continue;
+    const desired = zone === null ? ourRoot : rackOf(zone);
+    if (host.parent === desired) continue;
     if (!isOurParent(host.parent)) {
       reasons.push(
         `${host.name} is not moved in the CRUSH map, because its current location (${host.parent ?? "no bucket"}) is not managed by MicroCeph Mesh`,
@@ -93,7 +93,7 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
     }
     const name = facts.names?.get(host.name) ?? host.name;
     why.push(zone === null ? `${name} has no zone` : `${name} is in zone ${zone}`);
-    moves.push({ bucket: host.name, rack: zone === null ? null : wanted });
+    moves.push({ bucket: host.name, rack: zone === null ? null : desired });
   }
   if (moves.length > 0) {
     return settled({ op: "place", places: moves, reason: listed(why) });

@@ -1,5 +1,5 @@
 import type { OsdNode } from "../command/commands.ts";
-import { domainOfRule, fewestPlaces, ourRules, twoHostRule } from "./failure-domain.ts";
+import { domainOfRule, minDomains, ourRules, twoHostRule } from "./failure-domain.ts";
 import { fullSize, minSizeFor } from "./pool-profile.ts";
 
 /** How a pool stores its replicas. */
@@ -115,7 +115,7 @@ export function planLayout(facts: LayoutFacts): LayoutStep | null {
   if (fitsTwoHosts(osds)) {
     const isDue =
       facts.mayEnter &&
-      facts.members >= fewestPlaces &&
+      facts.members >= minDomains &&
       domainOfRule(defaultRule) !== null &&
       facts.defaultSize === fullSize &&
       osds.every(({ up, reweight }) => up && reweight > 0);
@@ -128,7 +128,7 @@ export function planLayout(facts: LayoutFacts): LayoutStep | null {
       reason: `only ${hosts.join(" and ")} have disks, so new pools keep two replicas on each of them`,
     };
   }
-  const hasGrown = hosts.length >= fewestPlaces;
+  const hasGrown = hosts.length >= minDomains;
   const pools = followers("three-replicas", hasGrown && facts.isProvisional);
   const defaults = defaultRule === twoHostTarget.rule;
   if (!defaults && pools.length === 0) return null;

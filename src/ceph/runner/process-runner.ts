@@ -9,11 +9,11 @@ import { writableDirectories } from "./account.ts";
 import { isAlive, type ProcessRecord } from "./processes.ts";
 import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "./runner.ts";
 import { type StartSupervisor, startDetached } from "./start-supervisor.ts";
-import { defaultStopSeconds, specHash, UnitFolder, unitNames } from "./unit-directory.ts";
+import { defaultStopSeconds, specHash, UnitDirectory, unitNames } from "./unit-directory.ts";
 
 export interface ProcessRunnerOptions {
   /** Folder of all units, `<state>/supervisors`. */
-  readonly folder: string;
+  readonly directory: string;
   /** Path of supervise.sh; default: beside this module (a bundle has a copy beside itself). */
   readonly script?: string;
   /** Whether programs run as the users that their specs name; default false. drop-privileges.sh is beside `script`. */
@@ -41,7 +41,7 @@ export class ProcessRunner implements Runner {
   readonly #log: Logger;
   readonly #queues = new Map<string, Promise<unknown>>();
   /** Units that were ensured and not stopped since: their supervisors are repaired. */
-  readonly #wanted = new Set<string>();
+  readonly #desired = new Set<string>();
   /** The suspended units, and whether each was supervised before. */
   readonly #suspended = new Map<string, boolean>();
   readonly #watchers = new Map<string, FSWatcher>();
@@ -55,15 +55,15 @@ export class ProcessRunner implements Runner {
   }
 
   async open(): Promise<void> {
-    await mkdir(this.#options.folder, { recursive: true, mode: 0o700 });
-    for (const unit of await unitNames(this.#options.folder)) this.#watch(unit);
+    await mkdir(this.#options.directory, { recursive: true, mode: 0o700 });
+    for (const unit of await unitNames(this.#options.directory)) this.#watch(unit);
     this.#sweep = setInterval(() => void this.#repairAll(), this.#options.sweepMs ?? 5000);
     this.#sweep.unref();
   }
 
   async close(): Promise<void> {
     clearInterval(this.#sweep);
-    this.#wanted.clear();
+    this.#desired.clear();
     for (const watcher of this.#watchers.values()) watcher.close();
     this.#watchers.clear();
     this.#listeners.clear();
@@ -75,60 +75,62 @@ export class ProcessRunner implements Runner {
     spec: UnitSpec,
     options: { readonly restartIfChanged?: boolean } = {},
   ): Promise<EnsureResult> {
-    return this.#oneAtATime(unit, async (folder) => {
-      const result = await this.#ensure(folder, spec, options.restartIfChanged ?? false);
-      this.#wanted.add(unit);
+    return this.#oneAtATime(unit, async (directory) => {
+      const result = await this.#ensure(directory, spec, options.restartIfChanged ?? false);
+      this.#desired.add(unit);
       this.#watch(unit);
       return result;
     });
   }
 
   stop(unit: string, options: { readonly removeAlso?: boolean } = {}): Promise<void> {
-    return this.#oneAtATime(unit, async (folder) => {
-      this.#wanted.delete(unit);
-      if (!(await folder.exists())) return;
-      await this.#stop(folder);
+    return this.#oneAtATime(unit, async (directory) => {
+      this.#desired.delete(unit);
+      if (!(await directory.exists())) return;
+      await this.#stop(directory);
       if (!options.removeAlso) return;
       this.#watchers.get(unit)?.close();
       this.#watchers.delete(unit);
       this.#lastSeen.delete(unit);
-      await folder.remove();
+      await directory.remove();
     });
   }
 
   restart(unit: string): Promise<UnitStatus> {
-    return this.#oneAtATime(unit, async (folder) => {
-      const spec = await folder.spec();
+    return this.#oneAtATime(unit, async (directory) => {
+      const spec = await directory.spec();
       if (!spec) throw new MicrocephError("NOT_FOUND", `there is no unit ${unit}`, { data: { unit } });
-      await this.#stop(folder);
-      await this.#start(folder, spec);
-      this.#wanted.add(unit);
-      return this.#status(folder);
+      await this.#stop(directory);
+      await this.#start(directory, spec);
+      this.#desired.add(unit);
+      return this.#status(directory);
     });
   }
 
   suspend(unit: string): Promise<void> {
-    return this.#oneAtATime(unit, async (folder) => {
-      if (!this.#suspended.has(unit)) this.#suspended.set(unit, await isAlive(await folder.supervisor()));
-      this.#wanted.delete(unit);
-      if (await folder.exists()) await this.#stop(folder);
+    return this.#oneAtATime(unit, async (directory) => {
+      if (!this.#suspended.has(unit)) this.#suspended.set(unit, await isAlive(await directory.supervisor()));
+      this.#desired.delete(unit);
+      if (await directory.exists()) await this.#stop(directory);
     });
   }
 
   async resume(): Promise<void> {
     const units = [...this.#suspended].flatMap(([unit, wasSupervised]) => (wasSupervised ? [unit] : []));
     this.#suspended.clear();
-    await Promise.all(units.map(async (unit) => (await this.#folder(unit).exists()) && this.restart(unit)));
+    await Promise.all(
+      units.map(async (unit) => (await this.#directory(unit).exists()) && this.restart(unit)),
+    );
   }
 
   async status(unit: string): Promise<UnitStatus | undefined> {
-    const folder = this.#folder(unit);
-    return (await folder.exists()) ? this.#status(folder) : undefined;
+    const directory = this.#directory(unit);
+    return (await directory.exists()) ? this.#status(directory) : undefined;
   }
 
   async list(): Promise<UnitStatus[]> {
-    const units = await unitNames(this.#options.folder);
-    return Promise.all(units.map((unit) => this.#status(this.#folder(unit))));
+    const units = await unitNames(this.#options.directory);
+    return Promise.all(units.map((unit) => this.#status(this.#directory(unit))));
   }
 
   onChange(listener: (status: UnitStatus) => void): () => void {
@@ -136,39 +138,42 @@ export class ProcessRunner implements Runner {
     return () => this.#listeners.delete(listener);
   }
 
-  async #ensure(folder: UnitFolder, spec: UnitSpec, restartIfChanged: boolean): Promise<EnsureResult> {
-    if ((await isAlive(await folder.supervisor())) && !(await folder.forbidden())) {
-      const present = await folder.spec();
+  async #ensure(directory: UnitDirectory, spec: UnitSpec, restartIfChanged: boolean): Promise<EnsureResult> {
+    if ((await isAlive(await directory.supervisor())) && !(await directory.forbidden())) {
+      const present = await directory.spec();
       if (present && spec.account && !isDeepStrictEqual(present.account, spec.account)) {
         // `restart` uses the stored spec. A full disk must not keep a running program from being adopted.
-        await folder
+        await directory
           .writeSpec({ ...present, account: spec.account })
           .catch((err: unknown) =>
-            this.#log.warn({ unit: folder.unit, err }, "could not record which system user a daemon runs as"),
+            this.#log.warn(
+              { unit: directory.unit, err },
+              "could not record which system user a daemon runs as",
+            ),
           );
       }
       if (present && specHash(present) === specHash(spec)) {
         // Earlier versions did not record the runtime that a spec refers to, and `restart` needs it.
-        if (present.runtime === undefined && spec.runtime !== undefined) await folder.write(spec);
-        return { action: "unchanged", status: await this.#status(folder) };
+        if (present.runtime === undefined && spec.runtime !== undefined) await directory.write(spec);
+        return { action: "unchanged", status: await this.#status(directory) };
       }
-      if (!restartIfChanged) return { action: "differs", status: await this.#status(folder) };
-      await this.#stop(folder);
-      await this.#start(folder, spec);
-      return { action: "restarted", status: await this.#status(folder) };
+      if (!restartIfChanged) return { action: "differs", status: await this.#status(directory) };
+      await this.#stop(directory);
+      await this.#start(directory, spec);
+      return { action: "restarted", status: await this.#status(directory) };
     }
     // Forbidden: an earlier stop was not finished.
-    if (await folder.forbidden()) await this.#stop(folder);
-    await this.#start(folder, spec);
-    return { action: "started", status: await this.#status(folder) };
+    if (await directory.forbidden()) await this.#stop(directory);
+    await this.#start(directory, spec);
+    return { action: "started", status: await this.#status(directory) };
   }
 
   /** Start a supervisor; if another daemon process has just started one, that one is taken. */
-  async #start(folder: UnitFolder, spec: UnitSpec): Promise<void> {
-    if (this.#suspended.has(folder.unit)) {
+  async #start(directory: UnitDirectory, spec: UnitSpec): Promise<void> {
+    if (this.#suspended.has(directory.unit)) {
       throw new MicrocephError(
         "NOT_READY",
-        `${folder.unit} is stopped because the cluster is shutting down`,
+        `${directory.unit} is stopped because the cluster is shutting down`,
         {
           hint: "To start Ceph again, run `microceph cluster shutdown --cancel`.",
         },
@@ -176,52 +181,52 @@ export class ProcessRunner implements Runner {
     }
     const script = this.#options.script ?? join(import.meta.dirname, "supervise.sh");
     const account = this.#options.dropsPrivileges ? spec.account : undefined;
-    await folder.write(spec, account && join(dirname(script), "drop-privileges.sh"));
-    await folder.allow();
+    await directory.write(spec, account && join(dirname(script), "drop-privileges.sh"));
+    await directory.allow();
     const { firstMs, mostMs, resetMs } = this.#options.backOff ?? defaultBackOff;
     const stopMs = (spec.stopSeconds ?? defaultStopSeconds) * 1000;
     const times = [stopMs, firstMs, mostMs, resetMs];
     await (this.#options.start ?? startDetached)({
-      unit: folder.unit,
-      argv: ["/bin/sh", script, folder.path, specHash(spec), ...times.map(String)],
+      unit: directory.unit,
+      argv: ["/bin/sh", script, directory.path, specHash(spec), ...times.map(String)],
       stopSeconds: (stopMs + stopMarginMs) / 1000,
       ...(account && {
         sandbox: {
-          writable: await writableDirectories(account, this.#options.folder),
+          writable: await writableDirectories(account, this.#options.directory),
           needsDevices: account.store !== null,
         },
       }),
     });
     const end = performance.now() + startDeadlineMs;
-    while (!(await isAlive(await folder.supervisor()))) {
+    while (!(await isAlive(await directory.supervisor()))) {
       if (performance.now() > end) {
-        throw new MicrocephError("PROGRAM_FAILED", `the supervisor of ${folder.unit} did not start`, {
-          data: { unit: folder.unit, log: join(folder.path, "log") },
+        throw new MicrocephError("PROGRAM_FAILED", `the supervisor of ${directory.unit} did not start`, {
+          data: { unit: directory.unit, log: join(directory.path, "log") },
         });
       }
       await delay(5);
     }
   }
 
-  async #stop(folder: UnitFolder): Promise<void> {
-    await folder.forbid();
-    const stopMs = ((await folder.spec())?.stopSeconds ?? defaultStopSeconds) * 1000;
+  async #stop(directory: UnitDirectory): Promise<void> {
+    await directory.forbid();
+    const stopMs = ((await directory.spec())?.stopSeconds ?? defaultStopSeconds) * 1000;
     // Asked again each second: a signal may fall between the shell's check and its wait.
-    await endProcess(await folder.supervisor(), stopMs + stopMarginMs, 1000);
+    await endProcess(await directory.supervisor(), stopMs + stopMarginMs, 1000);
     // A supervisor that was killed leaves its program. It is asked once: some of Ceph's daemons take a second
     // TERM badly.
-    await endProcess(await folder.child(), stopMs, stopMs);
+    await endProcess(await directory.child(), stopMs, stopMs);
   }
 
-  async #status(folder: UnitFolder): Promise<UnitStatus> {
-    const written = await folder.status();
-    const supervisor = await folder.supervisor();
-    const child = await folder.child();
+  async #status(directory: UnitDirectory): Promise<UnitStatus> {
+    const written = await directory.status();
+    const supervisor = await directory.supervisor();
+    const child = await directory.child();
     const supervised = await isAlive(supervisor);
     const running = await isAlive(child);
-    const stopped = !running && (written?.state === "stopped" || (await folder.forbidden()));
+    const stopped = !running && (written?.state === "stopped" || (await directory.forbidden()));
     return {
-      unit: folder.unit,
+      unit: directory.unit,
       state: supervised ? (written?.state ?? "starting") : stopped ? "stopped" : "unsupervised",
       pid: running && child ? child.pid : null,
       supervisorPid: supervised && supervisor ? supervisor.pid : null,
@@ -232,15 +237,15 @@ export class ProcessRunner implements Runner {
     };
   }
 
-  #folder(unit: string): UnitFolder {
-    return new UnitFolder(this.#options.folder, unit);
+  #directory(unit: string): UnitDirectory {
+    return new UnitDirectory(this.#options.directory, unit);
   }
 
   /** One thing at a time for each unit. */
-  async #oneAtATime<T>(unit: string, act: (folder: UnitFolder) => Promise<T>): Promise<T> {
-    const folder = this.#folder(unit);
+  async #oneAtATime<T>(unit: string, act: (directory: UnitDirectory) => Promise<T>): Promise<T> {
+    const directory = this.#directory(unit);
     const before = this.#queues.get(unit) ?? Promise.resolve();
-    const run = before.then(() => act(folder));
+    const run = before.then(() => act(directory));
     const settled = run.catch(() => undefined);
     this.#queues.set(unit, settled);
     try {
@@ -252,16 +257,16 @@ export class ProcessRunner implements Runner {
   }
 
   async #repairAll(): Promise<void> {
-    for (const unit of [...this.#wanted]) {
-      if (await isAlive(await this.#folder(unit).supervisor())) continue;
-      await this.#oneAtATime(unit, async (folder) => {
-        const spec = await folder.spec();
-        if (!this.#wanted.has(unit) || !spec || (await isAlive(await folder.supervisor()))) return;
+    for (const unit of [...this.#desired]) {
+      if (await isAlive(await this.#directory(unit).supervisor())) continue;
+      await this.#oneAtATime(unit, async (directory) => {
+        const spec = await directory.spec();
+        if (!this.#desired.has(unit) || !spec || (await isAlive(await directory.supervisor()))) return;
         this.#log.warn(
           { unit },
           "the process that supervises a daemon has exited; starting that process again",
         );
-        await this.#start(folder, spec);
+        await this.#start(directory, spec);
       }).catch((error: unknown) =>
         this.#log.error({ unit, err: error }, "could not start the process that supervises a daemon"),
       );
@@ -271,7 +276,7 @@ export class ProcessRunner implements Runner {
   #watch(unit: string): void {
     if (this.#watchers.has(unit) || this.#sweep === undefined) return;
     try {
-      const watcher = watch(this.#folder(unit).path, { persistent: false }, (_event, name) => {
+      const watcher = watch(this.#directory(unit).path, { persistent: false }, (_event, name) => {
         if (name === "status" || name === "child") void this.#report(unit);
       });
       watcher.on("error", () => {

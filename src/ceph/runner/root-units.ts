@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { isAlive } from "./processes.ts";
-import { UnitFolder, unitNames } from "./unit-directory.ts";
+import { UnitDirectory, unitNames } from "./unit-directory.ts";
 
 /** A unit whose program runs as root although its spec names another user. */
 export interface RootUnit {
@@ -12,14 +12,14 @@ export interface RootUnit {
 export async function unitsRunningAsRoot(supervisors: string): Promise<RootUnit[]> {
   const found: RootUnit[] = [];
   for (const unit of await unitNames(supervisors)) {
-    const folder = new UnitFolder(supervisors, unit);
-    const child = await folder.child();
-    if (child === undefined || !(await folder.spec())?.account || !(await isAlive(child))) continue;
+    const directory = new UnitDirectory(supervisors, unit);
+    const child = await directory.child();
+    if (child === undefined || !(await directory.spec())?.account || !(await isAlive(child))) continue;
     const status = await readFile(`/proc/${child.pid}/status`, "utf8").catch(() => "");
     // drop-privileges.sh itself runs as root for a moment.
     const isLaunching = /^Name:\t(?:sh|env|setpriv|unshare)$/m.test(status);
     if (/^Uid:\t0\t/m.test(status) && !isLaunching)
-      found.push({ unit, reason: (await folder.rootReason()) ?? null });
+      found.push({ unit, reason: (await directory.rootReason()) ?? null });
   }
   return found;
 }

@@ -113,7 +113,7 @@ fi
 }
 
 /** The files of one unit. Everything in it is written as a whole or not at all. */
-export class UnitFolder {
+export class UnitDirectory {
   readonly unit: string;
   readonly path: string;
 

@@ -4,7 +4,7 @@ import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { applyCrushEdits, stepSource } from "../../ceph/placement/crush-source-edit.ts";
 import { ruleChanges, twoHostSteps } from "../../ceph/placement/managed-rules.ts";
 import { crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { domainOfRule, fewestPlaces, ourRules } from "../../ceph/plan/failure-domain.ts";
+import { domainOfRule, minDomains, ourRules } from "../../ceph/plan/failure-domain.ts";
 import { isCephsOwn } from "../../ceph/plan/pool-profile.ts";
 import { defaultClassOf, inClass } from "../../ceph/plan/rule-names.ts";
 import {
@@ -146,7 +146,7 @@ export async function isLayoutChanging(
   context: LayoutContext,
   call: CallOptions,
 ): Promise<boolean> {
-  if (context.members().length < fewestPlaces) return false;
+  if (context.members().length < minDomains) return false;
   const { osds } = await ceph.osdTree(call);
   const size = await poolDefault(ceph, "osd_pool_default_size", call);
   if (!fitsTwoHosts(osds) && size !== twoHostTarget.size) return false;

@@ -17,7 +17,7 @@ export interface PlannedMember extends QuorumMember {
   readonly servicesLost: boolean;
   /** The bytes that the member lacks for one more daemon; 0 or absent if it has enough memory or does not report it. */
   readonly memoryShortfall?: number;
-  /** True if `seats` is "away" only because of the setting `voters`. The member may still run all other daemons. */
+  /** True if `rolePreference` is "away" only because of the setting `voters`. The member may still run all other daemons. */
   readonly isBarredFromVoting?: boolean;
   /** The virtual IPs that the member held when it last published its facts. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;

@@ -226,8 +226,8 @@ export function cephPlanners(
       .map((member) => ({
         ...member,
         lost: member.servicesLost,
-        away: member.seats === "away" && !member.isBarredFromVoting,
-        preferred: member.seats === "preferred",
+        away: member.rolePreference === "away" && !member.isBarredFromVoting,
+        preferred: member.rolePreference === "preferred",
       }));
     const placed = placedDaemons(deps.entries()).flatMap(({ type, handle, number, open }) =>
       (type === "mgr" || type === "mds") &&
@@ -350,8 +350,8 @@ function isSettled(
   const mapped = deps.mappedMonitors?.();
   if (mapped && members.some(({ handle }) => mapped.includes(handle) !== monitors.has(handle))) return false;
   const leaves = members.some(
-    ({ leaving, seats, handle, peer }) =>
-      (leaving !== null || seats === "away") && (monitors.has(handle) || voters.includes(peer)),
+    ({ leaving, rolePreference, handle, peer }) =>
+      (leaving !== null || rolePreference === "away") && (monitors.has(handle) || voters.includes(peer)),
   );
   return !leaves && monitors.size === target && voters.length === target;
 }

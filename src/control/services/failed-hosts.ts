@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { answersAt, greets, type Listens } from "../../ceph/daemons/listens.ts";
+import { answersAt, type Listens, sendsBanner } from "../../ceph/daemons/listens.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
 import type { Handle } from "../../ids/ids.ts";
@@ -66,7 +66,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   async function isGone(addresses: readonly string[]): Promise<boolean> {
     return (
       addresses.length > 0 &&
-      !(await Promise.all(addresses.map((one) => answersAt(one, deps.listens ?? greets)))).includes(true)
+      !(await Promise.all(addresses.map((one) => answersAt(one, deps.listens ?? sendsBanner)))).includes(true)
     );
   }
 

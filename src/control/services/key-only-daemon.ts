@@ -5,9 +5,9 @@ import {
   answersOnSocket,
   entityOf,
   hasKeyedDaemon,
-  keptKey,
   prepareKeyedDaemon,
   removeKeyedDaemon,
+  storedKey,
 } from "../../ceph/daemons/keyed-daemon.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
@@ -113,7 +113,7 @@ export async function storedHostKey(
   node: Pick<LocalNode, "paths" | "handle">,
   type: string,
 ): ReturnType<LocalDaemon["storedKey"]> {
-  const key = await keptKey(node, type, node.handle);
+  const key = await storedKey(node, type, node.handle);
   return key === undefined ? undefined : { entity: entityOf(type, node.handle), key };
 }
 

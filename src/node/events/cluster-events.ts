@@ -7,7 +7,7 @@ import { type CephSnapshot, cephEvents } from "./ceph-events.ts";
 import { documentEvents } from "./document-events.ts";
 import type { EventLog } from "./event-log.ts";
 import { journalEvents } from "./journal-events.ts";
-import { type LeaseTold, leaseEvents } from "./lease-events.ts";
+import { leaseEvents, type ReportedLease } from "./lease-events.ts";
 
 export interface ClusterEventsDeps {
   readonly events: EventLog;
@@ -29,7 +29,7 @@ export class ClusterEvents {
   readonly #deps: ClusterEventsDeps;
   readonly #handles = new Map<PeerId, Handle>();
   #document: ClusterDocument | null = null;
-  #lease: LeaseTold | null = null;
+  #lease: ReportedLease | null = null;
   #ceph: CephSnapshot | null = null;
   #cephAnswers: boolean | null = null;
   #leaseCount = 0;

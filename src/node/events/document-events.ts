@@ -19,8 +19,8 @@ export function documentEvents(
       return { type: "approval.changed", data: { peer, verdict } };
     }),
     ...changedKeys(before.services, after.services).map((service): NewEvent => {
-      const wanted = Object.hasOwn(after.services, service);
-      return { type: wanted ? "service.wanted" : "service.unwanted", data: { service } };
+      const desired = Object.hasOwn(after.services, service);
+      return { type: desired ? "service.wanted" : "service.unwanted", data: { service } };
     }),
     ...[...new Set([...Object.keys(before.nodes), ...Object.keys(after.nodes)])].flatMap((key) => {
       const peer = key as PeerId;

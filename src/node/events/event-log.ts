@@ -30,7 +30,7 @@ const flushMs = 100;
 /** Numbers reserved at a time. */
 const block = 1_000;
 /** The newest are answered from memory. */
-const keptInMemory = 512;
+const maxInMemory = 512;
 const batchLimit = 2_048;
 
 /**
@@ -65,11 +65,11 @@ export class EventLog {
     this.#seq += 1;
     const { node = this.#deps.self, at = new Date(this.#deps.now()).toISOString() } = options;
     const event = { seq: this.#seq, at, node, type, data } as MeshEvent;
-    const kept: KeptEvent = { seq: event.seq, line: JSON.stringify(event), told: options.told ?? false };
+    const stored: KeptEvent = { seq: event.seq, line: JSON.stringify(event), told: options.told ?? false };
     this.#emitted += 1;
-    this.#recent.push(kept);
-    if (this.#recent.length > keptInMemory) this.#recent.shift();
-    this.#unwritten.push(kept);
+    this.#recent.push(stored);
+    if (this.#recent.length > maxInMemory) this.#recent.shift();
+    this.#unwritten.push(stored);
     // A number is out as soon as a listener has it, so it is reserved before.
     if (this.#seq > this.#reserved || this.#unwritten.length >= batchLimit) this.flush();
     else this.#flushSoon();
@@ -113,22 +113,22 @@ export class EventLog {
   read(after: number, limit: number): { readonly gap: MeshEvent | null; readonly events: KeptEvent[] } {
     if (after > this.#seq) {
       const gap = this.#gap(this.#seq + 1, after, "unknown-number", 0);
-      return { gap, events: this.#readKept(0, limit) };
+      return { gap, events: this.#readStored(0, limit) };
     }
     const oldest = this.#oldest();
     const isCut = after + 1 < oldest && after < this.#seq;
     const gap = isCut ? this.#gap(after + 1, oldest - 1, "not-kept", oldest - 1) : null;
-    return { gap, events: this.#readKept(after, limit) };
+    return { gap, events: this.#readStored(after, limit) };
   }
 
   /** Those after a number that this node tells the others, and the oldest number that is kept. */
-  told(after: number, limit: number): { readonly oldest: number; readonly events: KeptEvent[] } {
+  readRelayed(after: number, limit: number): { readonly oldest: number; readonly events: KeptEvent[] } {
     this.flush();
     return { oldest: this.#oldest(), events: this.#deps.ring.readTold(after, limit) };
   }
 
   /** Number of the newest event that this node tells the others; 0 when none is kept. */
-  newestTold(): number {
+  newestRelayed(): number {
     this.flush();
     return this.#deps.ring.newestTold() ?? 0;
   }
@@ -170,7 +170,7 @@ export class EventLog {
     } catch (error) {
       // A full disk: the stream goes on from memory, the oldest unwritten ones are given up.
       this.#deps.log.warn({ error: messageOf(error) }, "could not write events to disk");
-      const surplus = events.length - keptInMemory;
+      const surplus = events.length - maxInMemory;
       if (surplus > 0) this.#lost += events.splice(0, surplus).length;
     }
   }
@@ -196,7 +196,7 @@ export class EventLog {
     return this.#deps.ring.oldest() ?? this.#recent[0]?.seq ?? this.#seq + 1;
   }
 
-  #readKept(after: number, limit: number): KeptEvent[] {
+  #readStored(after: number, limit: number): KeptEvent[] {
     const first = this.#recent[0]?.seq;
     if (first !== undefined && after + 1 >= first) {
       return this.#recent.filter(({ seq }) => seq > after).slice(0, limit);

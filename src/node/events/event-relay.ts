@@ -10,21 +10,21 @@ import type { EventLog } from "./event-log.ts";
  * Types that only one node can know of: it tells the others. Everything else each member concludes for itself,
  * from journal, document, presence and Ceph's maps.
  */
-const toldTypes = ["job.changed"] as const satisfies readonly EventType[];
-export type ToldType = (typeof toldTypes)[number];
+const relayedTypes = ["job.changed"] as const satisfies readonly EventType[];
+export type RelayedType = (typeof relayedTypes)[number];
 
 const sequence = z.int().min(0);
-const toldEvent = z.object({
+const relayedEvent = z.object({
   seq: sequence,
   at: z.iso.datetime(),
   type: z.string().max(64),
   data: z.custom<Json>((value) => value !== undefined),
 });
-type ToldEvent = z.infer<typeof toldEvent>;
+type RelayedEvent = z.infer<typeof relayedEvent>;
 
 /** Gossiped: an event with the number of the one before, or how far the sender is. */
 const newsSchema = z.union([
-  z.looseObject({ v: z.literal(1), event: toldEvent, previous: sequence }),
+  z.looseObject({ v: z.literal(1), event: relayedEvent, previous: sequence }),
   z.looseObject({ v: z.literal(1), head: sequence }),
 ]);
 export const pullBody = z.object({ after: sequence.nullable() });
@@ -32,7 +32,7 @@ const pullReply = z.object({
   head: sequence,
   /** Oldest number that its node keeps. */
   oldest: sequence,
-  events: z.array(toldEvent).max(1_000),
+  events: z.array(relayedEvent).max(1_000),
 });
 
 export interface EventRelayDeps {
@@ -64,7 +64,7 @@ export class EventRelay {
 
   constructor(deps: EventRelayDeps) {
     this.#deps = deps;
-    this.#head = deps.events.newestTold();
+    this.#head = deps.events.newestRelayed();
   }
 
   async stop(): Promise<void> {
@@ -83,7 +83,7 @@ export class EventRelay {
   }
 
   /** An event of this node, for every member's stream. */
-  tell<T extends ToldType>(type: T, data: EventData<T>): void {
+  publish<T extends RelayedType>(type: T, data: EventData<T>): void {
     const { seq, at } = this.#deps.events.emit(type, data, { told: true });
     const previous = this.#head;
     this.#head = seq;
@@ -98,7 +98,7 @@ export class EventRelay {
   }
 
   /** What came by gossip. */
-  hear(from: PeerId, body: Json): void {
+  receive(from: PeerId, body: Json): void {
     const news = newsSchema.safeParse(body);
     if (!news.success) {
       this.#counters.malformed += 1;
@@ -107,14 +107,14 @@ export class EventRelay {
     const seen = this.#deps.events.cursor(cursorOf(from));
     if (!("event" in news.data)) {
       const { head } = news.data as { head: number };
-      if (seen === undefined) this.#saw(from, head);
+      if (seen === undefined) this.#advanceCursor(from, head);
       else if (head > seen) this.#missed(from);
       return;
     }
-    const { event, previous } = news.data as { event: ToldEvent; previous: number };
+    const { event, previous } = news.data as { event: RelayedEvent; previous: number };
     if (seen !== undefined && event.seq <= seen) this.#counters.duplicates += 1;
     else if (seen !== undefined && previous > seen) this.#missed(from);
-    else this.#take(from, event);
+    else this.#accept(from, event);
   }
 
   /** A member is connected: take what it told meanwhile. */
@@ -127,7 +127,7 @@ export class EventRelay {
     const { after } = pullBody.parse(body);
     const head = this.#head;
     if (after === null) return { head, oldest: head, events: [] };
-    const { oldest, events } = this.#deps.events.told(after, pullLimit);
+    const { oldest, events } = this.#deps.events.readRelayed(after, pullLimit);
     return { head, oldest, events: events.map(({ line }) => JSON.parse(line) as Json) };
   }
 
@@ -171,20 +171,22 @@ export class EventRelay {
       this.#counters.pulls += 1;
       const reply = pullReply.parse(await this.#deps.pull(peer, { after: after ?? null }, signal));
       // Never heard of before: its past is no news. Lower than asked for: it began anew, without what it had.
-      if (after === undefined) return seen() === undefined ? this.#saw(peer, reply.head) : undefined;
-      if (reply.head < after) return this.#saw(peer, reply.head);
+      if (after === undefined)
+        return seen() === undefined ? this.#advanceCursor(peer, reply.head) : undefined;
+      if (reply.head < after) return this.#advanceCursor(peer, reply.head);
       if (after > 0 && reply.head > after && reply.oldest > after + 1) {
         const gap = { from: after + 1, to: reply.oldest - 1, reason: "origin" } as const;
         this.#deps.events.emit("events.gap", gap, { node: peer });
       }
-      for (const event of reply.events) if (event.seq > (seen() ?? 0)) this.#take(peer, event);
-      if (reply.events.length < pullLimit) return this.#saw(peer, Math.max(reply.head, seen() ?? 0));
+      for (const event of reply.events) if (event.seq > (seen() ?? 0)) this.#accept(peer, event);
+      if (reply.events.length < pullLimit)
+        return this.#advanceCursor(peer, Math.max(reply.head, seen() ?? 0));
     }
   }
 
-  #take(from: PeerId, event: ToldEvent): void {
-    this.#saw(from, event.seq);
-    const type = toldTypes.find((one) => one === event.type);
+  #accept(from: PeerId, event: RelayedEvent): void {
+    this.#advanceCursor(from, event.seq);
+    const type = relayedTypes.find((one) => one === event.type);
     const data = type === undefined ? undefined : eventData[type].safeParse(event.data);
     if (type === undefined || !data?.success) {
       // Of a later version, or damaged.
@@ -195,7 +197,7 @@ export class EventRelay {
     this.#deps.events.emit(type, data.data, { node: from, at: event.at });
   }
 
-  #saw(from: PeerId, seq: number): void {
+  #advanceCursor(from: PeerId, seq: number): void {
     this.#deps.events.setCursor(cursorOf(from), seq);
   }
 }

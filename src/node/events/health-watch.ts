@@ -25,9 +25,9 @@ export class HealthWatch {
   start(): void {
     this.#off();
     this.#off = this.#deps.events.on(({ type }) => {
-      if (type !== "health.changed") this.lookSoon();
+      if (type !== "health.changed") this.checkSoon();
     });
-    this.lookSoon();
+    this.checkSoon();
   }
 
   stop(): void {
@@ -35,14 +35,14 @@ export class HealthWatch {
     clearTimeout(this.#timer);
   }
 
-  lookSoon(): void {
+  checkSoon(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
-      this.#look();
+      this.#check();
     }, settleMs).unref();
   }
 
-  #look(): void {
+  #check(): void {
     const { ceph, checks, conditions } = this.#deps.read();
     const sorted = (codes: readonly string[]): string[] => [...new Set(codes)].sort().slice(0, 256);
     const now = { ceph, checks: sorted(checks), conditions: sorted(conditions) };

@@ -3,7 +3,7 @@ import type { QuorumReport } from "../member/quorum-view.ts";
 import type { NewEvent } from "./event-log.ts";
 
 /** What was told already. */
-export interface LeaseTold {
+export interface ReportedLease {
   /** Epoch of the last `lease.taken`. */
   readonly epoch: number;
   /** Set while that lease was not told to be lost. */
@@ -17,9 +17,9 @@ export interface LeaseTold {
  * an epoch that is lower than one told already is old news.
  */
 export function leaseEvents(
-  told: LeaseTold,
+  told: ReportedLease,
   report: QuorumReport,
-): { readonly events: readonly NewEvent[]; readonly told: LeaseTold } {
+): { readonly events: readonly NewEvent[]; readonly told: ReportedLease } {
   const events: NewEvent[] = [];
   let { epoch, holder } = told;
   if (told.quorum !== null && told.quorum !== report.ok) {

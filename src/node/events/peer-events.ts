@@ -1,29 +1,29 @@
 import type { NeighbourReport } from "../../mesh/membership/neighbour-report.ts";
 import type { EventLog, NewEvent } from "./event-log.ts";
 
-type Sighting = Pick<NeighbourReport, "peer" | "name" | "address" | "state">;
+type DiscoveredPeer = Pick<NeighbourReport, "peer" | "name" | "address" | "state">;
 
 /** Nodes beyond the own cluster that some member sees in its lobby: told when they come and go. */
-export class PeersInSight {
+export class DiscoveredPeers {
   readonly #events: Pick<EventLog, "emitAll">;
-  #seen: ReadonlyMap<string, Sighting> = new Map();
+  #seen: ReadonlyMap<string, DiscoveredPeer> = new Map();
 
   constructor(events: Pick<EventLog, "emitAll">) {
     this.#events = events;
   }
 
   /** All that are seen now, by whomever. */
-  update(sightings: Iterable<Sighting>): void {
-    const now = new Map([...sightings].map((one) => [one.peer as string, one]));
+  update(peers: Iterable<DiscoveredPeer>): void {
+    const now = new Map([...peers].map((one) => [one.peer as string, one]));
     const before = this.#seen;
     this.#seen = now;
-    this.#events.emitAll(sightEvents(before, now));
+    this.#events.emitAll(peerEvents(before, now));
   }
 }
 
-export function sightEvents(
-  before: ReadonlyMap<string, Sighting>,
-  after: ReadonlyMap<string, Sighting>,
+export function peerEvents(
+  before: ReadonlyMap<string, DiscoveredPeer>,
+  after: ReadonlyMap<string, DiscoveredPeer>,
 ): NewEvent[] {
   return [
     ...[...before.values()]

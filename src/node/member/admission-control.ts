@@ -61,7 +61,7 @@ export class AdmissionControl {
       steps.map(async (step) => {
         if (signal.aborted) return false;
         try {
-          return await this.#do(step, epoch);
+          return await this.#runStep(step, epoch);
         } catch (error) {
           this.#deps.log.warn(
             { step: step.do, peer: step.peer, error: messageOf(error) },
@@ -75,7 +75,7 @@ export class AdmissionControl {
   }
 
   /** True when the journal, or what is remembered here, has changed: what a node did is seen of it later. */
-  async #do(step: AdmissionPlan["steps"][number], epoch: number): Promise<boolean> {
+  async #runStep(step: AdmissionPlan["steps"][number], epoch: number): Promise<boolean> {
     const { writer } = this.#deps;
     switch (step.do) {
       case "reserve": {

@@ -3,7 +3,7 @@ import { lastRekey } from "../../control/monitors/rekey.ts";
 import { isRenumbering } from "../../control/monitors/renumber.ts";
 import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
-import type { Upkeep } from "./reconciler.ts";
+import type { ReconcilerFactory } from "./reconciler.ts";
 
 /** The last replacement of Ceph's keys that this node has followed. */
 const rekeyKey = "ceph/rekey";
@@ -15,15 +15,15 @@ const silentMs = 30_000;
  * A member without Ceph's configuration asks for it once Ceph is there; one whose monitors do not answer for long,
  * whether they are elsewhere by now.
  */
-export const fetchAccess: Upkeep = (member) => {
+export const fetchAccess: ReconcilerFactory = (member) => {
   const { deps, journal, mesh } = member;
   const { cephNode, store, steadyNow } = deps;
   /** When the monitors last answered, or it was last asked where they are. */
   let silentSince = steadyNow();
   return [
     {
-      follows: ["journal"],
-      trouble: "could not fetch Ceph's configuration yet",
+      triggers: ["journal"],
+      failureMessage: "could not fetch Ceph's configuration yet",
       level: "debug",
       run: async (signal) => {
         if (member.cephView.answers) silentSince = steadyNow();
@@ -36,7 +36,7 @@ export const fetchAccess: Upkeep = (member) => {
         const voter = member.voters().find((peer) => mesh.connected().includes(peer));
         // An only voter has the secrets itself, also of a Ceph that it did not bootstrap.
         if (!isFounded || (voter === undefined && (cephNode.access !== null || !member.voter.votes))) return;
-        const said = cephAccess.parse(
+        const received = cephAccess.parse(
           voter === undefined
             ? await member.cephAccess(signal)
             : await mesh.request(voter, methods.cephAccess, null, { deadlineMs: callMs, signal }),
@@ -44,8 +44,8 @@ export const fetchAccess: Upkeep = (member) => {
         // The monitors are silent during a move, and the journal still has the old networks.
         if (cephNode.access !== null && isRenumbering(journal.entries())) return;
         // Who was asked may not know of a change yet that is known here, and is followed once.
-        const { publicNetwork, clusterNetwork } = networksOf(journal.entries()) ?? said;
-        const access = { ...said, publicNetwork, clusterNetwork };
+        const { publicNetwork, clusterNetwork } = networksOf(journal.entries()) ?? received;
+        const access = { ...received, publicNetwork, clusterNetwork };
         silentSince = steadyNow();
         if (rekey !== null) store.put(rekeyKey, rekey);
         if (JSON.stringify(access) === JSON.stringify(cephNode.access)) return;

@@ -24,9 +24,9 @@ export interface CertificateRenewalDeps {
   readonly log: Logger;
 }
 
-const lookMs = 60_000;
+const checkIntervalMs = 60_000;
 /** Milliseconds until a member whose certificate has ended asks again: it can claim no node before. */
-const endedMs = 2_000;
+const expiredRetryMs = 2_000;
 const replySchema = z.object({ certificate: z.unknown() });
 
 /** Whether a certificate has no end, or ends soon, or was made by a key that others than the voters may have. */
@@ -40,7 +40,7 @@ export class CertificateRenewal {
   readonly #deps: CertificateRenewalDeps;
   #timer: NodeJS.Timeout | undefined;
   #stop = new AbortController();
-  #asking: Promise<void> | null = null;
+  #renewing: Promise<void> | null = null;
   #turn = 0;
 
   constructor(deps: CertificateRenewalDeps) {
@@ -49,27 +49,27 @@ export class CertificateRenewal {
 
   start(): void {
     this.#stop = new AbortController();
-    this.look();
+    this.check();
     this.#wait();
   }
 
   async stop(): Promise<void> {
     clearTimeout(this.#timer);
     this.#stop.abort();
-    await this.#asking;
+    await this.#renewing;
   }
 
-  look(): void {
+  check(): void {
     const { own, keyInUse, now, voters } = this.#deps;
     const certificate = own();
-    if (this.#asking !== null || this.#stop.signal.aborted || certificate === null) return;
+    if (this.#renewing !== null || this.#stop.signal.aborted || certificate === null) return;
     if (!isRenewalDue(certificate, keyInUse(), now())) return;
     const able = voters();
     // Another one each time: a voter of the release before does not know the question.
     const voter = able[this.#turn++ % able.length];
     if (voter === undefined) return;
-    this.#asking = this.#renew(voter).finally(() => {
-      this.#asking = null;
+    this.#renewing = this.#renew(voter).finally(() => {
+      this.#renewing = null;
     });
   }
 
@@ -79,10 +79,10 @@ export class CertificateRenewal {
     const hasNone = certificate !== null && hasEnded(certificate, now());
     this.#timer = setTimeout(
       () => {
-        this.look();
+        this.check();
         this.#wait();
       },
-      hasNone ? endedMs : lookMs,
+      hasNone ? expiredRetryMs : checkIntervalMs,
     );
     this.#timer.unref();
   }

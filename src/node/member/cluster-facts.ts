@@ -47,8 +47,8 @@ const replacedResult = z.object({ step: keyStepSchema });
 function replacements(entries: readonly Entry[]): { readonly entry: EntryId; readonly step: KeyStep }[] {
   return entries.flatMap(({ id, kind, state, result }) => {
     if (kind !== replaceKeyKind || state !== "done") return [];
-    const said = replacedResult.safeParse(result).data;
-    return said === undefined ? [] : [{ entry: id, step: said.step }];
+    const parsed = replacedResult.safeParse(result).data;
+    return parsed === undefined ? [] : [{ entry: id, step: parsed.step }];
   });
 }
 
@@ -178,7 +178,7 @@ export function votersOf(entries: readonly Entry[]): PeerId[] {
 }
 
 /** Whether the last word on this member's vote is that it is, or is being, taken away, or was not given in the end. */
-export function votesNoMore(entries: readonly Entry[], peer: PeerId): boolean {
+export function hasLostVoterRole(entries: readonly Entry[], peer: PeerId): boolean {
   const last = voteEntries(entries).findLast(({ kind, state, body }) => {
     if (kind === recoveredKind) return state === "done";
     const stands = state !== "abandoned" || kind === kinds.voter;
@@ -189,7 +189,7 @@ export function votesNoMore(entries: readonly Entry[], peer: PeerId): boolean {
 }
 
 /** Everyone who votes, or is being given a vote. */
-export function votersToBe(entries: readonly Entry[]): PeerId[] {
+export function votersAndLearners(entries: readonly Entry[]): PeerId[] {
   const invited = entries
     .filter(({ kind, state }) => kind === kinds.voter && state === "open")
     .flatMap(({ agent }) => (agent === null ? [] : [agent]));

@@ -87,8 +87,9 @@ export class ClusterKeys {
       // A missing key is read again, because the voter that derived it may have put it back.
       const { entry, publicKey } = replacement;
       const name = successorSecret(entry);
-      const kept = await this.#secrets.getSecret(name);
-      const pair = kept === undefined ? this.#derive(entry) : keyPairSchema.parse(verifiedKey(name, kept));
+      const stored = await this.#secrets.getSecret(name);
+      const pair =
+        stored === undefined ? this.#derive(entry) : keyPairSchema.parse(verifiedKey(name, stored));
       // Without it decisions are still signed: only proofs of membership are the former ones.
       if (pair.publicKey !== publicKey && this.#successor?.entry !== entry)
         this.#member.deps.log.error({ entry }, "the cluster's new key is missing from the secret store");

@@ -26,7 +26,7 @@ import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 /** The member's part of the mesh report, from what is here: nobody is asked. */
 export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | "self"> {
   const { journal, options } = runtime;
-  const admission = admissionInSight(runtime);
+  const admission = currentAdmissionPlan(runtime);
   const members = memberStatuses(runtime).map((member) =>
     member.presence !== "alive" && runtime.mesh.isOutdated(member.id as PeerId)
       ? { ...member, outdated: true }
@@ -131,7 +131,7 @@ function monitorsOf(
 }
 
 /** The nodes in this cluster's lobbies and what is to become of them, denied ones included. */
-export function admissionInSight(runtime: Parameters<typeof admissionFacts>[0]): AdmissionPlan {
+export function currentAdmissionPlan(runtime: Parameters<typeof admissionFacts>[0]): AdmissionPlan {
   return planAdmission({ ...admissionFacts(runtime), outcomes: new Map(), refusals: new Map() });
 }
 
@@ -189,7 +189,7 @@ export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cep
         .filter(({ uuid }) => hosts.get(uuid) === peer)
         .map(({ osd, uuid, path, state, reason, encrypted, unencrypted }) => {
           const location = labels[peer]?.name ?? facts.name;
-          const said = {
+          const reported = {
             ...(state === undefined ? {} : { state }),
             ...(reason === undefined ? {} : { reason }),
           };
@@ -200,7 +200,13 @@ export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cep
             ...(encrypted && { encrypted }),
             ...(seen?.get(osd)?.awaitsZone && { awaitsZone: true }),
             ...(unencrypted && { unencrypted: [...unencrypted] }),
-            ...osdState({ said, host: location, alive, leaving, seen: seen === null ? null : seen.get(osd) }),
+            ...osdState({
+              reported,
+              host: location,
+              alive,
+              leaving,
+              seen: seen === null ? null : seen.get(osd),
+            }),
           };
         }),
     )

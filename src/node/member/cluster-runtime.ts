@@ -16,7 +16,7 @@ import type { DocumentSync } from "../../state/document/document-sync.ts";
 import { AgentFence } from "../../state/journal/agent-fence.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 import type { JournalSync } from "../../state/journal/journal-sync.ts";
-import { CephPulse } from "../ceph-change-poller.ts";
+import { CephChangePoller } from "../ceph-change-poller.ts";
 import { CephView } from "../ceph-view.ts";
 import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
@@ -44,7 +44,7 @@ import {
   renewalOf,
   survivorOf,
 } from "./member-parts.ts";
-import { MemberUpkeep } from "./member-reconcilers.ts";
+import { MemberReconcilers } from "./member-reconcilers.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
 import { NewsPoll } from "./news-poll.ts";
 import type { QuorumView } from "./quorum-view.ts";
@@ -76,10 +76,10 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   readonly #renewal: CertificateRenewal;
   #expelled: ReadonlyMap<PeerId, unknown> = new Map();
   readonly #unsubscribe: (() => void)[] = [];
-  readonly upkeep: MemberUpkeep;
+  readonly reconcilers: MemberReconcilers;
   readonly relay: EventRelay;
   readonly clusterEvents: ClusterEvents;
-  readonly #pulse: CephPulse;
+  readonly #cephChangePoller: CephChangePoller;
   readonly #news: MemberNews;
   readonly #newsPoll: NewsPoll;
 
@@ -144,7 +144,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       maxBytes: maxGossipBytes,
       now: steadyNow,
       onChange: () => {
-        this.#sightsChanged();
+        this.#discoveredPeersChanged();
         this.wake("lobby");
       },
     });
@@ -158,27 +158,27 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
           ([peer, { handle }]) => handle === monitor && this.presence.stateOf(peer) === "failed",
         ),
       onChange: () => this.#news.cephChanged(),
-      onLook: (look) => {
-        if (look) this.#news.epochsSeen(look.epochs);
-        this.clusterEvents.cephChanged(look?.snapshot ?? null);
-        this.monitors.note(look?.snapshot.quorum ?? null);
-        if (look) this.losses.noteMonitors(decidedMonitors(journal.entries()), look.snapshot.quorum);
-        this.upkeep.followMonMap(look?.epochs.monitors ?? null);
-        this.upkeep.osdMapSeen(look?.epochs.osds ?? null, look?.snapshot.osds.size ?? 0);
+      onPoll: (result) => {
+        if (result) this.#news.epochsSeen(result.epochs);
+        this.clusterEvents.cephChanged(result?.snapshot ?? null);
+        this.monitors.note(result?.snapshot.quorum ?? null);
+        if (result) this.losses.noteMonitors(decidedMonitors(journal.entries()), result.snapshot.quorum);
+        this.reconcilers.applyMonMap(result?.epochs.monitors ?? null);
+        this.reconcilers.osdMapSeen(result?.epochs.osds ?? null, result?.snapshot.osds.size ?? 0);
       },
     });
-    this.#pulse = new CephPulse({
+    this.#cephChangePoller = new CephChangePoller({
       monSocket: () =>
         deps.cephNode.monAddress() === null ? null : deps.cephNode.deps.paths.adminSocket("mon", this.handle),
       ask: askAdminSocket,
-      onBeat: () => {
+      onChange: () => {
         this.#news.hint("ceph");
         this.cephView.refresh();
         this.#news.cephChanged();
       },
     });
     // This comes last, because a feature's reconciler may keep a reference to any of the other parts.
-    this.upkeep = new MemberUpkeep(this);
+    this.reconcilers = new MemberReconcilers(this);
   }
 
   async start(): Promise<void> {
@@ -195,19 +195,19 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.journal.on("change", () => this.#journalChanged()),
       this.document.on("change", () => this.#documentChanged()),
       this.mesh.subscribe("heads", (from, body) => this.documentSync.onHeads(from, body)),
-      this.mesh.subscribe("journal", (from, body) => this.#headHeard(from, body)),
+      this.mesh.subscribe("journal", (from, body) => this.#headReceived(from, body)),
       this.mesh.subscribe("sightings", (from, body) => this.lobby.receive(from, body)),
       this.mesh.subscribe("events", (from, body) => this.#news.eventHeard(from, body)),
       this.mesh.subscribe("seats", (from, body) => this.#news.voteHeard(from, body)),
       this.mesh.onConnection((peer, up) => this.#connection(peer, up)),
       this.mesh.onEnded((peer) => this.voter.memberFailed(peer)),
       this.presence.on("change", (peer, state) => this.#presenceChanged(peer, state)),
-      this.presence.onUnreached(() => this.upkeep.unreachedChanged()),
-      this.deps.cephNode.deps.runner.onChange(() => this.upkeep.publishFacts()),
+      this.presence.onUnreached(() => this.reconcilers.unreachedChanged()),
+      this.deps.cephNode.deps.runner.onChange(() => this.reconcilers.publishFacts()),
     );
     enforceFormat(this);
     await this.mesh.start();
-    this.#followExpulsions();
+    this.#applyExpulsions();
     this.#links.follow();
     this.documentSync.start();
     this.journalSync.start();
@@ -218,14 +218,14 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.quorum.start();
     this.#survivor.start();
     this.cephView.start();
-    this.upkeep.start();
+    this.reconcilers.start();
     this.#renewal.start();
-    this.#pulse.start();
+    this.#cephChangePoller.start();
     log.info({ cluster: this.options.cluster.id, handle: this.handle }, "running as a member of the cluster");
   }
 
   async stop(): Promise<void> {
-    this.upkeep.stop();
+    this.reconcilers.stop();
     for (const undo of this.#unsubscribe.splice(0)) undo();
     this.lobby.stop();
     await Promise.allSettled([
@@ -233,7 +233,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.agent.stop(),
       this.quorum.stop(),
       this.cephView.stop(),
-      this.#pulse.stop(),
+      this.#cephChangePoller.stop(),
       this.#newsPoll.stop(),
       this.relay.stop(),
       this.#renewal.stop(),
@@ -262,7 +262,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /** Publishes whether this voter has lost its etcd data. */
-  tellVote(lost: boolean): void {
+  publishVoteLoss(lost: boolean): void {
     this.#news.voteHeard(this.self, { lost });
     this.mesh.publish("seats", { lost }).catch(() => undefined);
   }
@@ -302,14 +302,14 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     const tombstone = this.journal.tombstones().get(this.self);
     if (tombstone) this.deps.membership.removed(tombstone);
     enforceFormat(this);
-    this.#followExpulsions();
+    this.#applyExpulsions();
     this.#links.follow();
     this.clusterEvents.journalChanged();
     const last = this.journal.last();
     if (last !== null) this.quorum.decidedBy(last);
-    this.voter.followJournal();
-    this.#renewal.look();
-    this.upkeep.journalChanged();
+    this.voter.applyJournal();
+    this.#renewal.check();
+    this.reconcilers.journalChanged();
     this.wake("journal");
   }
 
@@ -320,7 +320,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       : this.mesh.connected().filter((peer) => !this.#expelled.has(peer));
   }
 
-  #followExpulsions(): void {
+  #applyExpulsions(): void {
     const before = this.#expelled;
     this.#expelled = expelledBy(this.journal.entries());
     const trusted = this.#trustedPeers();
@@ -333,7 +333,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   #documentChanged(): void {
     this.#links.follow();
     this.clusterEvents.documentChanged();
-    this.upkeep.documentChanged();
+    this.reconcilers.documentChanged();
     this.wake("document");
   }
 
@@ -358,8 +358,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.quorum.refresh();
     this.#noteLosses();
     if (state === "failed") this.voter.memberFailed(peer);
-    if (state === "suspect") this.upkeep.links.memberSilent(peer);
-    if (state === "alive") this.upkeep.links.memberAnswers(peer);
+    if (state === "suspect") this.reconcilers.links.memberSilent(peer);
+    if (state === "alive") this.reconcilers.links.memberAnswers(peer);
     // A monitor may have failed with that member, or this node may be cut off from all monitors.
     this.cephView.refresh();
     if (state !== "suspect") this.#links.link();
@@ -375,14 +375,14 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   /**
    * Every voter announces a decision. Each member fetches it from a connected voter, so that not all ask the same one.
    */
-  #headHeard(from: PeerId, body: Json): void {
+  #headReceived(from: PeerId, body: Json): void {
     const linked = new Set(this.mesh.connected());
     if (linked.has(from) || !this.voters().some((peer) => linked.has(peer)))
       this.journalSync.onHead(from, body);
   }
 
-  #sightsChanged(): void {
+  #discoveredPeersChanged(): void {
     const reports = [...this.lobby.reports(() => true).values()];
-    this.deps.sights.update(reports.flatMap(({ neighbours }) => neighbours));
+    this.deps.discoveredPeers.update(reports.flatMap(({ neighbours }) => neighbours));
   }
 }

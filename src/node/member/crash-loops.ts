@@ -17,7 +17,7 @@ const attemptsPerCause = 3;
 
 export interface CrashLoopDeps {
   /** The last error in a unit's log. */
-  readonly complaint: (unit: string) => Promise<string | null>;
+  readonly lastError: (unit: string) => Promise<string | null>;
   /** Whether a running unit has completed its start. */
   readonly serves: (unit: string) => Promise<boolean>;
 }
@@ -90,9 +90,9 @@ export class CrashLoops {
     if (!wasSettled) series.longestRunMs = Math.max(series.longestRunMs, lastRunMs);
     series.hasServed = false;
     const reason = unit.reason.replace(/; starts again in .*|, then started again$/, "");
-    const complaint = await this.#deps.complaint(unit.unit);
-    const key = `${reason} ${withoutNumbers(complaint ?? "")}`;
-    series.failure = series.causes.note(key, { state: "waiting", reason, complaint });
+    const lastError = await this.#deps.lastError(unit.unit);
+    const key = `${reason} ${withoutNumbers(lastError ?? "")}`;
+    series.failure = series.causes.note(key, { state: "waiting", reason, lastError });
     return series;
   }
 }

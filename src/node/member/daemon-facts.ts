@@ -31,10 +31,10 @@ export async function readDaemonFacts(
   const services = typesOf(units.map(({ unit }) => unit));
   const failingUnits = [...processes].filter(([, { state }]) => state === "waiting");
   const failing = typesOf(failingUnits.map(([unit]) => unit));
-  const exits = failingUnits.slice(0, mostOfFacts.exits).map(([unit, { reason, complaint = null }]) => {
+  const exits = failingUnits.slice(0, mostOfFacts.exits).map(([unit, { reason, lastError = null }]) => {
     const kind = cephNode.kinds.typeOfUnit(unit);
     // A killed daemon logs nothing, so its last complaint would be an old one.
-    const error = reason === "killed by signal 9" ? reason : complaint;
+    const error = reason === "killed by signal 9" ? reason : lastError;
     return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
   });
   const devices = await Promise.all(osds.map(({ osd }) => readDeviceRecords(cephNode.deps.paths, osd)));

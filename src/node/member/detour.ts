@@ -60,7 +60,7 @@ export class Detour {
   }
 
   /** Idempotent; one at a time. */
-  async look(signal: AbortSignal): Promise<void> {
+  async reconcile(signal: AbortSignal): Promise<void> {
     const { store, steadyNow, mayBeCutOff } = this.#deps;
     const unreached = this.#deps.unreached();
     const missed = store.get<PeerId[]>(keys.missed);

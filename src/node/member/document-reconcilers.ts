@@ -1,20 +1,23 @@
 import { versionedDocumentFormat } from "../../state/document/initial-change.ts";
 import { formatInForce } from "../../state/journal/format.ts";
 import type { MemberContext } from "./member-context.ts";
-import type { Upkeep, UpkeepTask } from "./reconciler.ts";
+import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";
 
 /** A history of this length takes about 100 MB, which only a new process gives back. */
 const changesWorthRestart = 5_000;
 /** The voters take turns by the wall clock, so that they keep their quorum. A restart begins in the first half of a turn. */
 const turnMs = 30_000;
 
-export const documentUpkeep: Upkeep = (member) => [convertDocument(member), releaseMemory(member)];
+export const documentReconcilers: ReconcilerFactory = (member) => [
+  convertDocument(member),
+  releaseMemory(member),
+];
 
 /** The leader ends the document's first epoch. The other members follow when they next synchronise. */
-function convertDocument(member: MemberContext): UpkeepTask {
+function convertDocument(member: MemberContext): Reconciler {
   return {
-    follows: ["journal", "document"],
-    trouble: "could not convert the cluster's shared configuration to the new format yet",
+    triggers: ["journal", "document"],
+    failureMessage: "could not convert the cluster's shared configuration to the new format yet",
     run: async (signal) => {
       const { document, documentSync, journal, quorum, self } = member;
       if (document.replica.hasVersions || formatInForce(journal.entries()) < versionedDocumentFormat) return;
@@ -25,10 +28,10 @@ function convertDocument(member: MemberContext): UpkeepTask {
 }
 
 /** Restarts the daemon once after a long history was discarded, at a moment when the cluster can spare it. */
-function releaseMemory(member: MemberContext): UpkeepTask {
+function releaseMemory(member: MemberContext): Reconciler {
   return {
-    follows: [],
-    trouble: "could not restart to release memory",
+    triggers: [],
+    failureMessage: "could not restart to release memory",
     run: async () => {
       const { deps, document, journal, presence, self } = member;
       if (document.replica.discardedChanges < changesWorthRestart) return;

@@ -6,8 +6,8 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { resolveNode } from "../resolve-node.ts";
-import { askHolder } from "./ask-leader.ts";
-import { requireSay } from "./expulsions.ts";
+import { askLeader } from "./ask-leader.ts";
+import { requireNotExpelled } from "./expulsions.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
@@ -74,16 +74,16 @@ export async function limitVoters(
   const members = [...runtime.journal.members()].map(([id, { handle }]) => ({ id, name: handle }));
   const peers = value?.split(",").map((name) => resolveNode(name.trim(), members).id) ?? null;
   const body = { peers };
-  await askHolder(runtime, { method: methods.electorate, body, take: takeElectorate }, signal);
+  await askLeader(runtime, { method: methods.electorate, body, take: handleElectorate }, signal);
 }
 
 /** What the holder of the lease does with it. */
-export async function takeElectorate(
+export async function handleElectorate(
   runtime: KnowsMembers & Pick<MemberContext, "voter">,
   from: PeerId,
   body: Json,
 ): Promise<void> {
-  requireSay(runtime, from);
+  requireNotExpelled(runtime, from);
   requireVote(runtime, from);
   const { peers } = electorate.parse(body);
   const by = runtime.journal.members().get(from)?.handle ?? "a voter";

@@ -71,9 +71,9 @@ export class EtcdAudit extends Poller {
 
   /** Checks and repairs every value now. Returns false if damage remains, or if the audit could not finish. */
   async checkAll(): Promise<boolean> {
-    await this.look();
+    await this.pollNow();
     this.#fullAuditAt = null;
-    await this.look();
+    await this.pollNow();
     return this.#fullAuditAt !== null && this.#unrepaired.length === 0;
   }
 

@@ -66,7 +66,7 @@ function rolesAfter(cluster: KnowsMembers, ranks: number, change: MemberChange):
       handle,
       admitted,
       zone: change.zone?.peer === peer ? change.zone.zone : (labels[peer]?.zone ?? null),
-      seats: mon.targets.includes(peer) ? ("preferred" as const) : null,
+      rolePreference: mon.targets.includes(peer) ? ("preferred" as const) : null,
     }));
   const electorate = electorateOf(entries);
   const electable = members.filter(({ peer }) => electorate?.has(peer) ?? true);

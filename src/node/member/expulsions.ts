@@ -6,34 +6,34 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Draft, Entry } from "../../state/journal/types.ts";
-import { askHolder } from "./ask-leader.ts";
+import { askLeader } from "./ask-leader.ts";
 import { endAutomaticAdmission, withdrawInvitations } from "./invitations.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
-import { hasLivingFellow } from "./other-voter.ts";
+import { hasOtherLiveVoter } from "./other-voter.ts";
 
 /** Kind of the decision that a member leaves whatever it requests itself. */
 export const expelKind = "member.expel";
 /** Kind of the decision that it stays after all. */
 export const spareKind = "member.spare";
 
-const judgement = z.object({
+const expulsionSchema = z.object({
   peer: z.custom<PeerId>(isPeerId, "not a PeerId"),
   /** How it is to leave; null: it stays. */
   leaving: z.enum(["moving", "dead"]).nullable(),
 });
-export type Judgement = z.infer<typeof judgement>;
+export type Expulsion = z.infer<typeof expulsionSchema>;
 
 /** Who has been expelled, and how it is to leave; also those who are gone by now. */
 export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leaving> {
   const expelled = new Map<PeerId, Leaving>();
   for (const { kind, state, body } of entries) {
     if ((kind !== expelKind && kind !== spareKind) || state === "abandoned") continue;
-    const said = judgement.safeParse(body).data;
-    if (said === undefined) continue;
-    if (said.leaving === null) expelled.delete(said.peer);
-    else expelled.set(said.peer, said.leaving);
+    const parsed = expulsionSchema.safeParse(body).data;
+    if (parsed === undefined) continue;
+    if (parsed.leaving === null) expelled.delete(parsed.peer);
+    else expelled.set(parsed.peer, parsed.leaving);
   }
   return expelled;
 }
@@ -42,9 +42,13 @@ export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leavi
  * Have the holder of the lease decide it: unlike a request in the document the member itself cannot take it back. False
  * where a holder of the release before does not know of this. Throws NO_QUORUM without a holder, and what it answers.
  */
-export async function judge(runtime: MemberContext, asked: Judgement, signal: AbortSignal): Promise<boolean> {
+export async function requestExpulsion(
+  runtime: MemberContext,
+  request: Expulsion,
+  signal: AbortSignal,
+): Promise<boolean> {
   try {
-    await askHolder(runtime, { method: methods.judge, body: { ...asked }, take: takeJudgement }, signal);
+    await askLeader(runtime, { method: methods.judge, body: { ...request }, take: handleExpulsion }, signal);
     return true;
   } catch (error) {
     if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) return false;
@@ -53,13 +57,13 @@ export async function judge(runtime: MemberContext, asked: Judgement, signal: Ab
 }
 
 /** What the holder of the lease does with it. Throws MEMBER_LEAVING for one that has no say, LEASE_LOST. */
-export async function takeJudgement(
+export async function handleExpulsion(
   runtime: ReadsJournal & Pick<MemberContext, "document" | "voter">,
   from: PeerId,
   body: Json,
 ): Promise<void> {
-  const { peer, leaving } = judgement.parse(body);
-  requireSay(runtime, from);
+  const { peer, leaving } = expulsionSchema.parse(body);
+  requireNotExpelled(runtime, from);
   const member = runtime.journal.members().get(peer);
   if (member === undefined) throw new MicrocephError("NOT_FOUND", "the cluster has no such member");
   const before = expelledBy(runtime.journal.entries()).get(peer) ?? null;
@@ -83,7 +87,7 @@ export async function takeJudgement(
 }
 
 /** Throws MEMBER_LEAVING for a member that is expelled: nothing that it asks of others is followed. */
-export function requireSay({ journal }: ReadsJournal, from: PeerId): void {
+export function requireNotExpelled({ journal }: ReadsJournal, from: PeerId): void {
   if (!expelledBy(journal.entries()).has(from)) return;
   throw new MicrocephError(
     "MEMBER_LEAVING",
@@ -92,12 +96,12 @@ export function requireSay({ journal }: ReadsJournal, from: PeerId): void {
 }
 
 /** The journal says it all. */
-export const judgementExecutor: Executor = async ({ reason }) => done(reason);
+export const recordOnlyExecutor: Executor = async ({ reason }) => done(reason);
 
 /** Nobody decides about its own leaving while somebody else can: `resign` gives the lease to others. */
-export function standDownPlanner(member: KnowsMembers, resign: () => void): Planner {
+export function resignationPlanner(member: KnowsMembers, resign: () => void): Planner {
   return async () => {
-    if (expelledBy(member.journal.entries()).has(member.self) && hasLivingFellow(member)) resign();
+    if (expelledBy(member.journal.entries()).has(member.self) && hasOtherLiveVoter(member)) resign();
     return [];
   };
 }

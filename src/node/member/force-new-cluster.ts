@@ -10,7 +10,7 @@ import type { WritesLog } from "./member-roles.ts";
 const aloneMs = 60_000;
 
 /** Make the data of this voter's etcd a cluster of its own. Idempotent. */
-export async function partFromOthers({
+export async function forceNewCluster({
   handle,
   options,
   deps,

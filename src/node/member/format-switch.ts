@@ -7,17 +7,17 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { formatInForce, formatKind } from "../../state/journal/format.ts";
 import { formats, newestFormat } from "../../version/formats.ts";
-import { askHolder } from "./ask-leader.ts";
+import { askLeader } from "./ask-leader.ts";
 import { formatLimit, formatSetting } from "./format-plan.ts";
 import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
-import type { Upkeep } from "./reconciler.ts";
+import type { ReconcilerFactory } from "./reconciler.ts";
 
 type Leader = KnowsMembers & HasClocks & Pick<MemberContext, "mesh">;
 
-const askTimeoutMs = 5_000;
+const requestTimeoutMs = 5_000;
 const withFormat = z.object({ format: z.int().min(1) });
 const switchBody = withFormat.extend({
   /** A member already uses the format, because the journal has lost the original decision. */
@@ -66,13 +66,13 @@ async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal):
   const known = formatPlanOf(leader).obstacles;
   if (known.length > 0) return known;
   const { journal, mesh, self } = leader;
-  const asked = new Map(journal.members());
+  const members = new Map(journal.members());
   const refusals = await Promise.all(
-    [...asked].map(async ([peer, { handle }]) => {
+    [...members].map(async ([peer, { handle }]) => {
       if (peer === self) return [];
       try {
         const reply = await mesh.request(peer, methods.allowedFormat, null, {
-          deadlineMs: askTimeoutMs,
+          deadlineMs: requestTimeoutMs,
           signal,
         });
         if (withFormat.parse(reply).format >= format) return [];
@@ -83,7 +83,7 @@ async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal):
       }
     }),
   );
-  const joined = [...journal.members()].filter(([peer]) => !asked.has(peer));
+  const joined = [...journal.members()].filter(([peer]) => !members.has(peer));
   return [
     ...formatPlanOf(leader).obstacles,
     ...refusals.flat(),
@@ -95,17 +95,17 @@ async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal):
  * A restore or a recovery can remove a switch from the journal. A member whose state is already in the newer format
  * cannot go back, so it has the leader record the switch again.
  */
-export const reportFormatInUse: Upkeep = (member) => [
+export const reportFormatInUse: ReconcilerFactory = (member) => [
   {
-    follows: ["journal"],
-    trouble: "could not report to the leader that this member already uses a newer format",
+    triggers: ["journal"],
+    failureMessage: "could not report to the leader that this member already uses a newer format",
     level: "debug",
     run: async (signal) => {
       const format = formatOf(member);
       if (!member.journal.members().has(member.self) || !isUnrecorded(member, format)) return;
-      await askHolder(
+      await askLeader(
         member,
-        { method: methods.formatInUse, body: { format }, take: takeFormatInUse },
+        { method: methods.formatInUse, body: { format }, take: handleFormatInUse },
         signal,
       );
     },
@@ -113,7 +113,7 @@ export const reportFormatInUse: Upkeep = (member) => [
 ];
 
 /** The leader's part of `reportFormatInUse`. */
-export async function takeFormatInUse(
+export async function handleFormatInUse(
   leader: ReadsJournal & Pick<MemberContext, "voter">,
   from: PeerId,
   body: Json,

@@ -49,8 +49,8 @@ export const firstMonitorEntry = new EntryKind<FirstMonitor>({
 });
 
 function specOf(runtime: Pick<MemberContext, "deps">): z.infer<typeof foundingRequest> {
-  const kept = foundingRequest.safeParse(runtime.deps.store.get(foundingRequestKey));
-  return kept.success ? kept.data : { monIp: null, clusterNetwork: null, v2Only: false };
+  const stored = foundingRequest.safeParse(runtime.deps.store.get(foundingRequestKey));
+  return stored.success ? stored.data : { monIp: null, clusterNetwork: null, v2Only: false };
 }
 
 /**
@@ -122,7 +122,7 @@ export function bootstrapPlanner(runtime: MemberContext): Planner {
   return async () => {
     const founding = foundingOf(runtime.journal.entries());
     if (founding === null || runtime.deps.membership.lifecycle.state !== "member") return [];
-    if (founding.founder === runtime.self) welcome(runtime);
+    if (founding.founder === runtime.self) openInitialAdmission(runtime);
     return bootstrapProposal(runtime);
   };
 }
@@ -164,7 +164,7 @@ async function admitSelf(
 }
 
 /** A new cluster takes everyone on the link for a day, unless the founder was told otherwise. */
-function welcome(runtime: HasClocks & Pick<MemberContext, "document" | "options">): void {
+function openInitialAdmission(runtime: HasClocks & Pick<MemberContext, "document" | "options">): void {
   if (runtime.document.view().admission.specs.length > 0) return;
   const mode = runtime.options.settings.admission ?? "auto";
   const until = mode === "auto" ? foundingAdmission(runtime.deps.now()).until : null;
@@ -196,9 +196,9 @@ function bootstrapProposal(
 
 function deferredProposal(runtime: KnowsMembers & Pick<MemberContext, "isGone">): readonly Proposal[] {
   const { document, journal } = runtime;
-  const asked = firstMonitorEntry.get(document.view().services);
-  if (asked === undefined) return [];
-  const { peer, ...settings } = asked;
+  const request = firstMonitorEntry.get(document.view().services);
+  if (request === undefined) return [];
+  const { peer, ...settings } = request;
   const handle = journal.members().get(peer)?.handle;
   if (handle === undefined || runtime.isGone(peer)) return [];
   const body = { fsid: randomUUID(), handle, ...settings, secureDefaults: true };

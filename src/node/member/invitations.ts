@@ -12,9 +12,10 @@ export function withdrawInvitations(
 ): void {
   const { document } = member;
   const { tokens } = document.view();
-  for (const [id, words] of Object.entries(tokens)) {
-    if (!words.some(({ by }) => isVoid(by))) continue;
-    if (!words.some(({ used }) => used !== null && hasJoined(member, used.peer))) document.setToken(id, null);
+  for (const [id, versions] of Object.entries(tokens)) {
+    if (!versions.some(({ by }) => isVoid(by))) continue;
+    if (!versions.some(({ used }) => used !== null && hasJoined(member, used.peer)))
+      document.setToken(id, null);
   }
   for (const [peer, approvals] of document.storedApprovals()) {
     if (approvals.some(({ by }) => isVoid(by)) && !hasJoined(member, peer)) document.forgetApproval(peer);

@@ -6,18 +6,18 @@ import { fsidOf, lostForGood, networksOf } from "./cluster-facts.ts";
 import { namesByHandle } from "./cluster-report.ts";
 import { fileSystemCount } from "./expected-roles.ts";
 import { isMaintained } from "./maintained.ts";
-import type { HolderContext, MemberContext } from "./member-context.ts";
+import type { LeaderContext, MemberContext } from "./member-context.ts";
 import { plannedMembers, zonesOf } from "./planned-members.ts";
-import { wantedRemovals } from "./returned-members.ts";
+import { requestedRemovals } from "./returned-members.ts";
 
 /** The parts of the leader's context that come from its etcd, its lease and its controller. */
 export type LeaderParts = Pick<
-  HolderContext,
+  LeaderContext,
   "etcd" | "voters" | "key" | "callMs" | "later" | "handOver" | "explain"
 >;
 
 /** What the planners and executors of a leader know about the cluster. */
-export function holderContext(runtime: MemberContext, parts: LeaderParts): HolderContext {
+export function leaderContext(runtime: MemberContext, parts: LeaderParts): LeaderContext {
   const { deps, journal } = runtime;
   return {
     ...parts,
@@ -41,13 +41,13 @@ export function holderContext(runtime: MemberContext, parts: LeaderParts): Holde
     cephChanges: () => runtime.cephChanges,
     fileSystems: () => (runtime.cephView.health === null ? null : fileSystemCount(runtime)),
     setting: (name) => runtime.document.view().settings[name],
-    removals: () => wantedRemovals(runtime),
+    removals: () => requestedRemovals(runtime),
     services: () => runtime.document.view().services,
     kinds: deps.cephNode.kinds,
     zones: () => ({ ...zonesOf(runtime), names: namesByHandle(runtime) }),
     estimate: async (change, call) => {
       const { placement } = deps.cephNode;
-      const leaving = leavingOsds(wantedRemovals(runtime));
+      const leaving = leavingOsds(requestedRemovals(runtime));
       return estimateCrushChange(placement, await placement.read(call), change, leaving, call.signal);
     },
     now: deps.steadyNow,

@@ -1,5 +1,5 @@
 import { type AdminRequest, askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import { areTorn, electWithout } from "../../ceph/daemons/elect-without.ts";
+import { electionsConflict, electWithout } from "../../ceph/daemons/elect-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { PaxosInterval } from "../../ceph/daemons/paxos-interval.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
@@ -11,19 +11,19 @@ import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
 import { isBrokenElsewhere, mayBeCutOff } from "./link-facts.ts";
 import type { MemberContext } from "./member-context.ts";
-import { TaskRunner } from "./reconciler.ts";
+import { ReconcilerRunner } from "./reconciler.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 
 /** Milliseconds until a detour is tried again that Ceph did not take. */
-const againMs = 1_000;
+const retryMs = 1_000;
 /** Milliseconds in which two others have made their detour: a map for each of their OSDs. */
 const detourMs = 20_000;
 
 /** Tells this node's Ceph daemons what the mesh knows sooner: a member is silent, is missed from here alone, is back. */
-export class LinkUpkeep {
+export class LinkReconciler {
   readonly #member: MemberContext;
-  readonly #detour: TaskRunner;
-  readonly #timer = new SoonestTimer(() => this.look());
+  readonly #detour: ReconcilerRunner;
+  readonly #timer = new SoonestTimer(() => this.reconcile());
   readonly #stop = new AbortController();
   /** Members that fell silent, until they answer; each with what ends the short elections that it led to. */
   readonly #silent = new Map<PeerId, AbortController>();
@@ -55,12 +55,16 @@ export class LinkUpkeep {
       later: (ms) => this.#timer.after(ms),
     });
     const run = (signal: AbortSignal): Promise<void> =>
-      detour.look(signal).catch((error: unknown) => {
-        if (member.presence.unreached().length > 0 || isBrokenElsewhere(member)) this.#timer.after(againMs);
+      detour.reconcile(signal).catch((error: unknown) => {
+        if (member.presence.unreached().length > 0 || isBrokenElsewhere(member)) this.#timer.after(retryMs);
         throw error;
       });
-    this.#detour = new TaskRunner(
-      { follows: ["document"], trouble: "could not adapt Ceph to the state of the network links yet", run },
+    this.#detour = new ReconcilerRunner(
+      {
+        triggers: ["document"],
+        failureMessage: "could not adapt Ceph to the state of the network links yet",
+        run,
+      },
       log,
     );
   }
@@ -74,11 +78,11 @@ export class LinkUpkeep {
     this.#stop.abort();
   }
 
-  look(): void {
+  reconcile(): void {
     const { signal } = this.#stop;
     if (signal.aborted) return;
-    this.#hurryForOthers(signal);
-    this.#detour.look(signal);
+    this.#shortenIntervalForOthers(signal);
+    this.#detour.trigger(signal);
   }
 
   /** Its monitor, if it had one and that is silent, too, is not waited for: an election does no harm. */
@@ -114,7 +118,7 @@ export class LinkUpkeep {
   }
 
   /** Once for each time that two others come to miss each other. */
-  #hurryForOthers(signal: AbortSignal): void {
+  #shortenIntervalForOthers(signal: AbortSignal): void {
     const { journal, handle, deps } = this.#member;
     const was = this.#wasBrokenElsewhere;
     this.#wasBrokenElsewhere = isBrokenElsewhere(this.#member);
@@ -158,11 +162,11 @@ export class LinkUpkeep {
     for (const peer of presence.unreached()) {
       const other = status.monMap.monitors.find(({ name }) => name === journal.members().get(peer)?.handle);
       if (other === undefined) continue;
-      const isTorn = await areTorn(status, other);
-      needs ||= isTorn;
-      const hurry = this.#silent.get(peer);
-      if (!isTorn || other.rank < status.rank) hurry?.abort();
-      else if (hurry === undefined || hurry.signal.aborted) this.memberSilent(peer);
+      const conflicts = await electionsConflict(status, other);
+      needs ||= conflicts;
+      const shortElections = this.#silent.get(peer);
+      if (!conflicts || other.rank < status.rank) shortElections?.abort();
+      else if (shortElections === undefined || shortElections.signal.aborted) this.memberSilent(peer);
     }
     return needs;
   }

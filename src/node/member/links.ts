@@ -3,7 +3,7 @@ import { lineOf } from "../../mesh/identity/succession.ts";
 import type { Fellow } from "../../mesh/membership/context.ts";
 import { Overlay } from "../../mesh/overlay/overlay.ts";
 import { isOffline } from "../../mesh/presence/presence-member.ts";
-import { keyInUse, votersToBe } from "./cluster-facts.ts";
+import { keyInUse, votersAndLearners } from "./cluster-facts.ts";
 import { Introductions } from "./introductions.ts";
 import type { MemberContext } from "./member-context.ts";
 import { meshMembers } from "./mesh-members.ts";
@@ -42,8 +42,8 @@ export class MemberLinks {
     this.follow();
     const linked = mesh.connected();
     const voters = this.#member.voters();
-    const asked = linked.find((one) => voters.includes(one)) ?? linked[0];
-    if (asked !== undefined) journalSync.ask(asked);
+    const request = linked.find((one) => voters.includes(one)) ?? linked[0];
+    if (request !== undefined) journalSync.ask(request);
   }
 
   /** Let in whom the journal names by now. */
@@ -85,7 +85,7 @@ export class MemberLinks {
       this.#linking = false;
       const { journal, mesh, presence } = this.#member;
       const down = [...presence.view()].filter(([, { state }]) => isOffline(state));
-      const voters = votersToBe(journal.entries());
+      const voters = votersAndLearners(journal.entries());
       const facts = { members: this.#members, voters, down: new Set(down.map(([peer]) => peer)) };
       const named = [facts.members, facts.voters, facts.down].map((peers) => [...peers].sort().join(" "));
       if (named.join("\n") === this.#linkedFor) return;

@@ -29,8 +29,8 @@ export class LobbyExchange {
   readonly #received = new Map<PeerId, ReceivedReport>();
   #timer: NodeJS.Timeout | undefined;
   #dropped = 0;
-  #told = "";
-  #toldOfNobody = true;
+  #published = "";
+  #publishedEmpty = true;
 
   constructor(deps: LobbyExchangeDeps) {
     this.#deps = deps;
@@ -39,7 +39,7 @@ export class LobbyExchange {
   start(): void {
     this.#timer = setInterval(() => this.#repeat(), repeatMs);
     this.#timer.unref();
-    this.#tell();
+    this.#publish();
   }
 
   stop(): void {
@@ -53,9 +53,9 @@ export class LobbyExchange {
         .own()
         .map((one) => [one.peer, one.state, one.windowOpen, one.claim, one.joining, one.proven]),
     );
-    if (gist === this.#told) return;
-    this.#told = gist;
-    this.#tell();
+    if (gist === this.#published) return;
+    this.#published = gist;
+    this.#publish();
     this.#deps.onChange();
   }
 
@@ -105,15 +105,15 @@ export class LobbyExchange {
     const now = this.#deps.now();
     const expired = [...this.#received].filter(([, { at }]) => now - at > forgetMs);
     for (const [peer] of expired) this.#received.delete(peer);
-    const tells = !this.#toldOfNobody || this.#deps.own().length > 0;
-    if (tells) this.#tell();
-    if (tells || expired.length > 0) this.#deps.onChange();
+    const publishes = !this.#publishedEmpty || this.#deps.own().length > 0;
+    if (publishes) this.#publish();
+    if (publishes || expired.length > 0) this.#deps.onChange();
   }
 
-  #tell(): void {
-    const told = firstThatFit(this.#deps.own(), this.#deps.maxBytes);
-    this.#toldOfNobody = told.length === 0;
-    this.#deps.publish(told as unknown as Json).catch(() => undefined);
+  #publish(): void {
+    const report = firstThatFit(this.#deps.own(), this.#deps.maxBytes);
+    this.#publishedEmpty = report.length === 0;
+    this.#deps.publish(report as unknown as Json).catch(() => undefined);
   }
 }
 

@@ -11,11 +11,11 @@ import type { MemberContext } from "./member-context.ts";
 
 const service = "osd-maps";
 /** Milliseconds until the journal here must have the decision; and between two signs of life. */
-const knownMs = 15_000;
-const aliveMs = 10_000;
+const decisionWaitMs = 15_000;
+const keepaliveIntervalMs = 10_000;
 
-const asked = z.object({ entry: z.string().transform((value) => entryId(value)) });
-const given = z.discriminatedUnion("ok", [
+const requestSchema = z.object({ entry: z.string().transform((value) => entryId(value)) });
+const replySchema = z.discriminatedUnion("ok", [
   z.object({
     ok: z.literal(true),
     osds: z.array(
@@ -38,7 +38,7 @@ export function mapGatherer(runtime: Pick<MemberContext, "deps" | "mesh" | "self
     signal.addEventListener("abort", end);
     try {
       await sendStore(stream, store, { entry });
-      const reply = given.parse(await receiveStore(stream, store));
+      const reply = replySchema.parse(await receiveStore(stream, store));
       if (reply.ok) return reply;
       const code = reply.code === "RECOVERY_REFUSED" ? reply.code : "PROGRAM_FAILED";
       throw new MicrocephError(code, reply.message);
@@ -86,23 +86,23 @@ async function serve(runtime: MemberContext, from: PeerId, stream: Duplex): Prom
   const gone = new AbortController();
   stream.on("error", () => undefined);
   stream.once("close", () => gone.abort());
-  const beat = setInterval(() => void sendKeepalive(stream).catch(() => undefined), aliveMs);
+  const keepalive = setInterval(() => void sendKeepalive(stream).catch(() => undefined), keepaliveIntervalMs);
   try {
     const check = (note: unknown): Promise<void> =>
-      mayAsk(runtime, from, asked.parse(note).entry, gone.signal);
+      mayAsk(runtime, from, requestSchema.parse(note).entry, gone.signal);
     await receiveStore(stream, store, check);
     const { osds, left } = await contributeMaps(cephNode, store, gone.signal);
-    clearInterval(beat);
+    clearInterval(keepalive);
     await sendStore(stream, store, { ok: true, osds: [...osds], left: [...left] });
   } catch (error) {
-    clearInterval(beat);
+    clearInterval(keepalive);
     const code = isMicrocephError(error) ? error.code : "INTERNAL";
     const message = messageOf(error);
     await rm(store, { recursive: true, force: true });
     await sendStore(stream, store, { ok: false, code, message: message.slice(0, 2000) });
     throw error;
   } finally {
-    clearInterval(beat);
+    clearInterval(keepalive);
     await rm(store, { recursive: true, force: true });
     await new Promise<void>((resolve) => stream.end(() => resolve()));
   }
@@ -110,7 +110,7 @@ async function serve(runtime: MemberContext, from: PeerId, stream: Duplex): Prom
 
 /** Throws RECOVERY_REFUSED unless an open decision lets this member ask this node, which a voter confirms. */
 async function mayAsk(runtime: MemberContext, from: PeerId, id: EntryId, signal: AbortSignal): Promise<void> {
-  const end = performance.now() + knownMs;
+  const end = performance.now() + decisionWaitMs;
   let entry = runtime.journal.entry(id);
   while (entry === undefined && performance.now() < end) {
     await runtime.deps.events.next(signal, 500);

@@ -14,8 +14,8 @@ export function certificateFor(
   { journal, now }: { readonly journal: Pick<JournalCopy, "isSealedBy">; readonly now: number },
 ): MemberCertificate {
   const isWitness = key.successor !== undefined && journal.isSealedBy(key.successor.publicKey);
-  const said = isWitness ? { sealsJournal: true as const } : {};
-  return signCertificate({ ...member, until: now + certificateMs, ...said }, key);
+  const claims = isWitness ? { sealsJournal: true as const } : {};
+  return signCertificate({ ...member, until: now + certificateMs, ...claims }, key);
 }
 
 /** The key by which a node's own certificate vouches for the journal; null where it does not. */

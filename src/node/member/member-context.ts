@@ -30,14 +30,14 @@ import type { CephView } from "../ceph-view.ts";
 import type { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { EventRelay } from "../events/event-relay.ts";
-import type { PeersInSight } from "../events/peer-events.ts";
+import type { DiscoveredPeers } from "../events/peer-events.ts";
 import type { ProgramVersions } from "../program-versions.ts";
 import type { DaemonSettings } from "../settings.ts";
 import type { LobbyExchange } from "./lobby-exchange.ts";
 import type { Losses } from "./losses.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
 import type { QuorumView } from "./quorum-view.ts";
-import type { Upkeep } from "./reconciler.ts";
+import type { ReconcilerFactory } from "./reconciler.ts";
 
 export interface ClusterOptions {
   readonly identity: NodeIdentity;
@@ -55,7 +55,7 @@ export interface ClusterDeps {
   readonly membership: Membership;
   readonly cephNode: CephNode;
   readonly events: EventLog;
-  readonly sights: PeersInSight;
+  readonly discoveredPeers: DiscoveredPeers;
   readonly versions: ProgramVersions;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly disks: () => Json;
@@ -72,7 +72,7 @@ export interface ClusterDeps {
   /** What the features store in the document. */
   readonly declarations: Declarations;
   /** The features' reconcilers. */
-  readonly upkeep: readonly Upkeep[];
+  readonly reconcilers: readonly ReconcilerFactory[];
   /** The features' planners and executors. */
   readonly decisions: readonly Decisions[];
   readonly log: Logger;
@@ -102,7 +102,7 @@ export interface MemberContext {
   readonly relay: EventRelay;
   readonly clusterEvents: ClusterEvents;
   readonly voter: VoterContext;
-  readonly upkeep: UpkeepContext;
+  readonly reconcilers: ReconcilersContext;
   /** The voters that have reported the loss of their etcd data, until they vote again. */
   readonly lostVoters: ReadonlySet<PeerId>;
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
@@ -112,7 +112,7 @@ export interface MemberContext {
   /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void;
   /** Publishes whether this voter has lost its etcd data. */
-  tellVote(lost: boolean): void;
+  publishVoteLoss(lost: boolean): void;
   /** The current state of what this member gossips about itself, for members that pull it. */
   ownNews(): Json;
   /** The voters according to the journal. Until the journal has arrived, only a founder lists itself. */
@@ -172,7 +172,7 @@ export interface VoterContext {
 }
 
 /** What other code may use of a member's reconcilers. */
-export interface UpkeepContext {
+export interface ReconcilersContext {
   /** Publishes this node's facts again. */
   publishFacts(): void;
   /** Like `publishFacts`, but resolves once the facts have been published. */
@@ -184,7 +184,7 @@ export interface UpkeepContext {
 }
 
 /** What planners and executors may use of the leader. */
-export interface HolderContext extends PlannerDeps {
+export interface LeaderContext extends PlannerDeps {
   /** The handles of etcd's members, including learners, from a linearizable read. */
   readonly etcd: () => Promise<readonly string[]>;
   readonly key: () => ClusterKey;
@@ -195,7 +195,7 @@ export interface HolderContext extends PlannerDeps {
 /** A feature's planners by name, and its executors by the kind of decision. */
 export type Decisions = (
   member: MemberContext,
-  holder: HolderContext,
+  holder: LeaderContext,
 ) => {
   readonly planners: Readonly<Record<string, Planner>>;
   readonly executors?: Executors;

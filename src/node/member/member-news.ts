@@ -63,7 +63,7 @@ export class MemberNews {
       cephView.refresh();
       this.cephChanged();
     } else if (hint === "lease") quorum.refresh();
-    else relay.hear(from, body);
+    else relay.receive(from, body);
   }
 
   voteHeard(from: PeerId, body: Json): void {

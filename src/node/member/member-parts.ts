@@ -89,12 +89,12 @@ export function documentOf(member: MemberContext): DocumentStore {
 /** `heeded`: members whose changes count. */
 export function documentSyncOf(
   { document, mesh, deps }: Pick<MemberContext, "deps" | "document" | "mesh">,
-  heeded: () => PeerId[],
+  trustedPeers: () => PeerId[],
 ): DocumentSync {
   return new DocumentSync({
     document,
     request: (peer, body, signal) => mesh.request(peer, methods.documentSync, body, { ...pull, signal }),
-    connected: heeded,
+    connected: trustedPeers,
     publishHeads: (heads) => mesh.publish("heads", heads),
     log: deps.log,
     now: deps.steadyNow,
@@ -111,7 +111,7 @@ export function quorumOf(
   return new QuorumView({
     self,
     voters: () => member.voters(),
-    look: (signal) => voter.look(signal),
+    readLease: (signal) => voter.readLease(signal),
     isVoter: () => voter.votes,
     ask: (peer, signal) =>
       mesh.request(peer, methods.quorum, null, { deadlineMs: rpcMs, signal, mayComeLate: true }),
@@ -176,7 +176,7 @@ export function survivorOf(member: MemberContext, voter: Voter): Survivor {
     isGone: (peer) => member.isGone(peer),
     generation: () => journal.head()?.generation ?? 1,
     ask: (peer, body, signal) => mesh.request(peer, methods.survivor, body, { deadlineMs: rpcMs, signal }),
-    goOn: async ({ generation, lost, agreed, isStill }) => {
+    continueAlone: async ({ generation, lost, agreed, isStill }) => {
       const remember = (): void => putRecoveryRequest(deps.store, { generation, lost: [lost], agreed });
       await voter.recover(generation, { isStill, remember });
       member.wake("recovery");

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { BuildPace, slowDown } from "../../ceph/daemons/build-timers.ts";
-import { lastComplaint } from "../../ceph/daemons/last-error.ts";
-import { endMgrStart } from "../../ceph/daemons/mgr.ts";
+import { BuildPhase, restoreTimers } from "../../ceph/daemons/build-timers.ts";
+import { lastLoggedError } from "../../ceph/daemons/last-error.ts";
+import { restoreMgrPriority } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
 import { kinds } from "../../control/decisions.ts";
@@ -25,14 +25,14 @@ import { cephLinks } from "./ceph-links.ts";
 import { networksOf } from "./cluster-facts.ts";
 import { CrashLoops, hasStarted } from "./crash-loops.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
-import { documentUpkeep } from "./document-reconcilers.ts";
+import { documentReconcilers } from "./document-reconcilers.ts";
 import { reportFormatInUse } from "./format-switch.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { KillWatch } from "./kill-watch.ts";
-import { LinkUpkeep } from "./link-reconciler.ts";
+import { LinkReconciler } from "./link-reconciler.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
-import { TaskRunner } from "./reconciler.ts";
+import { ReconcilerRunner } from "./reconciler.ts";
 import { RollbackWatch } from "./rollback-watch.ts";
 import { slowLinks } from "./slow-links.ts";
 
@@ -45,23 +45,23 @@ const callMs = 15_000;
 /** Milliseconds without a decision after which the cluster counts as built. */
 const builtMs = 30_000;
 /** With more of them in the cluster OSDs report as often as they do by themselves. */
-const mostHurriedOsds = 32;
+const maxFastReportingOsds = 32;
 
 /**
  * What must be so on a member in the end: its facts are in the document, it knows how to reach Ceph, its ceph.conf
  * follows the monitor map, and whatever the daemon's features see to. Looked at on every change; now and then for what
  * changes without a word.
  */
-export class MemberUpkeep {
-  readonly links: LinkUpkeep;
+export class MemberReconcilers {
+  readonly links: LinkReconciler;
   readonly #runtime: MemberContext;
-  readonly #tasks: readonly TaskRunner[];
+  readonly #runners: readonly ReconcilerRunner[];
   #timer: NodeJS.Timeout | undefined;
-  #following = false;
+  #isApplying = false;
   /** Epoch of the monitors' map that ceph.conf has followed; forgotten now and then, as files can change. */
-  #followed: number | null = null;
+  #appliedEpoch: number | null = null;
   #monitorsDecided = 0;
-  readonly #pace: BuildPace;
+  readonly #buildPhase: BuildPhase;
   readonly #reports: OsdReports;
   readonly #kills = new KillWatch();
   readonly #crashLoops: CrashLoops;
@@ -81,7 +81,7 @@ export class MemberUpkeep {
       ),
     ),
   );
-  readonly #publishInTurn = sharedLook(async () => {
+  readonly #publishThrottled = sharedLook(async () => {
     if (this.#stop.signal.aborted) return;
     this.#daemonsAge = daemonsEvery;
     await this.#publishSoon();
@@ -90,30 +90,30 @@ export class MemberUpkeep {
 
   constructor(runtime: MemberContext) {
     this.#runtime = runtime;
-    this.links = new LinkUpkeep(runtime);
-    const { cephNode, log, upkeep } = runtime.deps;
-    const tasks = [fetchAccess, dropMonitor, documentUpkeep, reportFormatInUse, ...upkeep].flatMap((make) =>
-      make(runtime),
+    this.links = new LinkReconciler(runtime);
+    const { cephNode, log, reconcilers } = runtime.deps;
+    const all = [fetchAccess, dropMonitor, documentReconcilers, reportFormatInUse, ...reconcilers].flatMap(
+      (make) => make(runtime),
     );
     this.#rollback = new RollbackWatch(runtime);
-    this.#tasks = [...tasks, this.#rollback.task].map((task) => new TaskRunner(task, log));
+    this.#runners = [...all, this.#rollback.task].map((one) => new ReconcilerRunner(one, log));
     this.#crashLoops = new CrashLoops({
-      complaint: (unit) => lastComplaint(cephNode.deps, unit),
+      lastError: (unit) => lastLoggedError(cephNode.deps, unit),
       serves: async (unit) =>
         !this.#failedProbes.has(cephNode.kinds.typeOfUnit(unit)) && hasStarted(cephNode.deps, unit),
     });
-    this.#pace = new BuildPace({
+    this.#buildPhase = new BuildPhase({
       quietMs: builtMs,
       isFailingOver: () => this.links.isFailingOver,
-      slowDown: async () => {
+      restoreTimers: async () => {
         const { paths } = cephNode.deps;
-        const told = await Promise.all(
-          (["mon", "mgr"] as const).map((type) => slowDown(paths, type, runtime.handle)),
+        const restored = await Promise.all(
+          (["mon", "mgr"] as const).map((type) => restoreTimers(paths, type, runtime.handle)),
         );
         // Whoever waited for an OSD to come up may have been killed.
-        for (const { osd } of await listLocalOsds({ paths })) await slowDown(paths, "osd", String(osd));
-        await endMgrStart(cephNode.deps, runtime.handle);
-        if (told.includes(true))
+        for (const { osd } of await listLocalOsds({ paths })) await restoreTimers(paths, "osd", String(osd));
+        await restoreMgrPriority(cephNode.deps, runtime.handle);
+        if (restored.includes(true))
           log.info(
             "the cluster is idle, so Ceph's timers are back to normal; they had been shortened to speed up Ceph's start",
           );
@@ -134,66 +134,68 @@ export class MemberUpkeep {
 
   /** While a small Ceph is built, the OSDs of this node report what became of each OSD map. */
   osdMapSeen(epoch: number | null, osds: number): void {
-    if (epoch !== null && osds <= mostHurriedOsds && !this.#pace.isOver) this.#reports.mapSeen(epoch);
+    if (epoch !== null && osds <= maxFastReportingOsds && !this.#buildPhase.isOver)
+      this.#reports.mapSeen(epoch);
     // A failing OSD may have come up.
     if (this.#daemons?.facts.failing?.includes("osd")) this.publishFacts();
   }
 
   start(): void {
     this.#stop = new AbortController();
-    this.#timer = setInterval(() => this.look(), periodMs);
+    this.#timer = setInterval(() => this.reconcile(), periodMs);
     this.#timer.unref();
-    this.#pace.look(this.#runtime.journal.entries().length);
-    this.look();
+    this.#buildPhase.noteDecisions(this.#runtime.journal.entries().length);
+    this.reconcile();
   }
 
   stop(): void {
     clearInterval(this.#timer);
-    this.#pace.stop();
+    this.#buildPhase.stop();
     this.#reports.stop();
     this.links.stop();
     this.#stop.abort();
   }
 
-  look(): void {
-    this.#followed = null;
+  reconcile(): void {
+    this.#appliedEpoch = null;
     // Addresses change without a word, and of two tellings at once the older may come last.
     this.#daemonsAge += 1;
     this.#publishSoon();
-    this.links.look();
-    for (const task of this.#tasks) task.look(this.#stop.signal);
+    this.links.reconcile();
+    for (const one of this.#runners) one.trigger(this.#stop.signal);
   }
 
   /** Who is missed from here alone has changed: the others are told, and Ceph is led around it. */
   unreachedChanged(): void {
     void this.settleFacts();
-    this.links.look();
+    this.links.reconcile();
   }
 
   documentChanged(): void {
-    this.#follow("document");
-    this.links.look();
+    this.#trigger("document");
+    this.links.reconcile();
   }
 
   journalChanged(): void {
-    this.#follow("journal");
+    this.#trigger("journal");
     const entries = this.#runtime.journal.entries();
-    this.#pace.look(entries.length);
+    this.#buildPhase.noteDecisions(entries.length);
     const changes: readonly string[] = [kinds.monitor, kinds.monitorOut, ...wholeMaps];
     const monitors = entries.filter(({ kind, state }) => changes.includes(kind) && state === "done").length;
     if (monitors === this.#monitorsDecided) return;
     this.#monitorsDecided = monitors;
-    this.followMonMap();
+    this.applyMonMap();
     this.publishFacts();
   }
 
-  #follow(change: "journal" | "document"): void {
-    for (const one of this.#tasks) if (one.task.follows.includes(change)) one.look(this.#stop.signal);
+  #trigger(change: "journal" | "document"): void {
+    for (const one of this.#runners)
+      if (one.reconciler.triggers.includes(change)) one.trigger(this.#stop.signal);
   }
 
   /** Say in the document what this node is now, within a second. */
   publishFacts(): void {
-    void this.#publishInTurn();
+    void this.#publishThrottled();
   }
 
   /** As `publishFacts`, and what was gathered is in the document when it resolves: at the end of a job. */
@@ -223,21 +225,21 @@ export class MemberUpkeep {
   }
 
   /** ceph.conf follows the monitor map; one question at a time, and none about an epoch that it has followed. */
-  followMonMap(seen: number | null = null): void {
+  applyMonMap(seen: number | null = null): void {
     const { commands } = this.#runtime.deps.cephNode;
-    if (commands === null || this.#following || (seen !== null && seen === this.#followed)) return;
-    this.#following = true;
+    if (commands === null || this.#isApplying || (seen !== null && seen === this.#appliedEpoch)) return;
+    this.#isApplying = true;
     commands
       .monMap({ deadlineMs: callMs })
       .then(async (map) => {
         await this.#runtime.deps.cephNode.follow(map);
-        this.#followed = map.epoch;
+        this.#appliedEpoch = map.epoch;
       })
       .catch((error) =>
         this.#runtime.deps.log.debug({ error: messageOf(error) }, "could not read the monitor map"),
       )
       .finally(() => {
-        this.#following = false;
+        this.#isApplying = false;
       });
   }
 

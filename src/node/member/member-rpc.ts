@@ -31,15 +31,15 @@ const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
 const json = z.custom<Json>((value) => value !== undefined);
 
 /** Bodies, parsed where they arrive. */
-export const orderBody = z.object({
+export const taskBody = z.object({
   entry: z.string().transform((value) => entryId(value)),
   kind: z.string().max(64),
   number,
   body: json,
   payload: json,
 });
-export const cancelBody = orderBody.omit({ payload: true });
-export const numberedEntry = orderBody.pick({ entry: true, number: true });
+export const cancelBody = taskBody.omit({ payload: true });
+export const numberedEntry = taskBody.pick({ entry: true, number: true });
 export const claimDelivery = numberedEntry.extend({ peer });
 export const admitDelivery = z.object({
   peer,

@@ -44,8 +44,8 @@ export function meshMembers(facts: MeshMembersFacts): {
   const seen = introduced.filter(({ peer }) => named.has(peer));
   for (const { peer, addresses, port } of [...seen, ...admitted]) add(peer, addresses, port);
   for (const peer of named) {
-    const said = nodes[peer];
-    if (said) add(peer, said.addresses, said.meshPort);
+    const published = nodes[peer];
+    if (published) add(peer, published.addresses, published.meshPort);
     else if (!members.has(peer)) add(peer, [], null);
   }
   // One that was admitted by certificate before the journal came here with its removal is no member for that.

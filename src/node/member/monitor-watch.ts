@@ -42,15 +42,15 @@ export class MonitorWatch {
   get counts(): MonitorCounts | null {
     const quorum = this.#quorum;
     if (quorum === null) return null;
-    const wanted = quorumSize(this.#deps.staying());
-    const isShort = quorum.length < wanted;
+    const desired = quorumSize(this.#deps.staying());
+    const isShort = quorum.length < desired;
     const entries = this.#deps.entries();
     const coming = entries.flatMap(({ kind, state, body }) =>
       kind === kinds.monitor && state === "open" ? [monitorBody.parse(body).handle] : [],
     );
     const decided = new Set<string>([...decidedMonitors(entries), ...coming]);
     return {
-      wanted,
+      wanted: desired,
       missing: isShort ? [...decided].filter((name) => !quorum.includes(name)).sort() : [],
       shortMs: isShort && this.#shortSince !== null ? this.#deps.now() - this.#shortSince : 0,
     };

@@ -64,7 +64,7 @@ export class NewsPoll extends Poller {
       const { lost, neighbours, eventHead } = newsSchema.parse(reply);
       this.#news.voteHeard(peer, { lost });
       lobby.receive(peer, neighbours);
-      relay.hear(peer, { v: 1, head: eventHead });
+      relay.receive(peer, { v: 1, head: eventHead });
     } catch (error) {
       // An older member offers only its events for pulling. It repeats its other news by gossip.
       if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) relay.onConnect(peer);

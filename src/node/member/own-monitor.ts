@@ -2,7 +2,7 @@ import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../control/
 import { wholeMaps } from "../../control/monitors/renumber.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
-import type { Upkeep } from "./reconciler.ts";
+import type { ReconcilerFactory } from "./reconciler.ts";
 
 const monitorNamed = monitorBody.pick({ handle: true });
 
@@ -21,10 +21,10 @@ export function monitorOutBy(entries: readonly Entry[], handle: Handle): Decisio
 }
 
 /** The monitor of this node ends once it is out of the map. */
-export const dropMonitor: Upkeep = (member) => [
+export const dropMonitor: ReconcilerFactory = (member) => [
   {
-    follows: ["journal"],
-    trouble: "could not clean up the removed monitor yet",
+    triggers: ["journal"],
+    failureMessage: "could not clean up the removed monitor yet",
     run: async () => {
       const { cephNode, log } = member.deps;
       const entries = member.journal.entries();
@@ -38,7 +38,7 @@ export const dropMonitor: Upkeep = (member) => [
       );
       if (!(await cephNode.dropMonitor(out, keepsStore))) return;
       log.info("the monitor of this node was removed");
-      member.upkeep.publishFacts();
+      member.reconcilers.publishFacts();
     },
   },
 ];

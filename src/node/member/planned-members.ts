@@ -33,7 +33,7 @@ export function plannedMembers(
       alive: peer === self || (states.get(peer)?.state === "alive" && !isCondemned(member, peer)),
       admitted: certificate.decision,
       leaving: leaving(peer),
-      seats: mayVote(peer) ? quorumSpecOf(labels[peer]?.seats) : "away",
+      rolePreference: mayVote(peer) ? quorumSpecOf(labels[peer]?.seats) : "away",
       ...(!mayVote(peer) &&
         !tooOld.has(peer) &&
         labels[peer]?.seats !== "away" && { isBarredFromVoting: true }),

@@ -17,7 +17,7 @@ export interface QuorumViewDeps {
   /** Whether the own etcd can be asked. */
   readonly isVoter: () => boolean;
   /** Linearizable look at the lease by the own etcd; throws without a majority. */
-  readonly look: (signal: AbortSignal) => Promise<{ holder: PeerId | null; epoch: number | null }>;
+  readonly readLease: (signal: AbortSignal) => Promise<{ holder: PeerId | null; epoch: number | null }>;
   readonly ask: (peer: PeerId, signal: AbortSignal) => Promise<Json>;
   readonly isReachable: (peer: PeerId) => boolean;
   /** Without others that carry requests. */
@@ -27,13 +27,13 @@ export interface QuorumViewDeps {
   readonly now: () => number;
 }
 
-const lookMs = 1_500;
+const pollTimeoutMs = 1_500;
 /** A voter answers from memory; if it takes longer, all are asked. */
 const confirmMs = 250;
 /** For what no event tells of: an etcd that hangs, or cannot reach the others while their nodes are connected. */
-export const lookEveryMs = 5_000;
+export const pollIntervalMs = 5_000;
 /** An etcd that starts is silent for a moment. */
-const silentAfterLooks = 3;
+const silentAfterPolls = 3;
 const nothing: QuorumReport = { holder: null, epoch: null, ok: false };
 
 /** Keeps an up-to-date answer to "can anything be decided, and by whom": answers at once, never waits. */
@@ -41,10 +41,10 @@ export class QuorumView {
   readonly #deps: QuorumViewDeps;
   #report: QuorumReport = nothing;
   /** Looks in a row that the own etcd did not answer while another voter's did. */
-  #silentLooks = 0;
+  #silentPolls = 0;
   #lostSince: number | null = null;
   #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> | null = null;
+  #polling: Promise<void> | null = null;
   #again = false;
   #turn = 0;
   #stop = new AbortController();
@@ -55,7 +55,7 @@ export class QuorumView {
 
   start(): void {
     this.#stop = new AbortController();
-    this.#timer = setInterval(() => this.#begin(true), lookEveryMs);
+    this.#timer = setInterval(() => this.#begin(true), pollIntervalMs);
     this.#timer.unref();
     this.refresh();
   }
@@ -63,7 +63,7 @@ export class QuorumView {
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     this.#stop.abort();
-    await this.#looking;
+    await this.#polling;
   }
 
   /** The latest report; without a majority of reachable voters it is lost, whatever was last heard. */
@@ -85,7 +85,7 @@ export class QuorumView {
 
   /** The own etcd does not answer though there is a majority: this voter counts as one that is away. */
   get ownSilent(): boolean {
-    return this.#silentLooks >= silentAfterLooks;
+    return this.#silentPolls >= silentAfterPolls;
   }
 
   /** What this node answers to others that ask: only what its own etcd says. */
@@ -102,29 +102,30 @@ export class QuorumView {
   decidedBy({ by, epoch }: Pick<JournalRecord, "by" | "epoch">): void {
     const known = this.#report;
     // A look that is under way may be about to fail, for a stall that has ended.
-    const isSure = known.ok && this.#looking === null && this.#silentLooks === 0;
+    const isSure = known.ok && this.#polling === null && this.#silentPolls === 0;
     if (!isSure || known.holder !== by || known.epoch !== epoch) this.refresh();
   }
 
   #begin(isRoutine: boolean): void {
-    this.#again = this.#looking !== null;
-    this.#looking ??= this.#look(isRoutine)
+    this.#again = this.#polling !== null;
+    this.#polling ??= this.#poll(isRoutine)
       // A fault of a listener, or of what it was asked of: the next look may do better.
       .catch(() => undefined)
       .finally(() => {
-        this.#looking = null;
+        this.#polling = null;
         if (this.#again && !this.#stop.signal.aborted) this.refresh();
       });
   }
 
-  async #look(isRoutine: boolean): Promise<void> {
-    const within = (): AbortSignal => AbortSignal.any([this.#stop.signal, AbortSignal.timeout(lookMs)]);
+  async #poll(isRoutine: boolean): Promise<void> {
+    const within = (): AbortSignal =>
+      AbortSignal.any([this.#stop.signal, AbortSignal.timeout(pollTimeoutMs)]);
     if (isRoutine && (await this.#isConfirmed())) return;
-    const own = await this.#lookHere(within);
+    const own = await this.#readOwnEtcd(within);
     const next = own ?? (await this.#askVoters(within));
     // A learner has no answer of its own yet, and is no voter.
     const counts = this.#deps.isVoter() && this.#deps.voters().includes(this.#deps.self);
-    this.#silentLooks = own === null && next.ok && counts ? this.#silentLooks + 1 : 0;
+    this.#silentPolls = own === null && next.ok && counts ? this.#silentPolls + 1 : 0;
     const before = this.#report;
     this.#report = next;
     this.report();
@@ -136,21 +137,21 @@ export class QuorumView {
   /** While all is well a member without a vote asks the voters in turn, and all of them only when one disagrees. */
   async #isConfirmed(): Promise<boolean> {
     const { isVoter, voters, isLinked, isReachable } = this.#deps;
-    if (isVoter() || !this.#report.ok || this.#silentLooks > 0) return false;
+    if (isVoter() || !this.#report.ok || this.#silentPolls > 0) return false;
     const near = voters().filter((peer) => isLinked(peer) && isReachable(peer));
     this.#turn += 1;
     const voter = near[this.#turn % near.length];
     if (voter === undefined || near.length === 1) return false;
     const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(confirmMs)]);
-    const told = await this.#latestOf([voter], signal);
-    return told?.epoch === this.#report.epoch;
+    const report = await this.#latestOf([voter], signal);
+    return report?.epoch === this.#report.epoch;
   }
 
   /** What the own etcd says; null when it cannot tell: no voter, still a learner, or cut off. */
-  async #lookHere(within: () => AbortSignal): Promise<QuorumReport | null> {
+  async #readOwnEtcd(within: () => AbortSignal): Promise<QuorumReport | null> {
     if (!this.#deps.isVoter()) return null;
     try {
-      return { ...(await this.#deps.look(within())), ok: true };
+      return { ...(await this.#deps.readLease(within())), ok: true };
     } catch {
       return null;
     }
@@ -160,9 +161,9 @@ export class QuorumView {
   async #askVoters(within: () => AbortSignal): Promise<QuorumReport> {
     const voters = this.#deps.voters().filter((peer) => this.#deps.isReachable(peer));
     const near = voters.filter((peer) => this.#deps.isLinked(peer));
-    const told = near.length === 0 ? undefined : await this.#latestOf(near, within());
+    const report = near.length === 0 ? undefined : await this.#latestOf(near, within());
     const far = voters.filter((peer) => !near.includes(peer));
-    if (told !== undefined || far.length === 0) return told ?? { ...this.#report, ok: false };
+    if (report !== undefined || far.length === 0) return report ?? { ...this.#report, ok: false };
     return (await this.#latestOf(far, within())) ?? { ...this.#report, ok: false };
   }
 

@@ -3,11 +3,11 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "./member-context.ts";
 
 /** Something that is to be so on a member, whatever happens meanwhile. */
-export interface UpkeepTask {
+export interface Reconciler {
   /** Changes after which it is looked at; it is at the start, too, and every ten seconds. */
-  readonly follows: readonly ("journal" | "document")[];
+  readonly triggers: readonly ("journal" | "document")[];
   /** What the log says while it fails. It is tried again at the next look. */
-  readonly trouble: string;
+  readonly failureMessage: string;
   /** How the log says it; default `warn`. */
   readonly level?: "debug";
   /** Brings it about; does nothing where it is so. */
@@ -15,37 +15,37 @@ export interface UpkeepTask {
 }
 
 /** What one part of the daemon sees to on a member. */
-export type Upkeep = (member: MemberContext) => readonly UpkeepTask[];
+export type ReconcilerFactory = (member: MemberContext) => readonly Reconciler[];
 
 /** Runs a task once at a time; asked for meanwhile, once more afterwards. */
-export class TaskRunner {
-  readonly task: UpkeepTask;
+export class ReconcilerRunner {
+  readonly reconciler: Reconciler;
   readonly #log: Logger;
   #running = false;
   #again = false;
 
-  constructor(task: UpkeepTask, log: Logger) {
-    this.task = task;
+  constructor(reconciler: Reconciler, log: Logger) {
+    this.reconciler = reconciler;
     this.#log = log;
   }
 
-  look(signal: AbortSignal): void {
+  trigger(signal: AbortSignal): void {
     if (this.#running) {
       this.#again = true;
       return;
     }
     this.#running = true;
-    this.task
+    this.reconciler
       .run(signal)
       .catch((error: unknown) => {
-        const { level = "warn", trouble } = this.task;
-        if (!signal.aborted) this.#log[level]({ error: messageOf(error) }, trouble);
+        const { level = "warn", failureMessage } = this.reconciler;
+        if (!signal.aborted) this.#log[level]({ error: messageOf(error) }, failureMessage);
       })
       .finally(() => {
         this.#running = false;
         const again = this.#again && !signal.aborted;
         this.#again = false;
-        if (again) this.look(signal);
+        if (again) this.trigger(signal);
       });
   }
 }

@@ -26,7 +26,7 @@ export function isCondemned(runtime: KnowsMembers, peer: PeerId): boolean {
 }
 
 /** OSDs that are to go, by uuid; none of a member that has returned. */
-export function wantedRemovals(runtime: KnowsMembers): Readonly<Record<string, OsdRemoval>> {
+export function requestedRemovals(runtime: KnowsMembers): Readonly<Record<string, OsdRemoval>> {
   const { removals } = runtime.document.view();
   const returned = returnedMembers(runtime);
   if (returned.length === 0) return removals;
@@ -36,7 +36,7 @@ export function wantedRemovals(runtime: KnowsMembers): Readonly<Record<string, O
 }
 
 /** A member is to stay, with its disks; what has moved stays where it is, and what has left its disks comes back. */
-export function callOffRemoval(runtime: KnowsMembers & WritesDocument, peer: PeerId): void {
+export function cancelMemberRemoval(runtime: KnowsMembers & WritesDocument, peer: PeerId): void {
   const { document } = runtime;
   const { removals } = document.view();
   for (const { uuid } of osdsOf(runtime, peer)) {

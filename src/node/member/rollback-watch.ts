@@ -1,13 +1,13 @@
 import { newestMapEpochs } from "../../ceph/daemons/osd-epochs.ts";
 import type { RollbackFacts } from "../../state/document/cluster-document.ts";
 import type { MemberContext } from "./member-context.ts";
-import type { UpkeepTask } from "./reconciler.ts";
+import type { Reconciler } from "./reconciler.ts";
 
 const callTimeoutMs = 8_000;
 
 type Member = Pick<
   MemberContext,
-  "self" | "document" | "journal" | "cephView" | "voter" | "voters" | "upkeep" | "deps"
+  "self" | "document" | "journal" | "cephView" | "voter" | "voters" | "reconcilers" | "deps"
 >;
 
 /**
@@ -19,9 +19,9 @@ export class RollbackWatch {
   readonly #member: Member;
   #evidence: RollbackFacts | null = null;
 
-  readonly task: UpkeepTask = {
-    follows: [],
-    trouble: "could not check whether the monitors were rolled back",
+  readonly task: Reconciler = {
+    triggers: [],
+    failureMessage: "could not check whether the monitors were rolled back",
     level: "debug",
     run: (signal) => this.#check(signal),
   };
@@ -53,7 +53,7 @@ export class RollbackWatch {
   #update(change: RollbackFacts): void {
     const before = JSON.stringify(this.facts);
     this.#evidence = { ...this.#evidence, ...change };
-    if (JSON.stringify(this.facts) !== before) this.#member.upkeep.publishFacts();
+    if (JSON.stringify(this.facts) !== before) this.#member.reconcilers.publishFacts();
   }
 
   async #newerMaps(knownEpoch: number, signal: AbortSignal): Promise<RollbackFacts["osdMaps"]> {

@@ -3,10 +3,10 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { RpcHandler } from "../../mesh/host/rpc.ts";
 import { verifyCertificate } from "../../mesh/identity/certificate.ts";
 import { checkOrder, type GivenOrder } from "../../state/journal/order-check.ts";
-import { votersToBe } from "./cluster-facts.ts";
-import { relayedFor, takeElectorate } from "./electorate.ts";
-import { requireSay, takeJudgement } from "./expulsions.ts";
-import { allowedFormat, takeFormatInUse } from "./format-switch.ts";
+import { votersAndLearners } from "./cluster-facts.ts";
+import { handleElectorate, relayedFor } from "./electorate.ts";
+import { handleExpulsion, requireNotExpelled } from "./expulsions.ts";
+import { allowedFormat, handleFormatInUse } from "./format-switch.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { CallsMembers } from "./member-roles.ts";
 import {
@@ -16,21 +16,21 @@ import {
   forwardBody,
   methods,
   numberedEntry,
-  orderBody,
   releaseDelivery,
+  taskBody,
 } from "./member-rpc.ts";
 import { ownMonitorReport } from "./monitor-report.ts";
 import { type MemberMethod, rpcRules } from "./rpc-rules.ts";
-import { survivorAsk } from "./survivor.ts";
+import { survivorRequest } from "./survivor.ts";
 
 /** What this member answers to its fellow members: every body is parsed here, where it arrives. */
 export function serveMembers(runtime: MemberContext): void {
   const { mesh, deps } = runtime;
   const { membership } = deps;
-  const decides = (peer: PeerId): boolean => votersToBe(runtime.journal.entries()).includes(peer);
+  const decides = (peer: PeerId): boolean => votersAndLearners(runtime.journal.entries()).includes(peer);
   const serve = (method: MemberMethod, handler: RpcHandler): void =>
     mesh.handle(method, async (from, body, signal) => {
-      if (rpcRules[method] === "trusted") requireSay(runtime, from);
+      if (rpcRules[method] === "trusted") requireNotExpelled(runtime, from);
       return handler(from, body, signal);
     });
 
@@ -39,14 +39,14 @@ export function serveMembers(runtime: MemberContext): void {
   serve(methods.confirm, async (_from, body) => runtime.voter.confirm(numberedEntry.parse(body)));
   serve(methods.quorum, () => runtime.quorum.answer());
   serve(methods.obey, async (from, body, signal) => {
-    const order = orderBody.parse(body);
-    await requireDecided(runtime, from, order, signal);
-    return runtime.agent.obey(order);
+    const task = taskBody.parse(body);
+    await requireDecided(runtime, from, task, signal);
+    return runtime.agent.obey(task);
   });
   serve(methods.cancel, async (from, body, signal) => {
-    const order = cancelBody.parse(body);
-    await requireDecided(runtime, from, order, signal);
-    return runtime.agent.cancel(order);
+    const task = cancelBody.parse(body);
+    await requireDecided(runtime, from, task, signal);
+    return runtime.agent.cancel(task);
   });
   serve(methods.cephAccess, async (from, _body, signal) => {
     // The gater lets members in only; a key still goes to none that the journal does not name.
@@ -76,7 +76,7 @@ export function serveMembers(runtime: MemberContext): void {
     certificate: { ...(await runtime.voter.certify(from, signal)) },
   }));
   serve(methods.survivor, async (_from, body) => {
-    const { lost, generation } = survivorAsk.parse(body);
+    const { lost, generation } = survivorRequest.parse(body);
     const known = runtime.journal.head()?.generation ?? 0;
     const agrees = runtime.isGone(lost) && !runtime.quorum.report().ok && known <= generation;
     return { agrees };
@@ -95,16 +95,16 @@ export function serveMembers(runtime: MemberContext): void {
     return relayedFor.run(from, () => deps.inject(request));
   });
   serve(methods.electorate, async (from, body) => {
-    await takeElectorate(runtime, from, body);
+    await handleElectorate(runtime, from, body);
     return null;
   });
   serve(methods.allowedFormat, async () => allowedFormat(runtime));
   serve(methods.formatInUse, async (from, body) => {
-    await takeFormatInUse(runtime, from, body);
+    await handleFormatInUse(runtime, from, body);
     return null;
   });
   serve(methods.judge, async (from, body) => {
-    await takeJudgement(runtime, from, body);
+    await handleExpulsion(runtime, from, body);
     return null;
   });
 }
@@ -121,18 +121,18 @@ async function requireDecided(
     deps,
   }: CallsMembers & Pick<MemberContext, "deps" | "journal" | "journalSync">,
   from: PeerId,
-  order: GivenOrder,
+  task: GivenOrder,
   signal: AbortSignal,
 ): Promise<void> {
   // Who gives it has its record: the order may be faster than the news.
-  await journalSync.reach(from, order.number, signal);
-  const [record] = journal.records(order.number.revision - 1, 1);
+  await journalSync.reach(from, task.number, signal);
+  const [record] = journal.records(task.number.revision - 1, 1);
   try {
-    checkOrder(order, { self, from, entry: journal.entry(order.entry), record });
+    checkOrder(task, { self, from, entry: journal.entry(task.entry), record });
   } catch (error) {
     if (isMicrocephError(error, "USAGE")) {
       deps.log.warn(
-        { from, entry: order.entry },
+        { from, entry: task.entry },
         "refused a task from another member, because the cluster has recorded no decision for that task",
       );
     }

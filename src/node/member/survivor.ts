@@ -7,7 +7,7 @@ import { Poller } from "../poller.ts";
 import { isAgreed, lostPartner, type OwnEtcd } from "./survivor-plan.ts";
 
 /** Asked of each member by the one that is left of two voters. */
-export const survivorAsk = z.object({
+export const survivorRequest = z.object({
   lost: z.custom<PeerId>(isPeerId, "not a PeerId"),
   /** Of the newest decision that it knows. */
   generation: z.int().min(0),
@@ -26,7 +26,7 @@ export interface SurvivorDeps {
   readonly generation: () => number;
   readonly ask: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   /** Go on alone under this generation, if `isStill` holds once nobody reaches the own etcd any more. */
-  readonly goOn: (spec: {
+  readonly continueAlone: (spec: {
     readonly generation: number;
     readonly lost: PeerId;
     /** Members that agree, this one included. */
@@ -38,7 +38,7 @@ export interface SurvivorDeps {
   readonly log: Logger;
 }
 
-const askMs = 3_000;
+const requestTimeoutMs = 3_000;
 /**
  * Milliseconds for which the other voter must have been gone: a daemon that restarts is back before, and what a former
  * holder of the lease had begun has ended.
@@ -61,7 +61,7 @@ export class Survivor extends Poller {
   }
 
   protected poll(signal: AbortSignal): Promise<void> {
-    return this.#look(signal).catch((error) =>
+    return this.#check(signal).catch((error) =>
       this.#deps.log.warn(
         { error: messageOf(error) },
         "the other voter is lost, and this node has not yet been able to take over as the only voter",
@@ -69,7 +69,7 @@ export class Survivor extends Poller {
     );
   }
 
-  async #look(stopped: AbortSignal): Promise<void> {
+  async #check(stopped: AbortSignal): Promise<void> {
     const { self, isGone, members, now, log } = this.#deps;
     // One that is a learner, or starts, does not answer.
     const etcd = await this.#deps.etcd().catch(() => null);
@@ -92,21 +92,21 @@ export class Survivor extends Poller {
     );
     const isStill = (then: OwnEtcd): boolean =>
       lostPartner(self, then, this.#ledTerm) === lost && !then.leads;
-    await this.#deps.goOn({ generation: this.#deps.generation() + 1, lost, agreed, isStill });
+    await this.#deps.continueAlone({ generation: this.#deps.generation() + 1, lost, agreed, isStill });
     this.#gone = null;
   }
 
   async #agreeing(members: readonly PeerId[], lost: PeerId, stopped: AbortSignal): Promise<Set<PeerId>> {
     const { self, ask, generation } = this.#deps;
     const others = members.filter((peer) => peer !== self && peer !== lost);
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(askMs)]);
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(requestTimeoutMs)]);
     // One of an earlier version does not know the question, and does not count.
-    const said = await Promise.allSettled(
+    const replies = await Promise.allSettled(
       others.map(async (peer) => {
         const reply = survivorReply.parse(await ask(peer, { lost, generation: generation() }, signal));
         return reply.agrees ? [peer] : [];
       }),
     );
-    return new Set(said.flatMap((one) => (one.status === "fulfilled" ? one.value : [])));
+    return new Set(replies.flatMap((one) => (one.status === "fulfilled" ? one.value : [])));
   }
 }

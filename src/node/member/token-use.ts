@@ -39,9 +39,9 @@ const admissionBody = z.object({ peer: z.custom<PeerId>(isPeerId), token: z.stri
 /** In the order in which they were reserved. */
 export function tokenAdmissions(entries: readonly Entry[]): TokenAdmission[] {
   return entries.flatMap(({ kind, body, state }): TokenAdmission[] => {
-    const said = kind === admitKind ? admissionBody.safeParse(body).data : undefined;
-    if (said === undefined) return [];
-    return [{ peer: said.peer, token: said.token ?? null, abandoned: state === "abandoned" }];
+    const parsed = kind === admitKind ? admissionBody.safeParse(body).data : undefined;
+    if (parsed === undefined) return [];
+    return [{ peer: parsed.peer, token: parsed.token ?? null, abandoned: state === "abandoned" }];
   });
 }
 
@@ -56,16 +56,16 @@ export function honourToken(
   now: number,
 ): boolean | "closed" {
   const id = "secret" in shown ? tokenIdOf(shown.secret) : shown.id;
-  const words = cluster.document.view().tokens[id] ?? [];
-  const [token] = words;
+  const versions = cluster.document.view().tokens[id] ?? [];
+  const [token] = versions;
   if (token === undefined || !isRight(token, shown, cluster, peer)) return false;
-  const holder = tokenHolder(id, usersOf(words), tokenAdmissions(cluster.journal.entries()));
-  if (holder !== null) return holder === peer;
+  const boundPeer = tokenHolder(id, usersOf(versions), tokenAdmissions(cluster.journal.entries()));
+  if (boundPeer !== null) return boundPeer === peer;
   if (token.used === null ? !isCurrent(token, now) : token.used.peer !== peer) return false;
   if (cluster.document.view().admission.mode === "closed") return "closed";
   if (token.used !== null) return true;
-  const { at: _at, by: _by, ...kept } = token;
-  cluster.document.setToken(id, { ...kept, used: { peer, at: new Date(now).toISOString() } });
+  const { at: _at, by: _by, ...unchanged } = token;
+  cluster.document.setToken(id, { ...unchanged, used: { peer, at: new Date(now).toISOString() } });
   for (const [other] of openTokens(cluster.document, token.name, now)) cluster.document.setToken(other, null);
   cluster.document.setLabels(peer, { name: token.name });
   cluster.wake("token");
@@ -117,16 +117,16 @@ export function tokenVerdicts(
 ): Map<PeerId, TokenVerdict> {
   const verdicts = new Map<PeerId, TokenVerdict>();
   const admissions = tokenAdmissions(entries);
-  for (const [token, words] of Object.entries(document.view().tokens)) {
-    const uses = words.flatMap(({ used }) => (used === null ? [] : [used]));
-    const holder = tokenHolder(token, usersOf(words), admissions) ?? uses[0]?.peer;
-    const use = uses.find(({ peer }) => peer === holder);
+  for (const [token, versions] of Object.entries(document.view().tokens)) {
+    const uses = versions.flatMap(({ used }) => (used === null ? [] : [used]));
+    const boundPeer = tokenHolder(token, usersOf(versions), admissions) ?? uses[0]?.peer;
+    const use = uses.find(({ peer }) => peer === boundPeer);
     if (use === undefined || now - Date.parse(use.at) >= approvalMs) continue;
     verdicts.set(use.peer, { verdict: "approve", at: Date.parse(use.at), token });
   }
   return verdicts;
 }
 
-function usersOf(words: readonly JoinToken[]): PeerId[] {
-  return words.flatMap(({ used }) => (used === null ? [] : [used.peer]));
+function usersOf(versions: readonly JoinToken[]): PeerId[] {
+  return versions.flatMap(({ used }) => (used === null ? [] : [used.peer]));
 }

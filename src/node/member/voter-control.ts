@@ -33,16 +33,16 @@ import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from ".
 import { ClusterKeys } from "./cluster-keys.ts";
 import { isAlive } from "./cluster-report.ts";
 import { electorateKind, votersNamed, votersSetting } from "./electorate.ts";
-import { expelKind, expelledBy, judgementExecutor, spareKind, standDownPlanner } from "./expulsions.ts";
+import { expelKind, expelledBy, recordOnlyExecutor, resignationPlanner, spareKind } from "./expulsions.ts";
 import { formatExecutor, formatPlanner } from "./format-switch.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "./genesis.ts";
 import { keyReplacementExecutor, keyReplacementPlanner } from "./key-replacement.ts";
-import { holderContext } from "./leader-context.ts";
+import { leaderContext } from "./leader-context.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 import { plannedMembers } from "./planned-members.ts";
 import { recoveryPlanner } from "./recovery.ts";
-import { wantedRemovals } from "./returned-members.ts";
+import { requestedRemovals } from "./returned-members.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 
 export interface VoterControlDeps {
@@ -50,7 +50,7 @@ export interface VoterControlDeps {
   readonly lease: LeaseKeeper;
   readonly client: EtcdClient;
   /** Opens the etcd sockets for all voters and learners. */
-  readonly followVoters: () => Promise<void>;
+  readonly updateVoterSockets: () => Promise<void>;
   /** Called once the cluster's key has been read, so that decisions can be signed. */
   readonly onKey: () => void;
   /** Checks and repairs this voter's etcd. Returns false if damage remains or cannot be ruled out. */
@@ -90,7 +90,7 @@ export class VoterControl {
     const isAway = (peer: PeerId): boolean => runtime.isGone(peer);
     // A Ceph command cannot be fenced, so it must end well before another voter can acquire the lease.
     const callMs = (): number => Math.min(longestCallMs, Math.max(shortestCallMs, lease.remaining() / 2));
-    const holder = holderContext(runtime, {
+    const leader = leaderContext(runtime, {
       etcd: async () => (await client.memberList()).flatMap((member) => handleOf(member) ?? []),
       voters: async () => votersAmong(await client.memberList(), journal.members()),
       key: () => this.keys.key(),
@@ -112,7 +112,7 @@ export class VoterControl {
         if (!access) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
         return access;
       },
-      order: (peer, order, signal) => this.#order(peer, order, signal),
+      order: (peer, task, signal) => this.#sendTask(peer, task, signal),
       handed: async (entry) => {
         if (!current(entry).handed) await decider.handed(entry);
       },
@@ -151,7 +151,7 @@ export class VoterControl {
         await deps.cephNode.configure(access);
         deps.cephNode.commands?.reconnect();
       },
-      removals: () => wantedRemovals(runtime),
+      removals: () => requestedRemovals(runtime),
       services: () => runtime.document.view().services,
       isGone: (peer) =>
         isGoneForGood(peer, {
@@ -163,7 +163,7 @@ export class VoterControl {
       isConnected: (peer) => peer === runtime.self || mesh.connectionCount(peer) > 0,
       callMs,
     };
-    const features = deps.decisions.map((decisions) => decisions(runtime, holder));
+    const features = deps.decisions.map((decisions) => decisions(runtime, leader));
     const registered = features.flatMap(({ executors = [] }) => executors);
     const controller: Controller = new Controller(
       {
@@ -192,17 +192,17 @@ export class VoterControl {
           lostVotes: () => this.#planLostVotes(),
           keyReplacement: keyReplacementPlanner(runtime),
           format: formatPlanner(runtime, (reasons) => this.#explain("format", reasons)),
-          standDown: standDownPlanner(runtime, () => lease.resign()),
+          standDown: resignationPlanner(runtime, () => lease.resign()),
           ...Object.fromEntries(features.flatMap(({ planners }) => Object.entries(planners))),
-          ...cephPlanners({ daemonLimit }, holder),
+          ...cephPlanners({ daemonLimit }, leader),
         },
         executors: {
           ...cephExecutors(executorDeps, registered),
-          [recoveredKind]: judgementExecutor,
-          [kinds.takeOver]: judgementExecutor,
-          [expelKind]: judgementExecutor,
-          [spareKind]: judgementExecutor,
-          [electorateKind]: judgementExecutor,
+          [recoveredKind]: recordOnlyExecutor,
+          [kinds.takeOver]: recordOnlyExecutor,
+          [expelKind]: recordOnlyExecutor,
+          [spareKind]: recordOnlyExecutor,
+          [electorateKind]: recordOnlyExecutor,
           [formatKind]: formatExecutor(runtime),
           [replaceKeyKind]: keyReplacementExecutor(
             (entry) => this.keys.successorBy(entry),
@@ -255,10 +255,10 @@ export class VoterControl {
     this.#runtime.deps.log.info({ subject, reasons }, "planned");
   }
 
-  async #order(peer: PeerId, order: Order, signal: AbortSignal): Promise<Json> {
+  async #sendTask(peer: PeerId, task: Order, signal: AbortSignal): Promise<Json> {
     const { mesh, agent, self } = this.#runtime;
-    if (peer === self) return agent.obey(order);
-    const body = { ...order, number: { ...order.number } } as unknown as Json;
+    if (peer === self) return agent.obey(task);
+    const body = { ...task, number: { ...task.number } } as unknown as Json;
     return mesh.request(peer, methods.obey, body, { deadlineMs: taskTimeoutMs, signal });
   }
 
@@ -296,7 +296,7 @@ export class VoterControl {
 
   async #addLearner(name: Handle): Promise<{ handle: Handle; peer: PeerId }[]> {
     const members = await addLearner(this.#deps.client, name, { deadlineMs: voterTimeoutMs });
-    await this.#deps.followVoters();
+    await this.#deps.updateVoterSockets();
     return membersAmong(members, this.#runtime.journal.members());
   }
 }

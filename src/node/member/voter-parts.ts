@@ -15,12 +15,12 @@ import { headKey } from "../../state/journal/keys.ts";
 import { restoreEtcd } from "../../state/journal/restore-etcd.ts";
 import { sealDomain } from "../../state/journal/seals.ts";
 import { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
-import { votersToBe } from "./cluster-facts.ts";
+import { votersAndLearners } from "./cluster-facts.ts";
 import { EtcdAudit } from "./etcd-audit.ts";
-import { partFromOthers } from "./force-new-cluster.ts";
+import { forceNewCluster } from "./force-new-cluster.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
-import { hasLivingFellow } from "./other-voter.ts";
+import { hasOtherLiveVoter } from "./other-voter.ts";
 import { recoveryRequestOf } from "./recovery.ts";
 import type { OwnEtcd } from "./survivor-plan.ts";
 import { VoterControl, votersAmong } from "./voter-control.ts";
@@ -101,7 +101,7 @@ export async function openParts(
   );
   // etcd may go on for long in the room that it has reserved, but a holder decides from its copy.
   const onFull = (): void => {
-    if (hasLivingFellow(runtime)) lease.resign();
+    if (hasOtherLiveVoter(runtime)) lease.resign();
   };
   const feed = new JournalFeed({ etcd: client, copy: runtime.journal, onFull, log });
   const decider = new Decider<ClusterKey>(
@@ -121,14 +121,14 @@ export async function openParts(
     },
   );
   /** Offer a socket for every other member that votes, or is being given a vote. */
-  const followVoters = (): Promise<void> => sockets.setVoters(otherVoters(runtime));
+  const updateVoterSockets = (): Promise<void> => sockets.setVoters(otherVoters(runtime));
   const onKey = hooks.wake;
   const isIntact = (): Promise<boolean> => audit.checkAll();
   const control: VoterControl = new VoterControl(runtime, {
     decider,
     lease,
     client,
-    followVoters,
+    updateVoterSockets,
     onKey,
     isIntact,
   });
@@ -157,7 +157,7 @@ export async function openParts(
     lease.on("shaky", () => controller.leaseLost()),
     lease.on("steady", () => controller.wake()),
     runtime.journal.on("change", () => {
-      followVoters().catch((error) =>
+      updateVoterSockets().catch((error) =>
         log.warn(
           { error: messageOf(error) },
           "could not update the sockets that connect etcd to the other voters",
@@ -192,7 +192,7 @@ async function prepareData(runtime: MemberContext, record: VoterRecord, dir: str
     store.put(recordKey, placed as unknown as Json);
   }
   if (record.alone === true) {
-    await partFromOthers(runtime);
+    await forceNewCluster(runtime);
     const { alone: _done, ...parted } = record;
     store.put(recordKey, parted as unknown as Json);
   }
@@ -212,7 +212,7 @@ async function restoreAfterRollback(
 }
 
 function otherVoters({ journal, self }: KnowsMembers): { readonly peer: PeerId; readonly handle: Handle }[] {
-  const voters = new Set(votersToBe(journal.entries()));
+  const voters = new Set(votersAndLearners(journal.entries()));
   return [...journal.members()]
     .filter(([peer]) => peer !== self && voters.has(peer))
     .map(([peer, member]) => ({ peer, handle: member.handle }));

@@ -14,7 +14,7 @@ import { saveSnapshot } from "../../state/etcd/snapshot.ts";
 import { recordKey as journalKey } from "../../state/journal/keys.ts";
 import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
 import { decodeLease, leaseKey } from "../../state/lease/lease-value.ts";
-import { votesNoMore } from "./cluster-facts.ts";
+import { hasLostVoterRole } from "./cluster-facts.ts";
 import { cephSecret } from "./genesis.ts";
 import { certificateFor } from "./member-certificate.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -34,7 +34,7 @@ export class Voter {
   readonly #runtime: MemberContext;
   #parts: VoterParts | null = null;
   #refused: string | null = null;
-  #teller: NodeJS.Timeout | undefined;
+  #lossTimer: NodeJS.Timeout | undefined;
   #etcd: EtcdProcess | null = null;
   #ending: Promise<void> = Promise.resolve();
   /** The start from local disk and an order to vote may come together: there is one etcd all the same. */
@@ -71,11 +71,11 @@ export class Voter {
   async start(): Promise<void> {
     const { store } = this.#runtime.deps;
     const { founded } = this.#runtime.options;
-    this.#tellLoss();
+    this.#publishLoss();
     await this.#clear();
-    const kept = recordSchema.safeParse(store.get(recordKey));
+    const stored = recordSchema.safeParse(store.get(recordKey));
     if (this.lost !== null) return;
-    if (kept.success) return this.#voteOrGiveUp(kept.data);
+    if (stored.success) return this.#voteOrGiveUp(stored.data);
     if (founded !== null) {
       const record: VoterRecord = {
         mode: "new",
@@ -87,7 +87,7 @@ export class Voter {
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#teller);
+    clearInterval(this.#lossTimer);
     await this.#beginning;
     await this.#ending;
     await this.#stopParts();
@@ -103,9 +103,9 @@ export class Voter {
     await parts.lease.stop();
     await parts.feed.stop();
     await parts.sockets.stop();
-    const said = await last(parts.client).catch(() => false);
+    const result = await last(parts.client).catch(() => false);
     await parts.etcd.stop();
-    return said;
+    return result;
   }
 
   wake(): void {
@@ -120,7 +120,7 @@ export class Voter {
   }
 
   /** Linearizable: who holds the lease. */
-  async look(signal: AbortSignal): Promise<{ holder: PeerId | null; epoch: number | null }> {
+  async readLease(signal: AbortSignal): Promise<{ holder: PeerId | null; epoch: number | null }> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     const [kv] = (await this.#parts.client.range(leaseKey, { signal })).kvs;
     if (kv === undefined) return { holder: null, epoch: null };
@@ -160,7 +160,7 @@ export class Voter {
   /** A new certificate for a member. Throws NO_QUORUM where a removal may not have been heard of, NOT_FOUND. */
   async certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    await this.look(signal);
+    await this.readLease(signal);
     const key = await this.#parts.control.keys.read();
     const { journal, deps } = this.#runtime;
     const member = journal.members().get(peer);
@@ -228,7 +228,7 @@ export class Voter {
           store.delete(lostKey);
         });
         await this.#beginVoting(record);
-        this.#tellLoss();
+        this.#publishLoss();
         return null;
       },
     };
@@ -301,12 +301,12 @@ export class Voter {
   }
 
   /** What the journal has decided about this vote. */
-  followJournal(): void {
+  applyJournal(): void {
     const { journal, self, deps } = this.#runtime;
     // What the journal has said so far is about to be overtaken by what an operator declared here.
     if (recoveryRequestOf(this.#runtime) !== null) return;
     const isVoter = deps.store.get(recordKey) !== undefined || this.lost !== null;
-    if (isVoter && !this.#runtime.voters().includes(self) && votesNoMore(journal.entries(), self)) {
+    if (isVoter && !this.#runtime.voters().includes(self) && hasLostVoterRole(journal.entries(), self)) {
       this.#endVoting("this node's voter role was removed");
     }
   }
@@ -329,7 +329,7 @@ export class Voter {
   /** Set the data aside, remember the loss, and tell of it. */
   async #giveUp(reason: string): Promise<void> {
     const { store, log, now } = this.#runtime.deps;
-    if (votesNoMore(this.#runtime.journal.entries(), this.#runtime.self)) {
+    if (hasLostVoterRole(this.#runtime.journal.entries(), this.#runtime.self)) {
       log.info("this member is no longer a voter");
       store.transaction(() => {
         store.delete(recordKey);
@@ -341,7 +341,7 @@ export class Voter {
     log.error({ reason }, "this voter's etcd cannot continue with its current data");
     store.put(lostKey, reason);
     await this.#etcd?.setDataAside(new Date(now()));
-    this.#tellLoss();
+    this.#publishLoss();
   }
 
   /** Remove what a vote left that was taken away. It holds the cluster's own key, which is the voters' alone. */
@@ -355,13 +355,13 @@ export class Voter {
   }
 
   /** Told again and again while it lasts, as news among members may be lost. */
-  #tellLoss(): void {
-    clearInterval(this.#teller);
+  #publishLoss(): void {
+    clearInterval(this.#lossTimer);
     const lost = this.#parts?.audit.needsReplacement ?? this.lost !== null;
-    this.#runtime.tellVote(lost);
+    this.#runtime.publishVoteLoss(lost);
     if (!lost) return;
-    this.#teller = setInterval(() => this.#runtime.tellVote(true), repeatMs);
-    this.#teller.unref();
+    this.#lossTimer = setInterval(() => this.#runtime.publishVoteLoss(true), repeatMs);
+    this.#lossTimer.unref();
   }
 
   #beginVoting(record: VoterRecord): Promise<void> {
@@ -377,8 +377,8 @@ export class Voter {
       },
       onLost: (reason) => this.#endVoting(reason),
       onAudit: () => {
-        this.#tellLoss();
-        this.#runtime.upkeep.publishFacts();
+        this.#publishLoss();
+        this.#runtime.reconcilers.publishFacts();
       },
       wake: () => this.wake(),
     });
@@ -387,6 +387,6 @@ export class Voter {
     parts.lease.start();
     parts.controller.start();
     parts.audit.start();
-    void parts.audit.look();
+    void parts.audit.pollNow();
   }
 }

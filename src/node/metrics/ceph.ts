@@ -13,7 +13,7 @@ export function cephMetrics({ cephView }: Pick<MemberContext, "cephView">): Metr
     {
       name: "microceph_ceph_looks_total",
       help: "Status requests that this node has sent to Ceph.",
-      read: () => cephView.looks,
+      read: () => cephView.polls,
     },
     {
       name: "microceph_ceph_osds",

@@ -11,7 +11,7 @@ export interface LoopState {
   readonly against: number;
 }
 
-export const loopAtEase: LoopState = { slow: false, against: 0 };
+export const initialLoopState: LoopState = { slow: false, against: 0 };
 
 /** Seconds of p99 from where a window is bad, and up to where it is good: between them nothing changes. */
 const badSeconds = 0.25;

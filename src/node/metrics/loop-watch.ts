@@ -1,5 +1,5 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import { type LoopDelay, type LoopState, loopAtEase, nextLoopState } from "./loop-slow.ts";
+import { initialLoopState, type LoopDelay, type LoopState, nextLoopState } from "./loop-slow.ts";
 
 /** Milliseconds between the timer's turns, of which the histogram tells how late each was. */
 const resolutionMs = 250;
@@ -11,7 +11,7 @@ export class LoopWatch {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMs });
   readonly #onChange: () => void;
   #timer: NodeJS.Timeout | undefined;
-  #state: LoopState = loopAtEase;
+  #state: LoopState = initialLoopState;
   #delay: LoopDelay | null = null;
 
   constructor(onChange: () => void) {

@@ -32,12 +32,12 @@ const titles = { mon: "monitor", mgr: "manager", mds: "metadata server" } as con
 export type NamedDaemon = CountedDaemon | "mon";
 
 /** What a job waits for. */
-export const followedCounted = z.object({
+export const countedWait = z.object({
   service: z.enum(["mon", "mgr", "mds"]),
   peers: z.array(z.custom<PeerId>(isPeerId)),
   isWanted: z.boolean(),
 });
-export type FollowedCounted = Shape<typeof followedCounted>;
+export type CountedWait = Shape<typeof countedWait>;
 
 /**
  * Pins a daemon to the named members, or to this node if none is named. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE if the
@@ -47,7 +47,7 @@ export function configureCounted(
   cluster: KnowsMembers & WritesDocument,
   type: NamedDaemon,
   on: readonly string[],
-): FollowedCounted {
+): CountedWait {
   const members = named(cluster, on);
   const invalid = type === "mds" ? members.find(({ handle }) => !isMdsName(handle)) : undefined;
   if (invalid !== undefined) {
@@ -59,16 +59,16 @@ export function configureCounted(
   if (type === "mon") requireElectable(cluster, members);
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
-  const wanted = new Set([...targets, ...peers]);
+  const desired = new Set([...targets, ...peers]);
   const monitorCount = isTiedToVoter(cluster, type) ? pinnableMonitors(cluster) : Number.POSITIVE_INFINITY;
-  if (wanted.size > monitorCount) {
+  if (desired.size > monitorCount) {
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
-      `monitors would be enabled on ${namesOf(cluster, [...wanted]).join(", ")}, but a cluster of this size runs only ${monitorCount} monitors`,
+      `monitors would be enabled on ${namesOf(cluster, [...desired]).join(", ")}, but a cluster of this size runs only ${monitorCount} monitors`,
       { data: { seats: monitorCount } },
     );
   }
-  put(cluster, type, [...wanted], without(off, peers));
+  put(cluster, type, [...desired], without(off, peers));
   return { service: type, peers, isWanted: true };
 }
 
@@ -80,7 +80,7 @@ export function disableCounted(
   cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps" | "cephView">,
   type: NamedDaemon,
   on: readonly string[],
-): FollowedCounted {
+): CountedWait {
   const members = named(cluster, on);
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
@@ -215,8 +215,8 @@ export function countedReport(cluster: KnowsMembers, type: NamedDaemon): PlacedR
   });
   const names = namesOf(cluster, targets);
   const count = type === "mon" ? quorumSize(stayingMembers(cluster).length) : daemonLimit;
-  const wanted = { ...emptySummary, targets: names, count };
-  return { wanted, nodes, waits_for: null };
+  const desired = { ...emptySummary, targets: names, count };
+  return { wanted: desired, nodes, waits_for: null };
 }
 
 /** The monitors' addresses from the monitor map. A monitor may listen on an address other than its host's first. */
@@ -227,8 +227,8 @@ export function monitorIps(cluster: KnowsCephAccess): string[] {
 }
 
 /** Waits until the request has taken effect on the members that are online. Throws DEADLINE_EXCEEDED. */
-export async function followCounted(
-  { service, peers, isWanted }: FollowedCounted,
+export async function waitForCounted(
+  { service, peers, isWanted }: CountedWait,
   tools: MemberWork,
 ): Promise<PlacedReport> {
   const { cluster, daemon } = tools;

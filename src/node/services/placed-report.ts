@@ -100,7 +100,7 @@ export function virtualIpHolders(cluster: KnowsMembers): PeerId[] {
 }
 
 /** The online members that could take over the virtual IP together with the gateways that follow it. */
-export function fitHolders(cluster: KnowsMembers & KnowsServices): NamedMember[] {
+export function virtualIpCandidates(cluster: KnowsMembers & KnowsServices): NamedMember[] {
   const { nodes } = cluster.document.view();
   return cluster.deps.cephNode.kinds.services
     .filter((kind) => kind.virtualIp !== undefined)

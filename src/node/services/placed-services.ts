@@ -10,7 +10,7 @@ import { resolveNode } from "../resolve-node.ts";
 import { runtimeOf } from "../runtime-of.ts";
 import { namesOf, specOf } from "./placed-report.ts";
 import { serviceEntry } from "./service-entries.ts";
-import type { FollowedService } from "./service-wait.ts";
+import type { ServiceWait } from "./service-wait.ts";
 
 /** The placement fields of a service's desired state after a request. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE. */
 export function placementAfter(
@@ -72,7 +72,7 @@ export function disablePlaced(
   daemon: NodeContext,
   kind: ServiceKind,
   request: Shape<typeof disableServiceRequest>,
-): FollowedService {
+): ServiceWait {
   const service = kind.type;
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, kind);
@@ -117,7 +117,7 @@ export function putSpec<Spec extends PlacementSpec>(
   cluster: WritesDocument & ReadsJournal,
   kind: ServiceKind<Spec>,
   spec: NoInfer<Spec> | null,
-): FollowedService {
+): ServiceWait {
   serviceEntry(kind).put(cluster.document, spec);
   cluster.wake(kind.type);
   // Deployments that were abandoned before this revision say nothing about this request.

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { z } from "zod";
 import type { PlacementRequest } from "../../api/contract/services.ts";
-import type { Panel } from "../../ceph/plan/http-modules.ts";
+import type { HttpModule } from "../../ceph/plan/http-modules.ts";
 import type { Package, ServiceKind } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -16,7 +16,7 @@ import { targetsOf, zoneOf } from "./placed-services.ts";
 /** Something that needs packages on its host besides those that every member has. */
 type Packaged = Pick<ServiceKind, "type" | "packages">;
 
-export const managerModules: Readonly<Record<Panel, Packaged>> = {
+export const managerModules: Readonly<Record<HttpModule, Packaged>> = {
   dashboard: {
     type: "dashboard",
     packages: [{ name: "ceph-mgr-dashboard", files: ["share/ceph/mgr/dashboard/module.py"] }],

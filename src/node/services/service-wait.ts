@@ -37,24 +37,24 @@ function isSettled(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">, k
       (network === undefined || addressIn(cluster.addressesOf(member.id), network) !== null),
   );
   const targets = hosts.filter(([member]) => isTarget(member)).length;
-  const wanted = Math.max(spec.count, targets);
+  const desired = Math.max(spec.count, targets);
   const others = placed.filter(([member]) => !isTarget(member)).length;
   const serving = hosts.filter(([member, one]) => serves(member, one)).length;
-  return serving >= Math.min(wanted, eligible.length) && others <= Math.max(0, wanted - targets);
+  return serving >= Math.min(desired, eligible.length) && others <= Math.max(0, desired - targets);
 }
 
 /** What a job waits for: that a service reaches its desired state, or that the members in `off` no longer run it. */
-export const followedService = z.object({
+export const serviceWait = z.object({
   service: z.string(),
   /** The revision of the newest decision before the request. */
   after: z.number(),
   off: z.array(z.custom<PeerId>(isPeerId)).optional(),
 });
-export type FollowedService = Shape<typeof followedService>;
+export type ServiceWait = Shape<typeof serviceWait>;
 
 /** Waits until the service has its desired state. Throws SERVICE_REFUSED if a host refuses it, DEADLINE_EXCEEDED. */
-export async function followService(
-  { service, after, off }: FollowedService,
+export async function waitForService(
+  { service, after, off }: ServiceWait,
   tools: MemberWork,
 ): Promise<PlacedReport> {
   const { cluster, daemon } = tools;

@@ -2,7 +2,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Browser, Page, Request, Response } from "playwright-core";
 import { checkout } from "../../../scripts/lab/layout.ts";
-import type { PanelReport } from "../../../src/features/cluster/mgr-modules/contract.ts";
+import type { ModuleReport } from "../../../src/features/cluster/mgr-modules/contract.ts";
 import { picture, visit } from "./browser.ts";
 import type { LabCluster } from "./cluster.ts";
 
@@ -18,7 +18,7 @@ export async function configWithDashboard(folder: string): Promise<string> {
 export async function openDashboard(cluster: LabCluster, browser: Browser): Promise<Page> {
   const { urls, password } = JSON.parse(
     await cluster.run("n1", "enable", "dashboard", "--format", "json"),
-  ) as PanelReport;
+  ) as ModuleReport;
   const page = await visit(browser, urls[0] ?? "");
   await page.locator("input[name=username]").fill("admin");
   await page.locator("input[name=password]").fill(password ?? "");

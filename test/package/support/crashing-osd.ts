@@ -20,7 +20,10 @@ async function main(script: string): Promise<void> {
   await writeFile(join(home, "ready"), "");
   await writeFile(join(home, "fsid"), "osd-3\n");
   await symlink("/dev/null", join(home, "block"));
-  const runner = new ProcessRunner({ folder: paths.supervisors, script, start: startInSystemd() }, { log });
+  const runner = new ProcessRunner(
+    { directory: paths.supervisors, script, start: startInSystemd() },
+    { log },
+  );
   await runner.open();
   await runner.ensure("osd.3", { argv: ["sh", "-c", "ulimit -c 0; sleep 2; kill -ABRT $$"] });
   const ceph = {

@@ -94,7 +94,7 @@ export function runtimeOf(parts: RuntimeParts): MemberContext {
       now: () => 0,
       steadyNow: () => performance.now(),
       onDisks: async () => undefined,
-      upkeep: features.flatMap(({ upkeep = [] }) => upkeep),
+      reconcilers: features.flatMap(({ reconcilers = [] }) => reconcilers),
       disks: () => [],
       interfaces: () => [],
     },

@@ -17,7 +17,7 @@ import { type Handle, handle, type PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { addressIn } from "../../../src/node/interface-facts.ts";
 import { Jobs, type JobTools } from "../../../src/node/jobs.ts";
-import { MemberUpkeep } from "../../../src/node/member/member-reconcilers.ts";
+import { MemberReconcilers } from "../../../src/node/member/member-reconcilers.ts";
 import { AgentFence } from "../../../src/state/journal/agent-fence.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { LocalStore } from "../../../src/state/store/local-store.ts";
@@ -191,7 +191,7 @@ export class CrashWorld {
       return [
         {
           ...{ peer, handle: handle(name), zone: null, alive: !this.#off.has(name), admitted: index },
-          ...{ leaving: this.document.labels[peer]?.leaving ?? null, seats: null },
+          ...{ leaving: this.document.labels[peer]?.leaving ?? null, rolePreference: null },
           ...{ lost: false, servicesLost: false, steady: true },
           ...{ address: addresses[0] ?? null, addresses },
         },
@@ -282,9 +282,9 @@ export class CrashWorld {
     runtime: (entries: () => Entry[]) => ReturnType<typeof runtimeOf>,
   ): () => void {
     const member = runtime(() => this.entries());
-    const upkeep = new MemberUpkeep(member);
-    Object.assign(member, { upkeep });
-    process.onDeath(() => upkeep.stop());
+    const reconcilers = new MemberReconcilers(member);
+    Object.assign(member, { reconcilers });
+    process.onDeath(() => reconcilers.stop());
     let seen = "";
     let calls = 0;
     let isRetiring = false;
@@ -296,7 +296,7 @@ export class CrashWorld {
       seen = now;
       if (!removedIn(entries).has(this.peer(name))) {
         try {
-          upkeep.journalChanged();
+          reconcilers.journalChanged();
         } catch (error) {
           // Killed in the middle of it, and its store is closed.
           if (process.alive) throw error;

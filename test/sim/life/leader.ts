@@ -9,7 +9,7 @@ import { feature as failureDomain } from "../../../src/features/storage/failure-
 import { feature as pools } from "../../../src/features/storage/pools/feature.ts";
 import type { PeerId } from "../../../src/ids/ids.ts";
 import { generateClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
-import { holderContext } from "../../../src/node/member/leader-context.ts";
+import { leaderContext } from "../../../src/node/member/leader-context.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
 import { daemonLimit } from "../../../src/node/member/voter-control.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
@@ -39,7 +39,7 @@ export class Leader {
     this.member = member;
     this.#deps = deps;
     const { journal } = deps;
-    const holder = holderContext(member, {
+    const holder = leaderContext(member, {
       etcd: async () => [...journal.voters].flatMap((peer) => journal.members().get(peer)?.handle ?? []),
       voters: async () => [...journal.voters],
       key: () => key,

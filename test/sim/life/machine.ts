@@ -127,5 +127,5 @@ export function simulateDevices(): void {
       waitsForMonitors && !isStarted ? osd : [],
     ),
   );
-  vi.spyOn(control, "letRun").mockImplementation(start);
+  vi.spyOn(control, "resumeOsd").mockImplementation(start);
 }

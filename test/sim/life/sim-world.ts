@@ -18,7 +18,7 @@ import { CephView } from "../../../src/node/ceph-view.ts";
 import type { JobKind } from "../../../src/node/define-job.ts";
 import { kindsOf } from "../../../src/node/feature.ts";
 import { recoveredKind } from "../../../src/node/member/cluster-facts.ts";
-import { takeElectorate } from "../../../src/node/member/electorate.ts";
+import { handleElectorate } from "../../../src/node/member/electorate.ts";
 import { Losses } from "../../../src/node/member/losses.ts";
 import { isMaintained } from "../../../src/node/member/maintained.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
@@ -69,7 +69,7 @@ export class SimWorld implements World {
   readonly #losses = new Losses({ now: () => this.#now, setting: () => undefined });
   readonly #view = new CephView({
     ...{ ceph: () => this.#client, now: () => this.#now, steadyNow: () => this.#now, log },
-    ...{ isLost: () => false, onChange: () => undefined, onLook: () => undefined },
+    ...{ isLost: () => false, onChange: () => undefined, onPoll: () => undefined },
   });
 
   readonly simulator = {
@@ -270,7 +270,7 @@ export class SimWorld implements World {
     await this.#refresh();
     await this.#electLeader()?.plan();
     for (const { name } of this.#ceph.hasQuorum ? this.#running : []) {
-      for (const task of disks.upkeep?.(this.#node(name).cluster as MemberContext) ?? [])
+      for (const task of disks.reconcilers?.(this.#node(name).cluster as MemberContext) ?? [])
         await task.run(signal);
     }
     await this.#refresh();
@@ -392,9 +392,10 @@ export class SimWorld implements World {
       },
       voter: { decide: async ({ kind, body }: { kind: string; body: object }) => journal.record(kind, body) },
       mesh: {
-        request: (_to: PeerId, _method: string, body: never) => takeElectorate(cluster as never, self, body),
+        request: (_to: PeerId, _method: string, body: never) =>
+          handleElectorate(cluster as never, self, body),
       },
-      upkeep: { publishFacts: nothing, settleFacts: () => this.#refresh() },
+      reconcilers: { publishFacts: nothing, settleFacts: () => this.#refresh() },
       get cephChanges() {
         return ceph.epoch;
       },
@@ -415,7 +416,7 @@ export class SimWorld implements World {
         settings: { name: machine.name },
         jobs: { list: () => [] },
       },
-      ...{ disks: { look: nothing }, membership: { lifecycle: { state: "member" } } },
+      ...{ disks: { refresh: nothing }, membership: { lifecycle: { state: "member" } } },
       diskTurns: { run: (_keys: unknown, act: () => unknown) => act() },
       resident: (kind: unknown) =>
         kind === CapacityWatch ? watch : { reconcile: async () => ({ ...memory, daemons: [] }) },

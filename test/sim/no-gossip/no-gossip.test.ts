@@ -136,7 +136,7 @@ describe.each([3, 14])("%i members without gossip", (size) => {
 
   test.each(["a current", "an older"])(`receive the ${topic.events} of %s member once`, async (version) => {
     if (version === "an older") last.handlers.delete(methods.news);
-    last.context.relay.tell("job.changed", {
+    last.context.relay.publish("job.changed", {
       id: "1",
       kind: "disk.add",
       state: "running",

@@ -79,13 +79,13 @@ const runtime = partialMember({
   document: { view: () => ({ labels: {}, nodes: {}, settings: {}, services: {}, removals: {} }) },
   quorum: { refresh: () => undefined, report: () => ({ ok: false }) },
   voters: () => votersOf(copy.entries()),
-  upkeep: { publishFacts: () => undefined },
-  tellVote: () => undefined,
+  reconcilers: { publishFacts: () => undefined },
+  publishVoteLoss: () => undefined,
   wake: () => seat.wake(),
 });
 const seat: Voter = new Voter(runtime);
 Object.assign(runtime, { voter: seat });
-copy.on("change", () => seat.followJournal());
+copy.on("change", () => seat.applyJournal());
 const daemon = { cluster: runtime, settled: async () => undefined, events, settings: { name: "n1" } };
 
 await seat.start();

@@ -158,7 +158,7 @@ class SeatWorld {
   #asMember({ number, zone, alive, lost, steady, leaving }: Node): QuorumMember {
     return {
       ...{ peer: peerOf(number), handle: handleOf(number), zone, alive, admitted: number },
-      ...{ leaving: leaving ? "moving" : null, seats: null, lost, steady },
+      ...{ leaving: leaving ? "moving" : null, rolePreference: null, lost, steady },
     };
   }
 
@@ -167,8 +167,8 @@ class SeatWorld {
     const isOff = ({ peer }: QuorumMember): boolean => this.#off.some((number) => peerOf(number) === peer);
     return members.map((member) => {
       if (member.leaving !== null) return member;
-      if (!this.#guards.yields && isOff(member)) return { ...member, seats: "away" };
-      const isTaken = !this.#guards.givenFirst && member.seats === "away";
+      if (!this.#guards.yields && isOff(member)) return { ...member, rolePreference: "away" };
+      const isTaken = !this.#guards.givenFirst && member.rolePreference === "away";
       return isTaken ? { ...member, leaving: "dead", alive: false } : member;
     });
   }

@@ -9,7 +9,7 @@ import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import type { NameReport } from "../../../src/features/access/lan-name/contract.ts";
 import type { NfsExportRow } from "../../../src/features/access/nfs/contract.ts";
 import type { S3User } from "../../../src/features/access/s3/contract.ts";
-import type { PanelReport } from "../../../src/features/cluster/mgr-modules/contract.ts";
+import type { ModuleReport } from "../../../src/features/cluster/mgr-modules/contract.ts";
 import { features } from "../../../src/features/features.ts";
 import type { RebuildPlan, RecoveryPlan } from "../../../src/features/lifecycle/recovery/contract.ts";
 import type { UpgradePlan } from "../../../src/features/lifecycle/upgrade/contract.ts";
@@ -249,7 +249,7 @@ export class StubOperations implements Partial<Handlers> {
     warnings: [],
     outlook: { moved_bytes: 0, pools: [] },
   };
-  panel: PanelReport = {
+  panel: ModuleReport = {
     ...{ enabled: true, port: 8443, urls: ["https://10.77.0.11:8443/"], user: null, password: null },
   };
   notReplaced: string[] = [];

@@ -2,7 +2,7 @@ import type { Planner } from "../../../src/control/engine/controller.ts";
 import type { PlannerDeps } from "../../../src/control/engine/planner-deps.ts";
 import { features } from "../../../src/features/features.ts";
 import { kindsOf } from "../../../src/node/feature.ts";
-import type { HolderContext } from "../../../src/node/member/member-context.ts";
+import type { LeaderContext } from "../../../src/node/member/member-context.ts";
 import { partialMember } from "../../support/partial-member.ts";
 
 export const registeredKinds = kindsOf(features);
@@ -10,7 +10,7 @@ export const registeredKinds = kindsOf(features);
 /** Without a member: those that need one cannot be run. */
 const decisionsWith = (deps: Partial<PlannerDeps>) =>
   features.flatMap(
-    ({ decisions }) => decisions?.(partialMember({ deps: { cephNode: {} } }), deps as HolderContext) ?? [],
+    ({ decisions }) => decisions?.(partialMember({ deps: { cephNode: {} } }), deps as LeaderContext) ?? [],
   );
 
 const estimate: PlannerDeps["estimate"] = async () => ({

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands, MonMap } from "../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import { monitorAddresses } from "../../../src/ceph/config/monitor-address.ts";
-import { keptKey } from "../../../src/ceph/daemons/keyed-daemon.ts";
+import { storedKey } from "../../../src/ceph/daemons/keyed-daemon.ts";
 import { prepareMon, startMon } from "../../../src/ceph/daemons/mon.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
 import { kinds } from "../../../src/control/decisions.ts";
@@ -223,13 +223,13 @@ describe("the order for the first monitor", () => {
     expect(done).toEqual({ monitor: "n1" });
     // The manager waits for nobody: the monitor was made with its key.
     expect([...fake.units.keys()]).toEqual(["mon.n1", "mgr.n1"]);
-    const managerKey = await keptKey(fake.deps, "mgr", self);
+    const managerKey = await storedKey(fake.deps, "mgr", self);
     expect(keyring).toContain(`[mgr.n1]\n\tkey = ${managerKey}\n\tcaps mon = "profile mgr"`);
     expect(settings.get("global osd_pool_default_crush_rule")).toBe("1");
     settings.set("global osd_pool_default_crush_rule", "7");
     await run(kinds.bootstrap, body, { adminKey: key, monKey: key }, open);
     expect(settings.get("global osd_pool_default_crush_rule")).toBe("7");
-    expect(await keptKey(fake.deps, "mgr", self)).toBe(managerKey);
+    expect(await storedKey(fake.deps, "mgr", self)).toBe(managerKey);
   });
 
   it("has this node's `ceph` try the monitor often while it starts, and no longer", async () => {

@@ -66,7 +66,7 @@ beforeEach(() => {
     onChange: () => {
       changes += 1;
     },
-    onLook: (look) => looks.push(look),
+    onPoll: (poll) => looks.push(poll),
   });
 });
 afterEach(async () => {
@@ -247,7 +247,7 @@ it("wakes who waits for the next look when that has ended, and asks no sooner fo
   view.start();
   await vi.advanceTimersByTimeAsync(0);
   const woken = vi.fn();
-  void view.looked().then(woken);
+  void view.nextPoll().then(woken);
   await vi.advanceTimersByTimeAsync(14_999);
   expect(woken).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1);

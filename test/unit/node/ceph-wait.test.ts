@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from "vitest";
 import type { Json } from "../../../src/ids/json.ts";
-import { patienceMs, untilCephAnswers, untilFirstMonitor } from "../../../src/node/ceph-wait.ts";
+import { cephWaitTimeoutMs, untilCephAnswers, untilFirstMonitor } from "../../../src/node/ceph-wait.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
 import { partialMember } from "../../support/partial-member.ts";
 
@@ -43,7 +43,7 @@ it("a job that has done nothing yet says what helps while Ceph is silent, and en
 });
 
 it("a job that was begun before is completed, however long Ceph stays away", async () => {
-  awayMs = 10 * patienceMs;
+  awayMs = 10 * cephWaitTimeoutMs;
   await untilCephAnswers(clusterWithout(), tools({ done: [] }));
 });
 
@@ -57,6 +57,6 @@ it("a founding says why the first monitor does not start, and ends", async () =>
 });
 
 it("a founding on a slow host is waited for while nothing has failed", async () => {
-  awayMs = 10 * patienceMs;
+  awayMs = 10 * cephWaitTimeoutMs;
   expect(await untilFirstMonitor(clusterWithout(), tools())).toBe("fsid");
 });

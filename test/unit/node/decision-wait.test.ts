@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Daemon } from "../../../src/node/daemon.ts";
-import { DecisionWait, patienceMs } from "../../../src/node/decision-wait.ts";
+import { DecisionWait, quorumWaitTimeoutMs } from "../../../src/node/decision-wait.ts";
 
 it("a job says when nothing can be decided and what helps, and ends when that lasts", async () => {
   let now = 0;
@@ -18,9 +18,9 @@ it("a job says when nothing can be decided and what helps, and ends when that la
   );
   for (const [has, ms] of [
     [true, 0],
-    [false, patienceMs],
+    [false, quorumWaitTimeoutMs],
     [true, 1_000],
-    [false, patienceMs - 1],
+    [false, quorumWaitTimeoutMs - 1],
   ] as const) {
     ok = has;
     wait.report(20, "moving its monitor");

@@ -9,6 +9,6 @@ it("reports a failed scan instead of an empty list of disks", async () => {
     onDevices: () => undefined,
     log: pino({ level: "silent" }),
   });
-  await expect(disks.look()).resolves.toBeUndefined();
+  await expect(disks.refresh()).resolves.toBeUndefined();
   await expect(disks.scan()).rejects.toThrow("the state directory cannot be read");
 });

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { type OsdFacts, osdState } from "../../../src/node/osd-state.ts";
 
 const facts: OsdFacts = {
-  ...{ said: { state: "running" }, host: "n3", alive: true, leaving: false },
+  ...{ reported: { state: "running" }, host: "n3", alive: true, leaving: false },
   seen: { up: true, in: true },
 };
 const stopped = { state: "stopped", reason: "stopped by an operator" };
@@ -12,7 +12,7 @@ it.each<[string, Partial<OsdFacts>, object]>([
   ["serves", {}, { state: "running" }],
   [
     "has something to say",
-    { said: { state: "running", reason: "slow" } },
+    { reported: { state: "running", reason: "slow" } },
     { state: "running", reason: "slow" },
   ],
   ["goes on without our daemon", { alive: false }, { state: "running" }],
@@ -28,11 +28,11 @@ it.each<[string, Partial<OsdFacts>, object]>([
   ],
   ["runs and holds nothing", { seen: { up: true, in: false } }, { state: "out" }],
   ["runs where nobody reaches it", { seen: { up: false, in: true } }, { state: "down" }],
-  ["was stopped", { said: stopped, seen: { up: false, in: true } }, stopped],
-  ["was stopped just now", { said: stopped }, stopped],
-  ["ends again and again", { said: waiting, seen: { up: false, in: true } }, waiting],
-  ["starts", { said: { state: "starting" }, seen: { up: false, in: true } }, { state: "starting" }],
-  ["is being made", { said: { state: "starting" }, seen: undefined }, { state: "starting" }],
+  ["was stopped", { reported: stopped, seen: { up: false, in: true } }, stopped],
+  ["was stopped just now", { reported: stopped }, stopped],
+  ["ends again and again", { reported: waiting, seen: { up: false, in: true } }, waiting],
+  ["starts", { reported: { state: "starting" }, seen: { up: false, in: true } }, { state: "starting" }],
+  ["is being made", { reported: { state: "starting" }, seen: undefined }, { state: "starting" }],
   ["is where Ceph cannot be asked", { seen: null }, { state: "running" }],
   ["is on a lost host while Ceph cannot be asked", { seen: null, alive: false }, { state: "unknown" }],
   ["is being removed", { leaving: true }, { state: "removing" }],
@@ -41,20 +41,24 @@ it.each<[string, Partial<OsdFacts>, object]>([
     { leaving: true, seen: { up: true, in: false } },
     { state: "removing" },
   ],
-  ["was to be removed, and ended", { leaving: true, said: waiting }, waiting],
-  ["is of an earlier version", { said: {}, seen: { up: false, in: true } }, { state: "down" }],
+  ["was to be removed, and ended", { leaving: true, reported: waiting }, waiting],
+  ["is of an earlier version", { reported: {}, seen: { up: false, in: true } }, { state: "down" }],
 ])("an OSD that %s", (_what, change, state) => {
   expect(osdState({ ...facts, ...change })).toMatchObject(state);
 });
 
 it("is never said to run where somebody knows better, whatever else is said", () => {
   const flags = [true, false];
-  const sights = [null, undefined, ...flags.flatMap((up) => flags.map((isIn) => ({ up, in: isIn })))];
+  const discoveredPeers = [
+    null,
+    undefined,
+    ...flags.flatMap((up) => flags.map((isIn) => ({ up, in: isIn }))),
+  ];
   for (const state of ["running", "starting", "waiting", "stopped", undefined]) {
     for (const alive of flags) {
-      for (const seen of sights) {
-        const said = state === undefined ? {} : { state };
-        const shown = osdState({ said, host: "n3", alive, leaving: false, seen }).state;
+      for (const seen of discoveredPeers) {
+        const reported = state === undefined ? {} : { state };
+        const shown = osdState({ reported, host: "n3", alive, leaving: false, seen }).state;
         const ended = alive && state !== undefined && state !== "running";
         const serves = !ended && (seen == null ? alive && state === "running" : seen.up && seen.in);
         if (!serves) expect([state, alive, seen, shown]).not.toEqual([state, alive, seen, "running"]);

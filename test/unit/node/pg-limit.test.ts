@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
 import { checkGatewayCapacity } from "../../../src/features/access/s3/gateway-pools.ts";
-import { fittingGroups, type WantedPools } from "../../../src/node/pg-limit.ts";
+import { fittingGroups, type NewPools } from "../../../src/node/pg-limit.ts";
 
 interface Facts {
   /** Hosts of the OSDs. */
@@ -23,9 +23,9 @@ function ceph({ osds, settings = {}, pgNum = 1, perOsd = 250 }: Facts): CephComm
 }
 
 const three = ["n1", "n2", "n3"];
-const one = (change: Partial<WantedPools> = {}): WantedPools => ({ count: 1, size: undefined, ...change });
+const one = (change: Partial<NewPools> = {}): NewPools => ({ count: 1, size: undefined, ...change });
 
-it.each<[string, Facts, WantedPools, number]>([
+it.each<[string, Facts, NewPools, number]>([
   ["three hosts", { osds: three }, one(), 16],
   ["as many placement groups as are asked for", { osds: three }, one({ pgNum: 8 }), 8],
   ["as many as somebody has set", { osds: three, settings: { osd_pool_default_pg_num: "64" } }, one(), 64],
@@ -35,7 +35,7 @@ it.each<[string, Facts, WantedPools, number]>([
   expect(await fittingGroups(ceph(facts), wanted, {})).toBe(pgNum);
 });
 
-it.each<[string, Facts, WantedPools, string]>([
+it.each<[string, Facts, NewPools, string]>([
   ["more placement groups than have room", { osds: three }, one({ pgNum: 256 }), "needs 768 more"],
 ])("refuses %s", async (_what, facts, wanted, message) => {
   await expect(fittingGroups(ceph(facts), wanted, {})).rejects.toMatchObject({

@@ -1,18 +1,18 @@
 import { expect, it } from "vitest";
-import { open } from "../../../src/node/startup-steps.ts";
+import { runStartupSteps } from "../../../src/node/startup-steps.ts";
 
 async function stepsOf(isFresh: boolean): Promise<string[]> {
   const taken: string[] = [];
   const step = (name: string) => async (): Promise<void> => void taken.push(name);
-  await open({
+  await runStartupSteps({
     isFresh: () => isFresh,
     openApi: step("API"),
-    meetOthers: async () => {
+    startDiscovery: async () => {
       taken.push("others");
       process.nextTick(step("probe leaves"));
     },
-    lookForPrograms: step("programs"),
-    lookAtDisks: step("disks"),
+    readProgramVersions: step("programs"),
+    scanDisks: step("disks"),
     warmUp: { ceph: step("ceph"), document: () => undefined },
   });
   return taken;

@@ -44,7 +44,7 @@ const guard = new DeviceGuard({
   owners: () => diskOwners({ paths }),
   registered: async () => [],
 });
-const runner = new ProcessRunner({ folder: paths.supervisors }, { log });
+const runner = new ProcessRunner({ directory: paths.supervisors }, { log });
 const deps = { paths, log, guard, runner, run: runProgram, keys: () => null };
 const home = paths.dataDir("osd", osd);
 const partsPath = join(home, "parts.json");

@@ -87,9 +87,9 @@ export function parseMatch(text: string): Expression {
         const list = argumentList(depth + 1);
         const [fewest, most] = arities[word];
         if (list.length < fewest || list.length > most) {
-          const wanted = most === fewest ? `${fewest}` : `at least ${fewest}`;
+          const desired = most === fewest ? `${fewest}` : `at least ${fewest}`;
           refuse(
-            `${word}() expects ${wanted} argument${fewest === 1 ? "" : "s"}, got ${list.length}`,
+            `${word}() expects ${desired} argument${fewest === 1 ? "" : "s"}, got ${list.length}`,
             token.at,
           );
         }

@@ -75,7 +75,7 @@ export function planPartitions(
         (a, b) =>
           a.state.taken.length - b.state.taken.length || byName(a.state.carrier.path, b.state.carrier.path),
       );
-    if (best === undefined) throw noRoom(kind, osds.length, spec, bytes);
+    if (best === undefined) throw noSpaceError(kind, osds.length, spec, bytes);
     const number = freeNumber(best.state);
     best.state.taken.push({ start: best.start, bytes, number });
     const { path, action } = best.state.carrier;
@@ -120,7 +120,7 @@ function freeNumber({ taken }: CarrierState): number {
   return number;
 }
 
-function noRoom(kind: AuxKind, osds: number, spec: AuxSource, bytes: number): MicrocephError {
+function noSpaceError(kind: AuxKind, osds: number, spec: AuxSource, bytes: number): MicrocephError {
   const where = spec.carriers.length === 0 ? "no disk" : spec.carriers.map(({ path }) => path).join(", ");
   return new MicrocephError(
     "DISK_FULL",

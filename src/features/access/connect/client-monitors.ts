@@ -16,7 +16,7 @@ import { knownMonitors, type MonitorFacts, wouldStrand } from "./monitor-list.ts
 import { type ClientRecord, clientRecords, entityOf } from "./records.ts";
 import { reachableShares } from "./share-access.ts";
 
-const seatOrder = { preferred: 0, none: 1, away: 2 } as const;
+const preferenceOrder = { preferred: 0, none: 1, away: 2 } as const;
 
 /** From local knowledge: this node's copy of the monitor map, and the members in the order that the planner prefers. */
 export function monitorFacts(
@@ -24,7 +24,11 @@ export function monitorFacts(
 ): MonitorFacts {
   const candidates = plannedMembers(cluster)
     .filter(({ leaving }) => leaving === null)
-    .sort((a, b) => seatOrder[a.seats ?? "none"] - seatOrder[b.seats ?? "none"] || a.admitted - b.admitted)
+    .sort(
+      (a, b) =>
+        preferenceOrder[a.rolePreference ?? "none"] - preferenceOrder[b.rolePreference ?? "none"] ||
+        a.admitted - b.admitted,
+    )
     .flatMap(({ peer }) => cluster.publicAddress(peer) ?? []);
   return { monitors: cluster.deps.cephNode.access?.monitors ?? [], candidates };
 }

@@ -1,4 +1,4 @@
-import { panelPorts, panels } from "../../../ceph/plan/http-modules.ts";
+import { httpModulePorts, httpModules } from "../../../ceph/plan/http-modules.ts";
 import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { type PlacedDaemon, placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
@@ -12,7 +12,7 @@ import type { Backend, Front } from "./daemon-config.ts";
 export function frontOf({ services, entries, virtualIp, addressOf }: ClusterState): Front {
   const isFronted = (service: string): boolean => virtualIp?.services.includes(service) ?? true;
   const servesNfs = isBehindVirtualIp(virtualIp);
-  const managerPorts = isFronted("dashboard") ? panelPorts(services) : {};
+  const managerPorts = isFronted("dashboard") ? httpModulePorts(services) : {};
 
   function backendsOf({ type, handle, body }: PlacedDaemon): Backend[] {
     const address = addressOf(handle);
@@ -26,14 +26,14 @@ export function frontOf({ services, entries, virtualIp, addressOf }: ClusterStat
       return rank === null ? [] : [{ handle, address: bind ?? address, port, tlsPort: null, rank }];
     }
     if (type !== "mgr") return [];
-    return panels.flatMap((panel) => {
-      const port = managerPorts[panel];
+    return httpModules.flatMap((mgrModule) => {
+      const port = managerPorts[mgrModule];
       if (port === undefined) return [];
       return {
         handle,
         address,
-        ...(panel === "prometheus" ? { port, tlsPort: null } : { port: null, tlsPort: port }),
-        panel,
+        ...(mgrModule === "prometheus" ? { port, tlsPort: null } : { port: null, tlsPort: port }),
+        panel: mgrModule,
       };
     });
   }

@@ -9,7 +9,7 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
-import type { FollowedService } from "../../../node/services/service-wait.ts";
+import type { ServiceWait } from "../../../node/services/service-wait.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { clustersById } from "../nfs/nfs-clusters.ts";
 import { defaultNfsPort, refuseVirtualPort } from "../nfs/spec.ts";
@@ -27,7 +27,7 @@ export async function configureIngress(
   daemon: NodeContext,
   request: Shape<typeof enableIngressRequest>,
   signal: AbortSignal,
-): Promise<FollowedService> {
+): Promise<ServiceWait> {
   return putSpec(runtimeOf(daemon), ingressKind, await checkIngress(daemon, request, signal));
 }
 

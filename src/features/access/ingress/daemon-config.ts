@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { isIPv6 } from "node:net";
 import { z } from "zod";
-import { configText, written } from "../../../ceph/config/config-text.ts";
-import type { Panel } from "../../../ceph/plan/http-modules.ts";
+import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
+import type { HttpModule } from "../../../ceph/plan/http-modules.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { defaultTlsPort } from "../s3/spec.ts";
@@ -14,7 +14,7 @@ export interface Backend {
   readonly port: number | null;
   readonly tlsPort: number | null;
   /** Set if the backend is a manager module and not a gateway. The ingress listens on the module's port plus one. */
-  readonly panel?: Panel | undefined;
+  readonly panel?: HttpModule | undefined;
   /** Set if the backend is an NFS gateway. The rank identifies the gateway to its clients. */
   readonly rank?: number | undefined;
 }
@@ -52,7 +52,7 @@ export function haproxyConfig(
   { socket, certificate }: Pick<IngressPaths, "socket"> & { readonly certificate: string | null },
   dropsRoot: boolean,
 ): string {
-  const servers = (portField: "port" | "tlsPort", panel?: Panel): string[] =>
+  const servers = (portField: "port" | "tlsPort", panel?: HttpModule): string[] =>
     backends
       .filter((one) => one.panel === panel && one.rank === undefined)
       .sort((a, b) => (a.handle < b.handle ? -1 : 1))
@@ -153,7 +153,7 @@ export function haproxyConfig(
 }
 
 function endpoint(address: string, port: number): string {
-  return hostPort(written("address", address), port);
+  return hostPort(checkedAddress("address", address), port);
 }
 
 /** The `description` of a configuration that `haproxyConfig` has rendered. */
@@ -244,7 +244,7 @@ export function keepalivedConfig(
     "  garp_master_refresh 5",
     ...(isIPv6(vip) ? ["  native_ipv6"] : []),
     "  virtual_ipaddress {",
-    `    ${written("address", vip)}/${heldPrefix(vip)}`,
+    `    ${checkedAddress("address", vip)}/${heldPrefix(vip)}`,
     "  }",
     "  track_script {",
     "    haproxy",

@@ -7,7 +7,7 @@ import { configText } from "../../../ceph/config/config-text.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
-import { readKept } from "../../../ceph/daemons/persisted-settings.ts";
+import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { childrenOf, isAlive } from "../../../ceph/runner/processes.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
@@ -49,7 +49,7 @@ export async function ingressSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
 ): Promise<KeptIngress | null> {
-  return readKept(files(deps.paths, handle).settings, storedSchema);
+  return readPersisted(files(deps.paths, handle).settings, storedSchema);
 }
 
 /** Stores the settings of this node's ingress. Idempotent. */

@@ -6,13 +6,13 @@ import { assertPackages } from "../../../node/services/service-packages.ts";
 import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
-import { ingressUpkeep } from "./reconcilers.ts";
+import { ingressReconcilers } from "./reconcilers.ts";
 
 /** The virtual IP in front of the gateways. */
 export const feature: Feature<typeof ingressEndpoints> = {
   endpoints: ingressEndpoints,
   services: [ingressKind],
-  upkeep: ingressUpkeep,
+  reconcilers: ingressReconcilers,
   handlers: {
     ingress: (_, { cluster }) => placedReport(cluster, ingressKind),
     suggestVirtualIp: (_, { cluster, signal }) => suggestVirtualIp(cluster, signal),

@@ -4,8 +4,8 @@ import { isAlive } from "../../../node/member/cluster-report.ts";
 import { heldVirtualIps } from "../../../node/member/held-virtual-ips.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
-import { clusterState, fitHolders, hostsOf } from "../../../node/services/placed-report.ts";
+import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { clusterState, hostsOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { frontOf } from "./backends.ts";
 import { setPrecedence } from "./daemons.ts";
 import { ingressKind } from "./kind.ts";
@@ -14,7 +14,7 @@ import { Precedence } from "./precedence.ts";
 
 const pollIntervalMs = 500;
 
-export const ingressUpkeep: Upkeep = (member) => [
+export const ingressReconcilers: ReconcilerFactory = (member) => [
   updateBackends(member),
   publishVirtualIp(member),
   publishObstacle(member),
@@ -22,12 +22,12 @@ export const ingressUpkeep: Upkeep = (member) => [
 ];
 
 /** Keeps this node's haproxy in line with the gateways that are deployed. */
-function updateBackends(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): UpkeepTask {
+function updateBackends(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): Reconciler {
   const ingress = member.deps.cephNode.daemons.of(ingressKind);
   let applied = "";
   return {
-    follows: ["journal", "document"],
-    trouble: "could not update the ingress configuration yet",
+    triggers: ["journal", "document"],
+    failureMessage: "could not update the ingress configuration yet",
     run: async () => {
       if (!ingress.isHere) return;
       const front = frontOf(clusterState(member));
@@ -43,41 +43,43 @@ function updateBackends(member: KnowsMembers & Pick<MemberContext, "deps" | "pub
  * Publishes at once that this node has gained or lost the virtual IP, because gateways follow that address. A member
  * otherwise publishes it only every ten seconds.
  */
-function publishVirtualIp(member: Pick<MemberContext, "deps" | "upkeep">): UpkeepTask {
+function publishVirtualIp(member: Pick<MemberContext, "deps" | "reconcilers">): Reconciler {
   const { cephNode } = member.deps;
   return onChange(member, {
-    trouble: "could not check whether this node holds the virtual IP",
+    failureMessage: "could not check whether this node holds the virtual IP",
     read: () => heldVirtualIps(cephNode.deps.memory, [], 0).length,
-    apply: () => member.upkeep.settleFacts(),
+    apply: () => member.reconcilers.settleFacts(),
   });
 }
 
 /** Publishes whether the gateways that follow the virtual IP could start on this node. */
-function publishObstacle(member: Pick<MemberContext, "deps" | "document" | "self" | "upkeep">): UpkeepTask {
+function publishObstacle(
+  member: Pick<MemberContext, "deps" | "document" | "self" | "reconcilers">,
+): Reconciler {
   const ingress = member.deps.cephNode.daemons.of(ingressKind);
   return {
-    follows: ["journal", "document"],
-    trouble: "could not check whether this node can run the gateways at the virtual IP",
+    triggers: ["journal", "document"],
+    failureMessage: "could not check whether this node can run the gateways at the virtual IP",
     run: async () => {
       const obstacle = ingress.isHere ? await findObstacle(member) : undefined;
       if (obstacle === ingress.obstacle) return;
       ingress.obstacle = obstacle;
-      await member.upkeep.settleFacts();
+      await member.reconcilers.settleFacts();
     },
   };
 }
 
-function updatePrecedence(member: KnowsMembers & Pick<MemberContext, "deps" | "presence">): UpkeepTask {
+function updatePrecedence(member: KnowsMembers & Pick<MemberContext, "deps" | "presence">): Reconciler {
   const ingress = member.deps.cephNode.daemons.of(ingressKind);
   const precedence = new Precedence();
   return onChange(member, {
-    trouble: "could not update the priority with which this node competes for the virtual IP",
+    failureMessage: "could not update the priority with which this node competes for the virtual IP",
     read: () => {
       const peers = [...member.journal.members().keys()];
       const online = peers.filter((peer) => isAlive(member, peer)).length;
       const holdsAddress = heldVirtualIps(member.deps.cephNode.deps.memory, [], 0).length > 0;
       const isUnfit =
-        ingress.obstacle !== undefined && fitHolders(member).some(({ id }) => id !== member.self);
+        ingress.obstacle !== undefined && virtualIpCandidates(member).some(({ id }) => id !== member.self);
       return precedence.update(
         { online, total: peers.length, holdsAddress, isUnfit, isRivalOfGateways: isRivalOfGateways(member) },
         member.deps.steadyNow(),
@@ -104,12 +106,12 @@ function isRivalOfGateways(member: KnowsMembers & Pick<MemberContext, "deps" | "
 /** A task that polls a value while this node runs the ingress, and applies the first value and every change. */
 function onChange<Value>(
   { deps }: Pick<MemberContext, "deps">,
-  watch: { readonly trouble: string; read(): Value; apply(value: Value): Promise<void> },
-): UpkeepTask {
+  watch: { readonly failureMessage: string; read(): Value; apply(value: Value): Promise<void> },
+): Reconciler {
   const ingress = deps.cephNode.daemons.of(ingressKind);
   return {
-    follows: ["journal"],
-    trouble: watch.trouble,
+    triggers: ["journal"],
+    failureMessage: watch.failureMessage,
     run: async (signal) => {
       let applied: Value | undefined;
       while (ingress.isHere) {

@@ -14,7 +14,7 @@ import {
   refuseExported,
   removeExport,
 } from "./nfs.ts";
-import { nfsUpkeep } from "./reconcilers.ts";
+import { nfsReconcilers } from "./reconcilers.ts";
 import { exportEntry } from "./stored-exports.ts";
 
 /** The NFS gateways and their exports. */
@@ -29,7 +29,7 @@ export const feature: Feature<typeof nfsEndpoints> = {
           ...exportConditions(clusterState(cluster)),
           ...missingConditions(members, cluster.document.view().nodes),
         ],
-  upkeep: nfsUpkeep,
+  reconcilers: nfsReconcilers,
   guards: { removeFileSystem: ({ name }, { cluster }) => refuseExported(cluster, name) },
   handlers: {
     nfs: (_, { cluster }) => placedReport(cluster, nfsKind),

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { configText, written } from "../../../ceph/config/config-text.ts";
+import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { ipAddress, isIpNetwork } from "../../../ids/address.ts";
 import { type NfsIdentity, nfsClient, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
@@ -84,7 +84,7 @@ export function ganeshaConfig(
     "\tAllow_Set_Io_Flusher_Fail = true;",
     "\tProtocols = 4;",
     `\tNFS_Port = ${listenPort};`,
-    ...(bind === null ? [] : [`\tBind_Addr = ${written("address", bind)};`]),
+    ...(bind === null ? [] : [`\tBind_Addr = ${checkedAddress("address", bind)};`]),
     "}",
     "NFSv4 {",
     "\tDelegations = false;",
@@ -150,5 +150,5 @@ function exportBlock(one: NfsExport, user: string): string[] {
 }
 
 function client(text: string): string {
-  return written(isIpNetwork(text) ? "network" : "address", text);
+  return checkedAddress(isIpNetwork(text) ? "network" : "address", text);
 }

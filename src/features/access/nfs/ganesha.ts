@@ -8,7 +8,7 @@ import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daem
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
-import { readKept } from "../../../ceph/daemons/persisted-settings.ts";
+import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
@@ -46,7 +46,7 @@ export async function checkNfsProgram(deps: Pick<DaemonDeps, "run">): Promise<vo
 
 /** The stored settings and exports of this node's NFS gateway; null if the node has none. Throws STATE_CORRUPT. */
 export async function keptNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle): Promise<KeptNfs | null> {
-  return readKept(files(deps.paths, handle).stored, storedSchema);
+  return readPersisted(files(deps.paths, handle).stored, storedSchema);
 }
 
 /** Writes the gateway's data directory, keyring, settings and exports. Idempotent. */

@@ -1,5 +1,5 @@
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { UpkeepTask } from "../../../node/member/reconciler.ts";
+import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
 import { ensureNfsPool } from "./pool.ts";
@@ -12,15 +12,15 @@ const callTimeoutMs = 15_000;
  */
 export function replaceLostPool(
   member: Pick<MemberContext, "cephChanges" | "cephView" | "deps">,
-): UpkeepTask {
+): Reconciler {
   const { cephNode, log } = member.deps;
   const gateway = cephNode.daemons.of(nfsKind);
   let checkedChanges: number | null = null;
   /** The id of the pool that the gateway uses; null if that pool is gone. */
   let poolInUse: number | null | undefined;
   return {
-    follows: [],
-    trouble: "could not check the pool of the NFS gateway",
+    triggers: [],
+    failureMessage: "could not check the pool of the NFS gateway",
     level: "debug",
     run: async (signal) => {
       const ceph = cephNode.commands;

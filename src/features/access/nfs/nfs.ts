@@ -20,7 +20,7 @@ import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { namesOf, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
-import type { FollowedService } from "../../../node/services/service-wait.ts";
+import type { ServiceWait } from "../../../node/services/service-wait.ts";
 import { warning } from "../../monitoring/status/condition.ts";
 import type { FileSystemRow } from "../../storage/file-systems/contract.ts";
 import { listFileSystems } from "../../storage/file-systems/file-systems.ts";
@@ -47,7 +47,7 @@ const defaultMinVersion = 1;
 export function configureNfsGateways(
   daemon: NodeContext,
   request: Shape<typeof enableNfsRequest>,
-): FollowedService {
+): ServiceWait {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, nfsKind);
   const { cluster_id: id } = request;
@@ -97,7 +97,7 @@ export function configureNfsGateways(
 export function disableNfsGateways(
   daemon: NodeContext,
   request: Shape<typeof disableNfsRequest>,
-): FollowedService {
+): ServiceWait {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, nfsKind);
   const { cluster_id: id } = request;

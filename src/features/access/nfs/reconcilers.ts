@@ -1,7 +1,7 @@
 import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
+import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { clusterState } from "../../../node/services/placed-report.ts";
 import { reloadNfs } from "./ganesha.ts";
 import { nfsKind } from "./kind.ts";
@@ -14,7 +14,7 @@ import { shownExports } from "./stored-exports.ts";
  */
 const retryDelayMs = { first: 5_000, last: 120_000 };
 
-export const nfsUpkeep: Upkeep = (member) => [
+export const nfsReconcilers: ReconcilerFactory = (member) => [
   applyExports(member),
   mountMissing(member),
   replaceLostPool(member),
@@ -22,11 +22,11 @@ export const nfsUpkeep: Upkeep = (member) => [
 ];
 
 /** Earlier releases placed NFS gateways with early replies left on. The host of a gateway checks once after its start. */
-function endEarlyReplies({ cephView, deps }: Pick<MemberContext, "cephView" | "deps">): UpkeepTask {
+function endEarlyReplies({ cephView, deps }: Pick<MemberContext, "cephView" | "deps">): Reconciler {
   let isChecked = false;
   return {
-    follows: [],
-    trouble: "could not set Ceph's option mds_early_reply",
+    triggers: [],
+    failureMessage: "could not set Ceph's option mds_early_reply",
     run: async (signal) => {
       const { commands, daemons } = deps.cephNode;
       if (isChecked || commands === null || !cephView.answers || !daemons.of(nfsKind).isHere) return;
@@ -37,10 +37,10 @@ function endEarlyReplies({ cephView, deps }: Pick<MemberContext, "cephView" | "d
 }
 
 /** Applies the current exports to this node's NFS gateway, if there is one. */
-function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): UpkeepTask {
+function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): Reconciler {
   return {
-    follows: ["document"],
-    trouble: "could not update the exports of the NFS gateway yet",
+    triggers: ["document"],
+    failureMessage: "could not update the exports of the NFS gateway yet",
     run: async () => {
       const { cephNode, log } = member.deps;
       const gateway = cephNode.daemons.of(nfsKind);
@@ -52,19 +52,19 @@ function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publi
 }
 
 /** Retries the exports that the gateway could not mount, and publishes them to the other members in the meantime. */
-function mountMissing(member: KnowsMembers & Pick<MemberContext, "deps" | "upkeep">): UpkeepTask {
+function mountMissing(member: KnowsMembers & Pick<MemberContext, "deps" | "reconcilers">): Reconciler {
   const { cephNode, log, steadyNow } = member.deps;
   const gateway = cephNode.daemons.of(nfsKind);
   let next = { at: 0, pause: retryDelayMs.first };
   return {
-    follows: ["journal"],
-    trouble: "could not check whether the NFS gateway serves all exports",
+    triggers: ["journal"],
+    failureMessage: "could not check whether the NFS gateway serves all exports",
     run: async () => {
       if (!gateway.isHere) return;
       const missing = await missingExports(cephNode.deps, member.handle);
       const published = member.document.view().nodes[member.self]?.missingExports ?? [];
       // The facts are published before the retry, because the log lists no missing export while a retry runs.
-      if (missing[0] !== published[0]) await member.upkeep.settleFacts();
+      if (missing[0] !== published[0]) await member.reconcilers.settleFacts();
       if (missing.length === 0) next = { at: 0, pause: retryDelayMs.first };
       else if (steadyNow() >= next.at) {
         next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, retryDelayMs.last) };

@@ -13,7 +13,7 @@ import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
-import type { FollowedService } from "../../../node/services/service-wait.ts";
+import type { ServiceWait } from "../../../node/services/service-wait.ts";
 import { createStorage } from "../../storage/pools/new-storage.ts";
 import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
 import { newClusterCertificate } from "./certificate-renewal.ts";
@@ -41,7 +41,7 @@ export async function configureGateways(
   daemon: NodeContext,
   request: Shape<typeof enableGatewayRequest>,
   signal: AbortSignal,
-): Promise<FollowedService> {
+): Promise<ServiceWait> {
   const cluster = runtimeOf(daemon);
   const targets = (): readonly PeerId[] => {
     const before = specOf(cluster, s3Kind);
@@ -103,7 +103,7 @@ async function gatewaysOn(
   targets: readonly PeerId[],
   request: Shape<typeof enableGatewayRequest>,
   signal: AbortSignal,
-): Promise<FollowedService> {
+): Promise<ServiceWait> {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, s3Kind) ?? { port: defaultPort, targets: [], count: 0 };
   const { port, tlsPort, pair: supplied, needsClusterCertificate } = listenersOf(daemon, request);
@@ -147,7 +147,7 @@ export async function setCertificate(
   daemon: NodeContext,
   { node, ...pair }: Shape<typeof certificateRequest>,
   signal: AbortSignal,
-): Promise<FollowedService> {
+): Promise<ServiceWait> {
   const cluster = runtimeOf(daemon);
   const current = (): GatewaySpec => {
     const spec = specOf(cluster, s3Kind);

@@ -27,7 +27,7 @@ export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob, removeBucketJob],
   services: [s3Kind],
-  upkeep: reconcilePoolTags,
+  reconcilers: reconcilePoolTags,
   resident: [CertificateExpiry, CertificateRenewal],
   conditions: (node) => {
     const { cluster } = node;

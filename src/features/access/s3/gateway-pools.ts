@@ -1,7 +1,7 @@
 import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
-import { roomOf, tooFewGroupsText } from "../../../node/pg-limit.ts";
+import { pgCapacityOf, tooFewGroupsText } from "../../../node/pg-limit.ts";
 
 interface GatewayPool {
   readonly name: string;
@@ -62,7 +62,7 @@ export function biasAutoscaler(
 /** Throws OSD_NEEDED unless Ceph's limit of placement groups leaves enough for all pools of the gateways. */
 export async function checkGatewayCapacity(ceph: CephCommands, call: CallOptions): Promise<void> {
   const missing = missingGatewayPools(await ceph.pools(call));
-  const { osds, room, usualSize } = await roomOf(ceph, call);
+  const { osds, room, usualSize } = await pgCapacityOf(ceph, call);
   const copies = missing.reduce((sum, { pgNum }) => sum + pgNum * usualSize, 0);
   if (copies <= room) return;
   throw new MicrocephError(

@@ -7,7 +7,7 @@ import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daem
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { entityOf, prepareKeyedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
-import { readKept } from "../../../ceph/daemons/persisted-settings.ts";
+import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
@@ -67,7 +67,7 @@ export async function rgwSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
 ): Promise<KeptGateway | null> {
-  return readKept(settingsPath(deps.paths, handle), storedSettings);
+  return readPersisted(settingsPath(deps.paths, handle), storedSettings);
 }
 
 /** Starts the gateway, or adopts the running one. A gateway that runs with other settings is restarted. Idempotent. */

@@ -1,7 +1,7 @@
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { tagZonePools } from "./zone-pools.ts";
 
 const callTimeoutMs = 30_000;
@@ -11,7 +11,7 @@ const callTimeoutMs = 30_000;
  * or restores a gateway's key. It tags them again whenever this node's gateway has started, because that is when a
  * gateway begins to use a pool that the operator has added to its zone.
  */
-export const reconcilePoolTags: Upkeep = (member) => {
+export const reconcilePoolTags: ReconcilerFactory = (member) => {
   const { cephNode } = member.deps;
   let checked: { readonly gatewayPid: number | null } | null = null;
   const run = async (signal: AbortSignal): Promise<void> => {
@@ -27,5 +27,7 @@ export const reconcilePoolTags: Upkeep = (member) => {
     }
     checked = { gatewayPid };
   };
-  return [{ follows: [], trouble: "could not check the application tags of the S3 zones' pools yet", run }];
+  return [
+    { triggers: [], failureMessage: "could not check the application tags of the S3 zones' pools yet", run },
+  ];
 };

@@ -15,7 +15,7 @@ export const feature: Feature<typeof shareEndpoints> = {
   endpoints: shareEndpoints,
   entries: [shareEntry],
   jobs: [createShareJob, setShareJob, removeShareJob],
-  upkeep: (member) => [...keepReadsWorking(member), ...keepExportsAligned(member)],
+  reconcilers: (member) => [...keepReadsWorking(member), ...keepExportsAligned(member)],
   conditions: ({ cluster }) =>
     sharesOf(cluster?.document.view().services ?? {})
       .filter(({ smb, nfs }) => !smb && !nfs)

@@ -9,7 +9,7 @@ import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-r
 import { specOf, virtualIpHolders, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
-import { followService } from "../../../node/services/service-wait.ts";
+import { waitForService } from "../../../node/services/service-wait.ts";
 import { checkIngress } from "../ingress/configure-ingress.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import type { IngressSpec } from "../ingress/spec.ts";
@@ -61,7 +61,7 @@ export async function enableVirtualIp(vip: string, work: CephWork): Promise<void
   const after = cluster.journal.head()?.revision ?? 0;
   const spec = await checkVirtualIp(vip, work);
   if (spec !== null) putSpec(cluster, ingressKind, spec);
-  await followService({ service: ingressKind.type, after }, atProgress(11, work));
+  await waitForService({ service: ingressKind.type, after }, atProgress(11, work));
   await waitUntil("a member to hold the virtual IP", async () => virtualIpHolders(cluster)[0], {
     deadlineMs: virtualIpTimeoutMs,
     intervalMs: 200,
@@ -79,8 +79,8 @@ export async function enableGateways(enabled: Enabled, work: CephWork): Promise<
     const placement = isProxied ? { count: 1, bind_port: proxiedNfsPort } : { follow_vip: true };
     configureNfsGateways(daemon, { cluster_id: nfsClusterName, targets: [], ...placement });
   }
-  if (enabled.smb) await followService({ service: smbKind.type, after }, atProgress(50, work));
-  if (enabled.nfs) await followService({ service: nfsKind.type, after }, atProgress(75, work));
+  if (enabled.smb) await waitForService({ service: smbKind.type, after }, atProgress(50, work));
+  if (enabled.nfs) await waitForService({ service: nfsKind.type, after }, atProgress(75, work));
 }
 
 /** Reports the steps of a part of a job at this point of the whole job. */

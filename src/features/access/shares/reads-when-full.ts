@@ -1,7 +1,7 @@
 import { mountUsers } from "../../../ceph/command/cephfs-mount.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { nfsPool } from "../nfs/ganesha-config.ts";
 
@@ -56,7 +56,7 @@ export async function limitNfsWait(ceph: Ceph, isFull: boolean, call: CallOption
 }
 
 /** Every voter applies the options, so they need no leader. */
-export const keepReadsWorking: Upkeep = (member) => {
+export const keepReadsWorking: ReconcilerFactory = (member) => {
   // Pools appear and fill up only with a new OSD map.
   let checkedEpoch: number | null = null;
   const run = async (signal: AbortSignal): Promise<void> => {
@@ -71,5 +71,7 @@ export const keepReadsWorking: Upkeep = (member) => {
     if (records !== undefined) await limitNfsWait(commandsOf(member), records.isFull === true, call);
     checkedEpoch = osdEpoch;
   };
-  return [{ follows: [], trouble: "could not configure the gateways to read from a full cluster", run }];
+  return [
+    { triggers: [], failureMessage: "could not configure the gateways to read from a full cluster", run },
+  ];
 };

@@ -10,10 +10,10 @@ import type {
 import {
   activeVirtualIp,
   clusterState,
-  fitHolders,
   placedOn,
   placedReport,
   specOf,
+  virtualIpCandidates,
   virtualIpHolders,
 } from "../../../node/services/placed-report.ts";
 import { suggestedKeep } from "../../protection/snapshots/stored-policies.ts";
@@ -127,7 +127,7 @@ function gatewayProblem({ wanted, nodes }: PlacedReport, title: string): string 
 
 /** Whether another member is ready to take over the virtual IP. */
 function hasSpareHolder(cluster: Member): boolean {
-  return fitHolders(cluster).length > 1;
+  return virtualIpCandidates(cluster).length > 1;
 }
 
 function lockout(share: Share, protocol: "smb" | "nfs"): string | null {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
 import { exportEntry, exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { clientListsOf } from "./client-lists.ts";
@@ -34,10 +34,10 @@ export function alignExports({ document }: Pick<WritesDocument, "document">): vo
   }
 }
 
-export const keepExportsAligned: Upkeep = (member) => [
+export const keepExportsAligned: ReconcilerFactory = (member) => [
   {
-    follows: ["document"],
-    trouble: "could not update the NFS export of a share",
+    triggers: ["document"],
+    failureMessage: "could not update the NFS export of a share",
     run: async () => {
       if (!member.document.refetching) alignExports(member);
     },

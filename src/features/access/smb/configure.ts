@@ -13,7 +13,7 @@ import { refuseUnawareMembers } from "../../../node/services/known-kinds.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
 import { assertInstalled, missingOn } from "../../../node/services/service-packages.ts";
-import type { FollowedService } from "../../../node/services/service-wait.ts";
+import type { ServiceWait } from "../../../node/services/service-wait.ts";
 import type { EnableSmbRequest } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { refuseSnap } from "./samba.ts";
@@ -62,7 +62,7 @@ export async function checkSambaOnHolders(
 export function configureSmbGateway(
   cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "options">,
   { target, port }: EnableSmbRequest,
-): FollowedService {
+): ServiceWait {
   refuseUnawareMembers(cluster, smbKind);
   const before = specOf(cluster, smbKind);
   const digest = createHash("sha256").update(cluster.options.cluster.id).digest("hex");

@@ -12,13 +12,13 @@ import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./con
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { writtenFilesIn } from "./locks.ts";
-import { smbUpkeep } from "./reconcilers.ts";
+import { smbReconcilers } from "./reconcilers.ts";
 
 /** The SMB gateway, which serves the shares. */
 export const feature: Feature<typeof smbEndpoints> = {
   endpoints: smbEndpoints,
   services: [smbKind],
-  upkeep: smbUpkeep,
+  reconcilers: smbReconcilers,
   conditions: ({ cluster }) =>
     cluster === null
       ? []

@@ -1,4 +1,4 @@
-import { entityOf, keptKey, prepareKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
+import { entityOf, prepareKeyedDaemon, storedKey } from "../../../ceph/daemons/keyed-daemon.ts";
 import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { mdsTimeoutMs } from "../../../control/services/cephfs-sessions.ts";
 import type {
@@ -86,7 +86,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       await confirm();
       this.#applied = null;
       // A gateway with another key belongs to a decision that has been superseded, and has been fenced.
-      if ((await keptKey(node, "smb", node.handle)) !== key) await removeSamba(node);
+      if ((await storedKey(node, "smb", node.handle)) !== key) await removeSamba(node);
       const fileSystems = sharesOf(cluster.services).map(({ fs }) => fs);
       const predecessors = (config.predecessors ?? []).map(smbUser);
       const evict = gatewayEviction(predecessors, fileSystems);
@@ -241,7 +241,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   }
 
   async storedKey(): ReturnType<LocalDaemon["storedKey"]> {
-    const key = await keptKey(this.#node, "smb", this.#node.handle);
+    const key = await storedKey(this.#node, "smb", this.#node.handle);
     return key === undefined ? undefined : { entity: entityOf("smb", this.#node.handle), key };
   }
 

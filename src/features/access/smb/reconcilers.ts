@@ -1,11 +1,11 @@
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
+import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { updatePreviousVersions } from "../shares/previous-versions.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { smbKind } from "./kind.ts";
 import { desiredOf } from "./served.ts";
 
-export const smbUpkeep: Upkeep = (member) => [
+export const smbReconcilers: ReconcilerFactory = (member) => [
   applyShares(member),
   restartUnsafeGateway(member),
   followSnapshots(member),
@@ -15,13 +15,13 @@ export const smbUpkeep: Upkeep = (member) => [
 const snapshotPollIntervalMs = 60_000;
 
 /** Keeps the Previous Versions of all SMB shares up to date, if this node has the gateway. */
-function followSnapshots(member: Pick<MemberContext, "deps" | "document" | "cephView">): UpkeepTask {
+function followSnapshots(member: Pick<MemberContext, "deps" | "document" | "cephView">): Reconciler {
   const { deps, document } = member;
   const gateway = deps.cephNode.daemons.of(smbKind);
   let last = { paths: "", at: Number.NEGATIVE_INFINITY };
   return {
-    follows: [],
-    trouble: "could not update the Previous Versions of the shares",
+    triggers: [],
+    failureMessage: "could not update the Previous Versions of the shares",
     run: async (signal) => {
       if (!gateway.isHere || !member.cephView.answers) return;
       const { shares } = desiredOf(document.view().services);
@@ -33,11 +33,11 @@ function followSnapshots(member: Pick<MemberContext, "deps" | "document" | "ceph
   };
 }
 
-function restartUnsafeGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask {
+function restartUnsafeGateway({ deps }: Pick<MemberContext, "deps">): Reconciler {
   const gateway = deps.cephNode.daemons.of(smbKind);
   return {
-    follows: [],
-    trouble: "could not restart the SMB gateway",
+    triggers: [],
+    failureMessage: "could not restart the SMB gateway",
     run: async (signal) => {
       if (gateway.isHere && deps.cephNode.commands !== null) await gateway.restartIfUnsafe(signal);
     },
@@ -45,12 +45,12 @@ function restartUnsafeGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask
 }
 
 /** Applies the current shares and accounts to this node's gateway, if there is one. */
-function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | "upkeep">): UpkeepTask {
+function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | "reconcilers">): Reconciler {
   const { deps, document } = member;
   const gateway = deps.cephNode.daemons.of(smbKind);
   return {
-    follows: ["document", "journal"],
-    trouble: "could not update the shares and users of the SMB gateway yet",
+    triggers: ["document", "journal"],
+    failureMessage: "could not update the shares and users of the SMB gateway yet",
     run: async () => {
       if (!gateway.isHere) return;
       const { services, nodes } = document.view();
@@ -61,7 +61,7 @@ function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | 
         // Each publication runs this task again, so a mere change of the error's text waits for the next regular one.
         const isErrorPublished = Boolean(shareUpdateError) === Boolean(published?.shareUpdateError);
         if (!isErrorPublished || reachedShareLimit !== published?.reachedShareLimit)
-          await member.upkeep.settleFacts();
+          await member.reconcilers.settleFacts();
       });
     },
   };

@@ -8,10 +8,10 @@ import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
-import { readKept } from "../../../ceph/daemons/persisted-settings.ts";
+import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import { childrenOf } from "../../../ceph/runner/processes.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
-import { UnitFolder } from "../../../ceph/runner/unit-directory.ts";
+import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
 import type { Package } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handle } from "../../../ids/ids.ts";
@@ -91,7 +91,7 @@ export function checkSamba(node: Located): void {
 
 /** Null if this node has no gateway. Throws STATE_CORRUPT. */
 export function readStored(node: Located): Promise<StoredSamba | null> {
-  return readKept(files(node).stored, storedSchema);
+  return readPersisted(files(node).stored, storedSchema);
 }
 
 export async function writeStored(node: Located, stored: StoredSamba): Promise<void> {
@@ -129,7 +129,7 @@ export async function configureSamba(
 
 /** The runtime from which the gateway loads its modules. A gateway keeps its runtime until it is stopped. */
 async function sambaRuntime(node: SambaNode): Promise<string> {
-  const folder = new UnitFolder(node.paths.supervisors, unitName("smb", node.handle));
+  const folder = new UnitDirectory(node.paths.supervisors, unitName("smb", node.handle));
   return ((await sambaPid(node)) !== null && (await folder.runtime())) || activeRuntime();
 }
 

@@ -27,7 +27,7 @@ export const feature: Feature<typeof configEndpoints> = {
   operationSettings: [pendingSetting],
   jobs: [changeConfigJob, encryptionJob],
   conditions: ({ cluster }) => (cluster === null ? [] : encryptionConditions(cluster)),
-  upkeep: (member) => [
+  reconcilers: (member) => [
     ...followClientOptions(member),
     ...limitLogs(member),
     ...mendSettings(member),

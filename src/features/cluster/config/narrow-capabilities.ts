@@ -5,7 +5,7 @@ import { isGuest } from "../../../control/monitors/origin.ts";
 import { authEntry } from "../../../control/renew-key.ts";
 import type { Capabilities, Cephx } from "../../../control/services/daemon-kind.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 
 const callMs = 30_000;
 /** The local store lists, for each of this node's Ceph users, the services whose capability has been dealt with. */
@@ -34,7 +34,7 @@ export function narrowedCapabilities(
  * Narrows the keys that an earlier version created for this node's daemons. Each capability is examined only once, so
  * an operator can widen it again. A running daemon gets the narrower rights when it next renews its tickets.
  */
-export const narrowCapabilities: Upkeep = (member) => {
+export const narrowCapabilities: ReconcilerFactory = (member) => {
   const { cephNode, store, log } = member.deps;
 
   async function narrow(entity: string, cephx: Cephx, ceph: CephCommands, call: CallOptions): Promise<void> {
@@ -80,8 +80,8 @@ export const narrowCapabilities: Upkeep = (member) => {
   };
   return [
     {
-      follows: [],
-      trouble: "could not yet remove unneeded permissions from the keys of this node's daemons",
+      triggers: [],
+      failureMessage: "could not yet remove unneeded permissions from the keys of this node's daemons",
       run,
     },
   ];

@@ -1,6 +1,6 @@
 import { olderKeyHolders } from "../../../ceph/command/ciphers.ts";
 import { olderTypeCheck, planMutes } from "../../../ceph/plan/key-mutes.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { chosenOlderKeys, reconcileMutes, recordOlderKey, refuseUnusedOlderKeys } from "./older-keys.ts";
 
@@ -12,7 +12,7 @@ const missingKeyGraceMs = 120_000;
  * Drops the choices whose older key no longer exists, and keeps our health mutes up to date. Every member does this,
  * because the leader may run an earlier version. In the steady state the cached health report is enough.
  */
-export const reconcileOlderKeys: Upkeep = (member) => {
+export const reconcileOlderKeys: ReconcilerFactory = (member) => {
   let missingSince = new Map<string, number>();
   const run = async (signal: AbortSignal): Promise<void> => {
     const { cephView, deps } = member;
@@ -43,8 +43,8 @@ export const reconcileOlderKeys: Upkeep = (member) => {
   };
   return [
     {
-      follows: ["document"],
-      trouble: "could not mute or unmute Ceph's health warnings about keys of the older type (aes)",
+      triggers: ["document"],
+      failureMessage: "could not mute or unmute Ceph's health warnings about keys of the older type (aes)",
       run,
     },
   ];

@@ -1,14 +1,14 @@
 import { rotateLogs, rotateUnitLogs } from "../../../ceph/daemons/rotate-logs.ts";
 import { limitHunting } from "../../../control/monitors/first-settings.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { clientOptionsOf } from "./client-options.ts";
 
 /** What the document says to clients on this host is in its ceph.conf. */
-export const followClientOptions: Upkeep = ({ deps, document, handle }) => [
+export const followClientOptions: ReconcilerFactory = ({ deps, document, handle }) => [
   {
-    follows: ["document"],
-    trouble: "the client options could not be written to ceph.conf",
+    triggers: ["document"],
+    failureMessage: "the client options could not be written to ceph.conf",
     run: async () => {
       const { cephNode, log } = deps;
       const changed = await cephNode.followClientOptions(clientOptionsOf(document.view().settings, handle));
@@ -21,10 +21,10 @@ const mostLogBytes = 128 * 2 ** 20;
 const mostUnitLogBytes = 16 * 2 ** 20;
 
 /** Ceph's own logrotate file knows only /var/log/ceph. */
-export const limitLogs: Upkeep = ({ deps: { cephNode } }) => [
+export const limitLogs: ReconcilerFactory = ({ deps: { cephNode } }) => [
   {
-    follows: [],
-    trouble: "Ceph's logs could not be rotated",
+    triggers: [],
+    failureMessage: "Ceph's logs could not be rotated",
     run: async () => {
       if (cephNode.access === null) return;
       await rotateLogs(cephNode.deps.paths.logs, mostLogBytes);
@@ -36,7 +36,7 @@ export const limitLogs: Upkeep = ({ deps: { cephNode } }) => [
 const mostTries = 5;
 
 /** Earlier releases set the ping timeout without its limit on hunting. Each voter looks once after its start. */
-export const mendSettings: Upkeep = (member) => {
+export const mendSettings: ReconcilerFactory = (member) => {
   let triesLeft = mostTries;
   const run = async (signal: AbortSignal): Promise<void> => {
     const { cephNode, log } = member.deps;
@@ -46,5 +46,11 @@ export const mendSettings: Upkeep = (member) => {
     if (await limitHunting(cephNode.commands, signal)) log.info("set mon_client_hunt_interval_max_multiple");
     triesLeft = 0;
   };
-  return [{ follows: [], trouble: "could not set Ceph's option mon_client_hunt_interval_max_multiple", run }];
+  return [
+    {
+      triggers: [],
+      failureMessage: "could not set Ceph's option mon_client_hunt_interval_max_multiple",
+      run,
+    },
+  ];
 };

@@ -1,6 +1,6 @@
 import { jobEndpoints } from "../../../api/contract/jobs.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shown } from "../../../node/call.ts";
+import { publicJob } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { JobRecord } from "../../../node/jobs.ts";
 
@@ -8,15 +8,15 @@ import type { JobRecord } from "../../../node/jobs.ts";
 export const feature: Feature<typeof jobEndpoints> = {
   endpoints: jobEndpoints,
   handlers: {
-    jobs: (_, { daemon }) => daemon.jobs.list().map(shown),
-    job: ({ id }, { daemon }) => shown(found(daemon.jobs.get(id), id)),
+    jobs: (_, { daemon }) => daemon.jobs.list().map(publicJob),
+    job: ({ id }, { daemon }) => publicJob(found(daemon.jobs.get(id), id)),
     cancelJob: ({ id }, { daemon }) => {
       const job = found(daemon.jobs.get(id), id);
       daemon.jobs.cancel(job);
-      return shown(job);
+      return publicJob(job);
     },
     waitForJob: async ({ id, timeout }, { daemon }) =>
-      shown(found(await daemon.jobs.wait(id, timeout * 1000), id)),
+      publicJob(found(await daemon.jobs.wait(id, timeout * 1000), id)),
   },
 };
 

@@ -16,7 +16,7 @@ import {
   maintainedOf,
   setMaintained,
 } from "../../../node/member/maintained.ts";
-import { finishOn } from "../../../node/member-job.ts";
+import { runJobOn } from "../../../node/member-job.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
@@ -284,7 +284,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     for (const osd of some) {
       // A large disk may take long to start. The job on the member fails if the OSD cannot start at all.
       const deadlineMs = action === "start" ? Number.POSITIVE_INFINITY : stopMs;
-      await finishOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs, signal });
+      await runJobOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs, signal });
     }
   }
 

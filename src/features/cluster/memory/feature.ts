@@ -38,7 +38,7 @@ async function changeBudget(bytes: number | null, { cluster, daemon, signal }: C
   signal.throwIfAborted();
   cluster.document.setSetting(budgetSetting(cluster.handle), bytes === null ? null : String(bytes));
   const facts = await reconcile();
-  await cluster.upkeep.settleFacts();
+  await cluster.reconcilers.settleFacts();
   return { node, online: true, configuredBytes: bytes, memory: withState(facts) };
 }
 

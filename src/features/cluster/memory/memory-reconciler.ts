@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Runner, UnitStatus } from "../../../ceph/runner/runner.ts";
 import { daemonSlice } from "../../../ceph/runner/start-supervisor.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import type { MemberContext, UpkeepContext } from "../../../node/member/member-context.ts";
+import type { MemberContext, ReconcilersContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { sharedLook } from "../../../process/shared-look.ts";
 import type { MemoryFacts, NodeFacts } from "../../../state/document/cluster-document.ts";
@@ -26,7 +26,7 @@ interface Member extends Pick<MemberContext, "handle"> {
       readonly nodes: Readonly<Record<string, Pick<NodeFacts, "memory">>>;
     };
   };
-  readonly upkeep: Pick<UpkeepContext, "reportMemory">;
+  readonly reconcilers: Pick<ReconcilersContext, "reportMemory">;
   readonly deps: {
     readonly cephNode: {
       readonly deps: Pick<BudgetDeps, "paths"> & { readonly runner: Pick<Runner, "list" | "onChange"> };
@@ -114,7 +114,7 @@ export class MemoryReconciler implements Resident {
     const result = await applyBudget({ host, configuredBytes, units, operatorValues }, { kinds, paths, log });
     if (member !== this.#member) return null;
 
-    if (!isDeepStrictEqual(result.facts, this.#last?.facts)) member.upkeep.reportMemory(result.facts);
+    if (!isDeepStrictEqual(result.facts, this.#last?.facts)) member.reconcilers.reportMemory(result.facts);
     this.#last = result;
     // A change that arrived during this round has already scheduled the next one.
     if (this.#timer === timerBefore) {

@@ -1,6 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
-import { candidate, inSight } from "../../../node/discovered-nodes.ts";
+import { candidate, discoveredNodes } from "../../../node/discovered-nodes.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { admissionOf } from "../../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
@@ -29,7 +29,7 @@ export const feature: Feature<typeof meshEndpoints> = {
     mesh: (_, { daemon }) => meshStatusOf(daemon),
     approve: ({ nodes, all }, { cluster }) => {
       const chosen = all
-        ? inSight(cluster).filter(({ stage }) => stage !== "denied")
+        ? discoveredNodes(cluster).filter(({ stage }) => stage !== "denied")
         : nodes.map((text) => candidate(cluster, text));
       for (const { id } of chosen) cluster.document.approve(id);
       cluster.wake("approval");

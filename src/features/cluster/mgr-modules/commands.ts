@@ -2,30 +2,30 @@ import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-o
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { portNumber } from "../../../cli/option-values.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PanelReport } from "./contract.ts";
+import type { ModuleReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [
   command("enable dashboard", "Enable the Ceph dashboard on the active manager, with TLS and an admin user")
     .option(
       "--ssl-port <port>",
       "HTTPS port of the dashboard on the managers; on the virtual IP, the dashboard uses this port plus 1 (default: the current port, or 8443 if none is set)",
-      panelPort,
+      modulePort,
     )
     .option(...certificateOption)
     .option(...keyOption)
     .option("--new-password", "generate and show a new password for the user admin")
     .run(async ({ client, print }, { sslPort, newPassword, ...files }) => {
       const request = { ssl_port: sslPort, new_password: newPassword, ...(await pairOf(files)) };
-      await print(client.enableDashboard(request), panelText);
+      await print(client.enableDashboard(request), moduleText);
     }),
 
   command("enable prometheus", "Export Ceph's metrics for Prometheus from the active manager")
     .option(
       "--port <port>",
       "port for the metrics on the managers; on the virtual IP, the metrics use this port plus 1 (default: the current port, or 9283 if none is set)",
-      panelPort,
+      modulePort,
     )
-    .run(({ client, print }, { port }) => print(client.enablePrometheus({ port }), panelText)),
+    .run(({ client, print }, { port }) => print(client.enablePrometheus({ port }), moduleText)),
 
   command("disable dashboard", "Disable the Ceph dashboard; its users and settings are kept").run(
     ({ client, print }) => print(client.disableDashboard(), () => "dashboard is disabled.\n"),
@@ -37,13 +37,13 @@ export const commands: CliCommand[] = [
 ];
 
 /** Of the two the ingress has the next one. */
-function panelPort(text: string): number {
+function modulePort(text: string): number {
   const port = portNumber(text);
   if (port >= 1024 && port < 65_535) return port;
   throw new MicrocephError("USAGE", `the port must be from 1024 to 65534, not ${port}`);
 }
 
-function panelText({ urls, user, password }: PanelReport): string {
+function moduleText({ urls, user, password }: ModuleReport): string {
   const login =
     password === null
       ? user === null

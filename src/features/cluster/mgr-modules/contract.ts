@@ -22,10 +22,10 @@ export const enablePrometheusRequest = z.strictObject({
     .optional()
     .describe("port for the metrics on the managers (default: the current port, or 9283 if none is set)"),
 });
-const disablePanelRequest = z.strictObject({});
+const disableModuleRequest = z.strictObject({});
 
 /** The dashboard, or the figures for Prometheus, of whichever manager is active. */
-export const panelReport = z.object({
+export const moduleReport = z.object({
   enabled: z.boolean(),
   port: z.int().nullable(),
   urls: z
@@ -35,36 +35,36 @@ export const panelReport = z.object({
   user: z.string().nullable(),
   password: z.string().nullable(),
 });
-export type PanelReport = Shape<typeof panelReport>;
+export type ModuleReport = Shape<typeof moduleReport>;
 
-export const panelEndpoints = {
+export const moduleEndpoints = {
   dashboard: {
     summary: "Ceph's dashboard: whether it is enabled, and where it is",
-    reply: panelReport,
+    reply: moduleReport,
   },
   enableDashboard: {
     summary:
       "Enable Ceph's dashboard, with a certificate and a user. A generated password is shown only in this reply",
     body: enableDashboardRequest,
-    reply: panelReport,
+    reply: moduleReport,
   },
   disableDashboard: {
     summary: "Disable the Ceph dashboard; its users and settings are kept",
-    body: disablePanelRequest,
-    reply: panelReport,
+    body: disableModuleRequest,
+    reply: moduleReport,
   },
   prometheus: {
     summary: "Ceph's metrics for Prometheus: whether they are enabled, and where they are",
-    reply: panelReport,
+    reply: moduleReport,
   },
   enablePrometheus: {
     summary: "Export Ceph's metrics for Prometheus from the managers",
     body: enablePrometheusRequest,
-    reply: panelReport,
+    reply: moduleReport,
   },
   disablePrometheus: {
     summary: "Stop exporting Ceph's metrics for Prometheus",
-    body: disablePanelRequest,
-    reply: panelReport,
+    body: disableModuleRequest,
+    reply: moduleReport,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -1,21 +1,21 @@
-import { panels } from "../../../ceph/plan/http-modules.ts";
+import { httpModules } from "../../../ceph/plan/http-modules.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { panelEndpoints } from "./contract.ts";
+import { moduleEndpoints } from "./contract.ts";
 import { reconcileListenAddress } from "./listen-address.ts";
-import { panelEntry } from "./module-entry.ts";
-import { disablePanel, enableDashboard, enablePrometheus, panelReport } from "./modules.ts";
+import { moduleEntry } from "./module-entry.ts";
+import { disableModule, enableDashboard, enablePrometheus, moduleReport } from "./modules.ts";
 
 /** What Ceph's managers show: the dashboard, and figures for Prometheus. */
-export const feature: Feature<typeof panelEndpoints> = {
-  endpoints: panelEndpoints,
-  entries: panels.map(panelEntry),
-  upkeep: reconcileListenAddress,
+export const feature: Feature<typeof moduleEndpoints> = {
+  endpoints: moduleEndpoints,
+  entries: httpModules.map(moduleEntry),
+  reconcilers: reconcileListenAddress,
   handlers: {
-    dashboard: (_, call) => panelReport("dashboard", call),
+    dashboard: (_, call) => moduleReport("dashboard", call),
     enableDashboard,
-    disableDashboard: (_, call) => disablePanel("dashboard", call),
-    prometheus: (_, call) => panelReport("prometheus", call),
+    disableDashboard: (_, call) => disableModule("dashboard", call),
+    prometheus: (_, call) => moduleReport("prometheus", call),
     enablePrometheus,
-    disablePrometheus: (_, call) => disablePanel("prometheus", call),
+    disablePrometheus: (_, call) => disableModule("prometheus", call),
   },
 };

@@ -2,7 +2,7 @@ import { rm } from "node:fs/promises";
 import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
 import { publicOnlyMarker } from "../../../ceph/daemons/mgr-python.ts";
 import { hasSecureDefaults } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 
 const explanation =
   "While this file exists, the dashboard and Prometheus listen on this host's public address by default.\n";
@@ -11,10 +11,10 @@ const explanation =
  * Restricts the dashboard and Prometheus of a new cluster to the public network. Enabling either module reloads every
  * manager, which then finds the marker. In older clusters, somebody may rely on the other addresses.
  */
-export const reconcileListenAddress: Upkeep = ({ journal, deps: { cephNode } }) => [
+export const reconcileListenAddress: ReconcilerFactory = ({ journal, deps: { cephNode } }) => [
   {
-    follows: ["journal"],
-    trouble: "could not restrict the dashboard and Prometheus to the public network",
+    triggers: ["journal"],
+    failureMessage: "could not restrict the dashboard and Prometheus to the public network",
     run: async () => {
       if (cephNode.access === null || journal.entries().length === 0) return;
       const marker = publicOnlyMarker(cephNode.deps.paths);

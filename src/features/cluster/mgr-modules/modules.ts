@@ -5,7 +5,7 @@ import type { CallOptions, CephCommands } from "../../../ceph/command/commands.t
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
-import { panelPorts } from "../../../ceph/plan/http-modules.ts";
+import { httpModulePorts } from "../../../ceph/plan/http-modules.ts";
 import { failOver, managers } from "../../../control/services/fail-over.ts";
 import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
@@ -16,15 +16,15 @@ import type { Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { finishOn } from "../../../node/member-job.ts";
+import { runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { activeVirtualIp } from "../../../node/services/placed-report.ts";
 import { assertInstalled, managerModules, missingOn } from "../../../node/services/service-packages.ts";
-import type { PanelReport } from "./contract.ts";
-import { panelEntry } from "./module-entry.ts";
+import type { ModuleReport } from "./contract.ts";
+import { moduleEntry } from "./module-entry.ts";
 
-type Panel = "dashboard" | "prometheus";
-type ManagerModule = Panel | "microceph" | "nfs";
+type HttpModule = "dashboard" | "prometheus";
+type ManagerModule = HttpModule | "microceph" | "nfs";
 
 const callTimeoutMs = 30_000;
 /** The time that a manager gets to load a module and to listen. */
@@ -40,13 +40,16 @@ const modulesSchema = z.object({
 });
 
 /** Where a module serves, and whether Ceph reports it as enabled. */
-export async function panelReport(panel: Panel, { ceph, cluster, signal }: Call): Promise<PanelReport> {
+export async function moduleReport(
+  mgrModule: HttpModule,
+  { ceph, cluster, signal }: Call,
+): Promise<ModuleReport> {
   const call = { deadlineMs: callTimeoutMs, signal };
-  const enabled = await isEnabled(ceph, panel, call);
-  const port = panelPorts(cluster.document.view().services)[panel] ?? null;
+  const enabled = await isEnabled(ceph, mgrModule, call);
+  const port = httpModulePorts(cluster.document.view().services)[mgrModule] ?? null;
   const address = await activeAddress(cluster, call);
-  const scheme = panel === "dashboard" ? "https" : "http";
-  const path = panel === "dashboard" ? "/" : "/metrics";
+  const scheme = mgrModule === "dashboard" ? "https" : "http";
+  const path = mgrModule === "dashboard" ? "/" : "/metrics";
   const virtualIp = activeVirtualIp(cluster);
   const vip = virtualIp?.services.includes("dashboard") ? virtualIp.address : null;
   const url = (host: string | null, at: number): string[] =>
@@ -55,8 +58,10 @@ export async function panelReport(panel: Panel, { ceph, cluster, signal }: Call)
   return { enabled, port: enabled ? port : null, urls, user: null, password: null };
 }
 
-async function isEnabled(ceph: CephCommands, panel: ManagerModule, call: CallOptions): Promise<boolean> {
-  return modulesSchema.parse(await ceph.run(["mgr", "module", "ls"], call)).enabled_modules.includes(panel);
+async function isEnabled(ceph: CephCommands, mgrModule: ManagerModule, call: CallOptions): Promise<boolean> {
+  return modulesSchema
+    .parse(await ceph.run(["mgr", "module", "ls"], call))
+    .enabled_modules.includes(mgrModule);
 }
 
 /**
@@ -83,7 +88,7 @@ export const enableDashboard: Handler<"enableDashboard"> = async (input, request
   if (pair !== null && hasCertificate) await reload(ceph, "dashboard", call);
   const password = await whileLoading(() => ensureUser(ceph, input.new_password, call), signal);
   await waitUntilServing(port, request);
-  const report = await panelReport("dashboard", request);
+  const report = await moduleReport("dashboard", request);
   return { ...report, user, password };
 };
 
@@ -102,17 +107,17 @@ export async function enableOrchestrator(ceph: CephCommands, call: CallOptions):
 export const enablePrometheus: Handler<"enablePrometheus"> = async (input, request) => {
   const port = await enable("prometheus", input.port, request);
   await waitUntilServing(port, request);
-  return panelReport("prometheus", request);
+  return moduleReport("prometheus", request);
 };
 
 /** Disables a module. The dashboard's users, certificate and settings are kept. Idempotent. */
-export async function disablePanel(panel: Panel, request: Call): Promise<PanelReport> {
-  await request.ceph.run(["mgr", "module", "disable", panel], {
+export async function disableModule(mgrModule: HttpModule, request: Call): Promise<ModuleReport> {
+  await request.ceph.run(["mgr", "module", "disable", mgrModule], {
     deadlineMs: callTimeoutMs,
     signal: request.signal,
   });
-  panelEntry(panel).remove(request.cluster.document);
-  return panelReport(panel, request);
+  moduleEntry(mgrModule).remove(request.cluster.document);
+  return moduleReport(mgrModule, request);
 }
 
 const known = z.array(z.object({ name: z.string() })).default([]);
@@ -129,7 +134,7 @@ const managersSchema = z.object({
  */
 export async function managersWithout(
   ceph: Pick<CephCommands, "mgrStat" | "run">,
-  panel: ManagerModule,
+  mgrModule: ManagerModule,
   call: CallOptions,
 ): Promise<string[]> {
   const check = async (): Promise<string[] | undefined> => {
@@ -137,7 +142,7 @@ export async function managersWithout(
     const { active_name, standbys, ...active } = managersSchema.parse(await ceph.run(["mgr", "dump"], call));
     if (active.available_modules.length === 0) return undefined;
     return [...standbys, { name: active_name, ...active }]
-      .filter(({ available_modules }) => !available_modules.some(({ name }) => name === panel))
+      .filter(({ available_modules }) => !available_modules.some(({ name }) => name === mgrModule))
       .map(({ name }) => name);
   };
   return waitUntil("a manager to report its modules", check, {
@@ -153,24 +158,27 @@ export async function managersWithout(
  */
 async function ensureModuleKnown(
   cluster: KnowsMembers & RunsCephCommands & CallsMembers,
-  panel: Panel,
+  mgrModule: HttpModule,
   signal: AbortSignal,
 ): Promise<void> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
-  const without = await managersWithout(ceph, panel, call);
+  const without = await managersWithout(ceph, mgrModule, call);
   if (without.length === 0) return;
   const members = namedMembers(cluster).filter(({ handle }) => without.includes(handle));
-  await assertInstalled(managerModules[panel], { members, ask: ({ id }) => missingOn(cluster, id, signal) });
+  await assertInstalled(managerModules[mgrModule], {
+    members,
+    ask: ({ id }) => missingOn(cluster, id, signal),
+  });
   for (const handle of without) {
     const member = members.find((one) => one.handle === handle);
     if (member === undefined) continue;
     await failOver(ceph, "mgr", handle, call);
-    await finishOn(cluster, member.id, "/1.0/services/mgr/restart", { deadlineMs: restartTimeoutMs, signal });
+    await runJobOn(cluster, member.id, "/1.0/services/mgr/restart", { deadlineMs: restartTimeoutMs, signal });
   }
   const check = async (): Promise<true | undefined> =>
-    (await managersWithout(ceph, panel, call)).length === 0 ? true : undefined;
-  await waitUntil(`the managers to load their module ${panel}`, check, {
+    (await managersWithout(ceph, mgrModule, call)).length === 0 ? true : undefined;
+  await waitUntil(`the managers to load their module ${mgrModule}`, check, {
     deadlineMs: loadTimeoutMs,
     intervalMs: 500,
     signal,
@@ -178,44 +186,46 @@ async function ensureModuleKnown(
 }
 
 async function enable(
-  panel: Panel,
+  mgrModule: HttpModule,
   requestedPort: number | undefined,
   { ceph, cluster, signal }: Call,
 ): Promise<number> {
   const call = { deadlineMs: callTimeoutMs, signal };
   const { services } = cluster.document.view();
-  const before = panelPorts(services)[panel];
-  const port = requestedPort ?? before ?? (panel === "dashboard" ? 8443 : 9283);
+  const before = httpModulePorts(services)[mgrModule];
+  const port = requestedPort ?? before ?? (mgrModule === "dashboard" ? 8443 : 9283);
   const others = [
     ...cluster.deps.cephNode.kinds.services.flatMap((kind) => {
       const spec = desiredSpec(kind, services);
       return (spec && kind.listensAt?.(kind.configFor(spec, null)).ports) ?? [];
     }),
-    ...Object.entries(panelPorts(services)).flatMap(([name, one]) => (name === panel ? [] : [one, one + 1])),
+    ...Object.entries(httpModulePorts(services)).flatMap(([name, one]) =>
+      name === mgrModule ? [] : [one, one + 1],
+    ),
   ];
   const taken = [port, port + 1].find((one) => others.includes(one));
   if (taken !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `port ${taken} is used by another service: choose a different port for the ${panel} service`,
+      `port ${taken} is used by another service: choose a different port for the ${mgrModule} service`,
     );
   }
-  await ensureModuleKnown(cluster, panel, signal);
-  const wasEnabled = await isEnabled(ceph, panel, call);
-  const option = panel === "dashboard" ? "ssl_server_port" : "server_port";
-  await ceph.configSet("mgr", `mgr/${panel}/${option}`, String(port), call);
-  if (!wasEnabled) await ceph.run(["mgr", "module", "enable", panel], call);
-  else if (before !== port) await reload(ceph, panel, call);
+  await ensureModuleKnown(cluster, mgrModule, signal);
+  const wasEnabled = await isEnabled(ceph, mgrModule, call);
+  const option = mgrModule === "dashboard" ? "ssl_server_port" : "server_port";
+  await ceph.configSet("mgr", `mgr/${mgrModule}/${option}`, String(port), call);
+  if (!wasEnabled) await ceph.run(["mgr", "module", "enable", mgrModule], call);
+  else if (before !== port) await reload(ceph, mgrModule, call);
   // The document is written last, because the ingress forwards to the module from then on.
-  panelEntry(panel).put(cluster.document, { port });
-  cluster.wake(panel);
+  moduleEntry(mgrModule).put(cluster.document, { port });
+  cluster.wake(mgrModule);
   return port;
 }
 
 /** Reloads a module, because it reads its certificate and port only when it is loaded. */
-async function reload(ceph: CephCommands, panel: Panel, call: CallOptions): Promise<void> {
-  await ceph.run(["mgr", "module", "disable", panel], call);
-  await ceph.run(["mgr", "module", "enable", panel], call);
+async function reload(ceph: CephCommands, mgrModule: HttpModule, call: CallOptions): Promise<void> {
+  await ceph.run(["mgr", "module", "disable", mgrModule], call);
+  await ceph.run(["mgr", "module", "enable", mgrModule], call);
 }
 
 /** Creates the user or replaces its password. Returns the new password, or null if nothing was changed. */

@@ -1,18 +1,18 @@
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { type Panel, panelPorts } from "../../../ceph/plan/http-modules.ts";
+import { type HttpModule, httpModulePorts } from "../../../ceph/plan/http-modules.ts";
 import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
 import { probeHttp } from "../../../control/services/probes.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsDocument } from "../../../node/member/member-roles.ts";
 
 /** Probes the dashboard or the Prometheus endpoint, if it is enabled and this node runs the active manager. */
-export async function probePanel(
-  panel: Panel,
+export async function probeModule(
+  mgrModule: HttpModule,
   { deps, document, handle }: ReadsDocument & Pick<MemberContext, "deps" | "handle">,
   signal: AbortSignal,
 ): Promise<ProbeFailure | null> {
   const { access, deps: node } = deps.cephNode;
-  const port = panelPorts(document.view().services)[panel];
+  const port = httpModulePorts(document.view().services)[mgrModule];
   if (port === undefined || access === null) return null;
   // Only the active manager has this command.
   const isActive = await askAdminSocket(
@@ -24,5 +24,5 @@ export async function probePanel(
     () => false,
   );
   const host = isActive ? node.addressIn(access.publicNetwork) : null;
-  return host === null ? null : probeHttp({ host, port, tls: panel === "dashboard" }, signal);
+  return host === null ? null : probeHttp({ host, port, tls: mgrModule === "dashboard" }, signal);
 }

@@ -1,7 +1,7 @@
 import type { Routes } from "../../../api/route.ts";
-import type { panelEndpoints } from "./contract.ts";
+import type { moduleEndpoints } from "./contract.ts";
 
-export const routes: Routes<typeof panelEndpoints> = {
+export const routes: Routes<typeof moduleEndpoints> = {
   dashboard: { method: "GET", path: "/1.0/services/dashboard", deadline: "ceph" },
   enableDashboard: { method: "PUT", path: "/1.0/services/dashboard", deadline: "minutes" },
   disableDashboard: { method: "DELETE", path: "/1.0/services/dashboard", deadline: "ceph" },

@@ -15,7 +15,7 @@ export const feature: Feature<typeof networkEndpoints> = {
   operationSettings: [specKey, moveKey],
   jobs: [networksJob],
   conditions: networkConditions,
-  upkeep: (member) => [...followMove(member), ...followClusterNetwork(member)],
+  reconcilers: (member) => [...followMove(member), ...followClusterNetwork(member)],
   decisions: (member) => ({
     planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },
     executors: (deps) => ({ [kinds.networks]: networksExecutor(deps) }),

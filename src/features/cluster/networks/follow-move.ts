@@ -2,18 +2,18 @@ import { changedNetworks } from "../../../control/monitors/networks.ts";
 import { accessAfter, catchUp, isRenumbering, renumberingOf } from "../../../control/monitors/renumber.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsJournal } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 
 /** Ceph's daemons here follow a new address of this node, or of all monitors. */
-export const followMove: Upkeep = (member) => [
+export const followMove: ReconcilerFactory = (member) => [
   {
-    follows: ["journal"],
-    trouble: "could not move the Ceph daemons to their new addresses yet",
+    triggers: ["journal"],
+    failureMessage: "could not move the Ceph daemons to their new addresses yet",
     run: async () => {
       // Others may have been decided meanwhile.
       while (await follow(member)) {
         member.cephView.refresh();
-        member.upkeep.publishFacts();
+        member.reconcilers.publishFacts();
       }
     },
   },

@@ -3,7 +3,7 @@ import { isGuest } from "../../../control/monitors/origin.ts";
 import { renumberingOf } from "../../../control/monitors/renumber.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import type { ReadsJournal, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 
 /**
@@ -33,7 +33,7 @@ export async function publishClusterNetwork(
 }
 
 /** Each voter checks the copy after its start, and after each change of the cluster network. */
-export const followClusterNetwork: Upkeep = (member) => {
+export const followClusterNetwork: ReconcilerFactory = (member) => {
   let published: string | null | undefined;
   const run = async (signal: AbortSignal): Promise<void> => {
     const network = networksOf(member.journal.entries())?.clusterNetwork;
@@ -42,6 +42,10 @@ export const followClusterNetwork: Upkeep = (member) => {
     published = network;
   };
   return [
-    { follows: ["journal"], trouble: "cluster_network could not be stored in Ceph's configuration", run },
+    {
+      triggers: ["journal"],
+      failureMessage: "cluster_network could not be stored in Ceph's configuration",
+      run,
+    },
   ];
 };

@@ -5,7 +5,7 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { inMaintenance, maintenanceNote } from "../../../node/member/maintained-osds.ts";
-import { finishOn } from "../../../node/member-job.ts";
+import { runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { judgeStop } from "../maintenance/spare-osds.ts";
 
@@ -136,7 +136,7 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[],
     const verb = rekey ? "rekey" : "restart";
     const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;
     const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
-    await finishOn(cluster, member.id, path, { deadlineMs, signal }, (step) => {
+    await runJobOn(cluster, member.id, path, { deadlineMs, signal }, (step) => {
       if (type === "osd" && tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped while osd.${id} was starting`);
       tools.report(percent, `${member.name}: ${step}`);

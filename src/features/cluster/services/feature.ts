@@ -16,14 +16,14 @@ import { removeDaemons } from "./reconcilers.ts";
 export const feature: Feature<typeof serviceEndpoints> = {
   endpoints: serviceEndpoints,
   jobs: [serviceJob],
-  upkeep: (member) => [...removeDaemons(member), ...probeServices(member)],
+  reconcilers: (member) => [...removeDaemons(member), ...probeServices(member)],
   conditions: ({ kinds, cluster }, { members }) =>
     probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
-  decisions: (_, holder) => ({
+  decisions: (_, leader) => ({
     planners: Object.fromEntries(
-      holder.kinds.services.map((kind) => [kind.type, servicePlanner(kind, holder)]),
+      leader.kinds.services.map((kind) => [kind.type, servicePlanner(kind, leader)]),
     ),
-    executors: daemonExecutors(holder.kinds),
+    executors: daemonExecutors(leader.kinds),
   }),
   handlers: {
     counted: ({ daemon: type }, { cluster }) => ({

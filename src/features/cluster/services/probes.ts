@@ -1,19 +1,19 @@
 import type { Condition } from "../../../api/contract/health.ts";
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
-import { lastComplaint } from "../../../ceph/daemons/last-error.ts";
-import { panels } from "../../../ceph/plan/http-modules.ts";
+import { lastLoggedError } from "../../../ceph/daemons/last-error.ts";
+import { httpModules } from "../../../ceph/plan/http-modules.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Upkeep, UpkeepTask } from "../../../node/member/reconciler.ts";
+import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import { warning } from "../../monitoring/status/condition.ts";
-import { probePanel } from "../mgr-modules/probe.ts";
+import { probeModule } from "../mgr-modules/probe.ts";
 import { type Observation, ServiceWatch } from "./service-watch.ts";
 
-type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "cephView" | "upkeep">;
+type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "cephView" | "reconcilers">;
 
 /** While Ceph has one of these health checks, a gateway may be waiting for storage, and a restart would only add an outage. */
 const storageTrouble =
@@ -25,7 +25,7 @@ const backgroundRestMs = 25_000;
 const notExpected: Observation = { pid: null, failure: null, mayRestart: false, mayStartSlowly: true };
 
 /** Probes this node's services every ten seconds, publishes those that do not answer, and restarts one that hangs. */
-export const probeServices: Upkeep = (member) => {
+export const probeServices: ReconcilerFactory = (member) => {
   const { cephNode } = member.deps;
   return [
     ...cephNode.kinds.services.map((kind) =>
@@ -36,13 +36,16 @@ export const probeServices: Upkeep = (member) => {
         observe: (signal) => observeService(member, kind, signal),
       }),
     ),
-    ...panels.map((panel) =>
+    ...httpModules.map((mgrModule) =>
       watchTask(member, {
-        service: panel,
+        service: mgrModule,
         daemon: "mgr",
         restMs: backgroundRestMs,
         // A manager loads its modules again without a new pid, and a restart would fail over the whole manager.
-        observe: async (signal) => ({ ...notExpected, failure: await probePanel(panel, member, signal) }),
+        observe: async (signal) => ({
+          ...notExpected,
+          failure: await probeModule(mgrModule, member, signal),
+        }),
       }),
     ),
   ];
@@ -57,13 +60,13 @@ interface Watched {
   readonly observe: (signal: AbortSignal) => Promise<Observation>;
 }
 
-function watchTask(member: Member, { service, daemon, restMs, observe }: Watched): UpkeepTask {
+function watchTask(member: Member, { service, daemon, restMs, observe }: Watched): Reconciler {
   const { cephNode, steadyNow, log } = member.deps;
   const watch = new ServiceWatch();
   let nextProbeAt = Number.NEGATIVE_INFINITY;
   return {
-    follows: [],
-    trouble: `could not probe the ${service} service`,
+    triggers: [],
+    failureMessage: `could not probe the ${service} service`,
     run: async (signal) => {
       const probedAt = steadyNow();
       if (probedAt < nextProbeAt) return;
@@ -80,7 +83,7 @@ function watchTask(member: Member, { service, daemon, restMs, observe }: Watched
         );
         const lastError =
           problem === null ? null : await currentError(cephNode.deps, unitName(daemon, member.handle));
-        member.upkeep.reportProbe(service, problem === null ? null : { problem, lastError });
+        member.reconcilers.reportProbe(service, problem === null ? null : { problem, lastError });
       }
       if (!restart) return;
       log.warn({ service, problem }, "restarting a service that does not answer");
@@ -95,7 +98,7 @@ async function currentError(
   unit: string,
 ): Promise<string | null> {
   const status = await deps.runner.status(unit);
-  return lastComplaint(deps, unit, status?.state === "running" ? status.since : 0);
+  return lastLoggedError(deps, unit, status?.state === "running" ? status.since : 0);
 }
 
 async function observeService(member: Member, kind: ServiceKind, signal: AbortSignal): Promise<Observation> {

@@ -55,7 +55,7 @@ export class MonitorGuard extends Poller implements Resident {
     if (this.#isStopped) return;
     if (!this.#isStarted) this.start();
     this.#isStarted = true;
-    void this.look();
+    void this.pollNow();
   }
 
   override async stop(): Promise<void> {
@@ -67,7 +67,7 @@ export class MonitorGuard extends Poller implements Resident {
   async checkSoleMonitor(): Promise<void> {
     const end = performance.now() + bootWaitMs;
     while (!this.#hasCompared && !this.#isStopped && performance.now() < end) {
-      void this.look();
+      void this.pollNow();
       await delay(bootPollMs);
     }
   }

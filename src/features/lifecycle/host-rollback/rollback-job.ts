@@ -4,7 +4,7 @@ import { z } from "zod";
 import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { keyOf } from "../../../ceph/config/keyring.ts";
 import { setMonAside, storeFsid } from "../../../ceph/daemons/mon.ts";
-import { letRun } from "../../../ceph/daemons/osd-control.ts";
+import { resumeOsd } from "../../../ceph/daemons/osd-control.ts";
 import { rekeyedFor } from "../../../control/monitors/rekey.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
@@ -297,7 +297,7 @@ async function releaseOsds(
     );
     if (obstacle === null) {
       // An OSD that cannot start, such as one whose key is lost, must not keep the others stopped.
-      const starts = await Promise.allSettled(held.map((osd) => letRun(deps, osd)));
+      const starts = await Promise.allSettled(held.map((osd) => resumeOsd(deps, osd)));
       for (const start of starts) if (start.status === "rejected") throw start.reason;
       return;
     }

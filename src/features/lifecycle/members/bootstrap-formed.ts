@@ -211,7 +211,7 @@ async function applyOptions(request: BootstrapRequest, tools: MemberWork): Promi
   const { cephNode } = cluster.deps;
   if (request.microcephIp !== undefined) {
     chooseAddress(daemon.store, request.microcephIp);
-    await cluster.upkeep.settleFacts();
+    await cluster.reconcilers.settleFacts();
     await cephNode.rewriteConf();
   }
   const { publicNetwork } = await changeNetworks(networksFor(request, tools), tools);

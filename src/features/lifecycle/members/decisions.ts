@@ -10,9 +10,9 @@ import { removeKernelKeys } from "./kernel-keys.ts";
 import { revocationPlanner } from "./revocation-planner.ts";
 
 /** Members that leave are removed, and the keys that they knew replaced. */
-export const memberDecisions: Decisions = (member, holder) => {
+export const memberDecisions: Decisions = (member, leader) => {
   const { planner, executor } = departuresOf(member, {
-    ...holder,
+    ...leader,
     removeKernelKeys: (departing, signal) => removeKernelKeys(member, departing, signal),
   });
   return {

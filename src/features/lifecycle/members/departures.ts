@@ -14,9 +14,9 @@ import { signTombstone } from "../../../mesh/identity/certificate.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { osdHosts } from "../../../node/member/cluster-report.ts";
 import { withdrawInvitations } from "../../../node/member/invitations.ts";
-import type { HolderContext, MemberContext } from "../../../node/member/member-context.ts";
+import type { LeaderContext, MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { callOffRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
+import { cancelMemberRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
 import type { ClusterDocument, OsdRemoval } from "../../../state/document/cluster-document.ts";
 import { removeKind } from "../../../state/journal/members.ts";
 import type { DepartingMember } from "./kernel-keys.ts";
@@ -27,7 +27,7 @@ const removeBody = z.object({
   reason: z.string().max(256).optional(),
 });
 
-export interface DepartureDeps extends Pick<HolderContext, "etcd" | "key" | "explain" | "callMs"> {
+export interface DepartureDeps extends Pick<LeaderContext, "etcd" | "key" | "explain" | "callMs"> {
   readonly members: () => readonly QuorumMember[];
   readonly removeKernelKeys: (member: DepartingMember, signal: AbortSignal) => Promise<unknown>;
 }
@@ -52,7 +52,7 @@ export function departuresOf(
     withdrawInvitations(member, (author) => journal.tombstones().has(author));
     if (!deps.members().some(({ leaving }) => leaving !== null)) return [];
     // The leader checks for returned members too, because the member that declared them dead may have stopped watching.
-    for (const peer of returnedMembers(member)) callOffRemoval(member, peer);
+    for (const peer of returnedMembers(member)) cancelMemberRemoval(member, peer);
     const { ready, reasons, osds } = await plan(signal);
     deps.explain("departures", reasons);
     // In an adopted Ceph, the OSDs below a member's host bucket may not belong to that member.

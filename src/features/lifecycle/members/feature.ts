@@ -28,7 +28,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
   jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,
   decisions: memberDecisions,
-  upkeep: followStandbyMonitors,
+  reconcilers: followStandbyMonitors,
   handlers: {
     bootstrap: (request, { daemon, start, join }) => {
       if (meetsCluster(daemon)) return join(bootstrapFormedJob, request);

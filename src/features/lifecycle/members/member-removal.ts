@@ -9,12 +9,12 @@ import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../../node/member/cluster-report.ts";
-import { expelledBy, type Judgement, judge } from "../../../node/member/expulsions.ts";
+import { type Expulsion, expelledBy, requestExpulsion } from "../../../node/member/expulsions.ts";
 import { endAutomaticAdmission, withdrawInvitations } from "../../../node/member/invitations.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { callOffRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
+import { cancelMemberRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { shownRefusal } from "../../../node/refusal.ts";
@@ -305,9 +305,9 @@ export const removeMemberJob = defineJob({
  * Records the removal as a decision. Returns false if no decision is possible now; until then, only the request
  * applies.
  */
-async function bind(cluster: MemberContext, judgement: Judgement, signal: AbortSignal): Promise<boolean> {
+async function bind(cluster: MemberContext, judgement: Expulsion, signal: AbortSignal): Promise<boolean> {
   try {
-    return await judge(cluster, judgement, signal);
+    return await requestExpulsion(cluster, judgement, signal);
   } catch (error) {
     signal.throwIfAborted();
     cluster.deps.log.info(
@@ -326,10 +326,10 @@ export async function cancelRemoval(
 ): Promise<RemovalReply> {
   const { id, name, handle } = memberNamed(cluster, node);
   if (expelledBy(cluster.journal.entries()).has(id))
-    await judge(cluster, { peer: id, leaving: null }, signal);
+    await requestExpulsion(cluster, { peer: id, leaving: null }, signal);
   cluster.document.setSetting(revokeSetting(handle), null);
   recordUnrotated(cluster, handle, null);
-  callOffRemoval(cluster, id);
+  cancelMemberRemoval(cluster, id);
   return { name, id };
 }
 

@@ -4,14 +4,14 @@ import { listedHosts, standbyKey, standbyMonitors } from "../../../control/monit
 import { fieldsOf } from "../../../ids/json.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsJournal } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 
 /** Keeps the oldest members in this node's `mon host` while the cluster has fewer than three monitors. */
-export const followStandbyMonitors: Upkeep = (member) => [
+export const followStandbyMonitors: ReconcilerFactory = (member) => [
   {
-    follows: ["journal", "document"],
-    trouble: "the members' addresses could not be written to ceph.conf",
+    triggers: ["journal", "document"],
+    failureMessage: "the members' addresses could not be written to ceph.conf",
     run: () => listStandbyMonitors(member),
   },
 ];

@@ -120,7 +120,7 @@ async function joinByToken(
   }
   // Admitted before it was asked to join, it has told its daemons another address.
   if (microcephIp !== undefined) await cluster.deps.cephNode.rewriteConf();
-  await cluster.upkeep.settleFacts();
+  await cluster.reconcilers.settleFacts();
   // Scripts read ceph.conf as soon as the command returns.
   const isConfigured = (): boolean =>
     cluster.deps.cephNode.access !== null || isDeferred(cluster.journal.entries());

@@ -9,7 +9,7 @@ import { hostOf } from "../../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { exists } from "../../../files/exists.ts";
 import { osdId } from "../../../ids/ids.ts";
-import { type Call, shown } from "../../../node/call.ts";
+import { type Call, publicJob } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
@@ -55,8 +55,8 @@ export const moveJob = defineJob({
       if (obstacle !== null) throw refusal(`${name}: ${obstacle}`);
       await (type === "osd" ? moveOsd(mover, request, tools) : moveService(type, mover, tools));
     }
-    await daemon.disks.look();
-    await cluster.upkeep.settleFacts();
+    await daemon.disks.refresh();
+    await cluster.reconcilers.settleFacts();
     const start =
       type === "osd" ? "snap restart --reload microceph.osd" : `snap start --enable microceph.${type}`;
     return { daemon: name, next: request.back ? start : null };
@@ -76,7 +76,7 @@ export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
         moveRequest.safeParse(job.request).data?.daemon === request.daemon,
     );
   if (running === undefined) return start(moveJob, request);
-  if (isDeepStrictEqual(running.request, request)) return shown(running);
+  if (isDeepStrictEqual(running.request, request)) return publicJob(running);
   throw refusal(`${request.daemon} is already moving: wait, or run \`microceph jobs cancel ${running.id}\``);
 }
 

@@ -4,7 +4,7 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
 import type { CephNode } from "../../../control/ceph-node.ts";
 import { type OwnKey, ownServiceKeys } from "../../../control/own-keys.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 
 const callTimeoutMs = 10_000;
 /** Managers, metadata servers and mirror daemons usually recover from the blocklist by themselves within this time. */
@@ -119,7 +119,7 @@ async function restartService(node: CephNode, service: Service, signal: AbortSig
   await node.daemons.of(node.kinds.daemon(service)).restart({ report: () => undefined, signal });
 }
 
-export const restartBlocklisted: Upkeep = (member) => {
+export const restartBlocklisted: ReconcilerFactory = (member) => {
   const { cephNode, steadyNow } = member.deps;
   const watch = new BlocklistWatch({
     services: () => ownServiceKeys(cephNode),
@@ -134,8 +134,8 @@ export const restartBlocklisted: Upkeep = (member) => {
   let checkedChanges: number | null = null;
   return [
     {
-      follows: [],
-      trouble: "could not check whether Ceph has blocklisted a daemon of this node",
+      triggers: [],
+      failureMessage: "could not check whether Ceph has blocklisted a daemon of this node",
       level: "debug",
       run: async (signal) => {
         const { cephChanges, cephView } = member;

@@ -6,7 +6,7 @@ import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.t
 import { monState } from "../../../ceph/daemons/mon.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { authKey } from "../../../control/renew-key.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
 import { warning } from "../../monitoring/status/condition.ts";
@@ -26,7 +26,7 @@ const fingerprintOf = (key: string): string => createHash("sha256").update(key).
  * key. The secret stays the same: a new one would restart all monitors, and would not protect the other keys, which
  * the holder of the old one could read. A warning asks for a rotation of all keys instead.
  */
-export const restoreAdminKey: Upkeep = (member) => {
+export const restoreAdminKey: ReconcilerFactory = (member) => {
   const { cephNode, log, steadyNow } = member.deps;
   const { deps, handle } = cephNode;
   let checkedAt = steadyNow();
@@ -43,8 +43,8 @@ export const restoreAdminKey: Upkeep = (member) => {
   };
   return [
     {
-      follows: [],
-      trouble: "could not check whether the monitors have the admin key",
+      triggers: [],
+      failureMessage: "could not check whether the monitors have the admin key",
       level: "debug",
       run: async (signal) => {
         const key = cephNode.access?.adminKey;

@@ -7,7 +7,7 @@ import { type OwnKey, ownOsdKeys, ownServiceKeys } from "../../../control/own-ke
 import { storeKey } from "../../../control/renew-key.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import { type KeyedUnit, KeyRepair } from "./key-repair.ts";
 import { owesKeysToMonitors } from "./tell-keys.ts";
@@ -17,7 +17,7 @@ const checkIntervalMs = 300_000;
 const pendingRestartsKey = "ceph/restarts-for-keys";
 
 /** Runs `KeyRepair` periodically, and whenever a daemon has exited: one without a valid key exits at each start. */
-export const repairDaemonKeys: Upkeep = (member) => {
+export const repairDaemonKeys: ReconcilerFactory = (member) => {
   const { cephNode, store, log, steadyNow } = member.deps;
   const repair = new KeyRepair({
     units: async () => {
@@ -42,8 +42,8 @@ export const repairDaemonKeys: Upkeep = (member) => {
   let last: { readonly at: number; readonly restarts: number } | null = { at: steadyNow(), restarts: 0 };
   return [
     {
-      follows: [],
-      trouble: "could not check whether the monitors have the keys of this node's daemons",
+      triggers: [],
+      failureMessage: "could not check whether the monitors have the keys of this node's daemons",
       level: "debug",
       run: async (signal) => {
         if (cephNode.commands === null || !member.cephView.answers) return;

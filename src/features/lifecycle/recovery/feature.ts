@@ -22,17 +22,17 @@ export const feature: Feature<typeof recoveryEndpoints> = {
   jobs: [recoverJob, rebuildJob],
   resident: DiskKeyWatch,
   conditions: (node) => [...adminKeyConditions(node), ...diskKeyConditions(node)],
-  upkeep: (member) =>
-    [tellKeys, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap((upkeep) =>
-      upkeep(member),
+  reconcilers: (member) =>
+    [tellKeys, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap((reconcilers) =>
+      reconcilers(member),
     ),
-  decisions: (member, holder) => ({
+  decisions: (member, leader) => ({
     planners: {
       monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)),
       monitorSurvivor: unlessGuest(
         member.journal,
         monitorSurvivorPlanner({
-          ...holder,
+          ...leader,
           isCephSilent: () => member.cephView.silent,
           report: (peer, signal) => monitorReportOf(member, peer, signal),
         }),

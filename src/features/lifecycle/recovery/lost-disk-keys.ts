@@ -37,7 +37,7 @@ export class DiskKeyWatch extends Poller implements Resident {
       if (event.type !== "job.changed" || event.data.state === "running") return;
       if (!event.data.kind.startsWith("disk.")) return;
       this.#checksAll = true;
-      void this.look();
+      void this.pollNow();
     });
   }
 

@@ -31,8 +31,8 @@ function refusal(cluster: KnowsMembers & Pick<MemberContext, "cephView" | "quoru
   if (publishedWitnesses(cluster) !== null) {
     return "the monitor was stopped because its host was rolled back to a snapshot; to recover without losing Ceph's users and keys, run: microceph cluster recover --rolled-back";
   }
-  const { answers, looks, health } = cluster.cephView;
-  if (looks === 0)
+  const { answers, polls, health } = cluster.cephView;
+  if (polls === 0)
     return "microcephd has just started and has not checked the monitors yet; try again in a moment";
   if (!answers) return null;
   if (Object.values(cluster.document.view().nodes).some(({ rollback }) => rollback?.osdMaps)) {

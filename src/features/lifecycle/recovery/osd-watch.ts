@@ -3,7 +3,7 @@ import type { CallOptions, CephCommands } from "../../../ceph/command/commands.t
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
 import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "../../../ceph/daemons/osd.ts";
-import { letRun } from "../../../ceph/daemons/osd-control.ts";
+import { resumeOsd } from "../../../ceph/daemons/osd-control.ts";
 import {
   isStoppedAsFailing,
   lastStall,
@@ -21,7 +21,7 @@ import {
 } from "../../../ceph/plan/osd-failures.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import type { OsdId } from "../../../ids/ids.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 
 const callTimeoutMs = 15_000;
@@ -133,7 +133,7 @@ export class OsdWatch {
       if (!(await isStoppedAsFailing(daemons, osd))) continue;
       if (isNeeded) {
         daemons.log.warn({ osd }, "some data is unavailable, so the failing OSD is started again");
-        await letRun(daemons, osd);
+        await resumeOsd(daemons, osd);
         onChange();
       } else if ((await daemons.runner.status(unitName("osd", osd)))?.supervisorPid != null) {
         // The daemon was killed between marking the OSD and stopping it.
@@ -164,7 +164,7 @@ export class OsdWatch {
   }
 }
 
-export const watchOsds: Upkeep = (member) => {
+export const watchOsds: ReconcilerFactory = (member) => {
   const { cephNode, now } = member.deps;
   const watch = new OsdWatch({
     daemons: cephNode.deps,
@@ -172,14 +172,14 @@ export const watchOsds: Upkeep = (member) => {
     isPurged: (uuid) => purgedOsds(member.journal.entries()).has(uuid),
     canHealWithout: async (osd, call) =>
       canHealWithout(cephNode.placement, await readSnapshot(commandsOf(member), call), osd, call.signal),
-    onChange: () => member.upkeep.publishFacts(),
+    onChange: () => member.reconcilers.publishFacts(),
     now,
   });
   let checkedChanges: number | null = null;
   return [
     {
-      follows: [],
-      trouble: "could not compare this node's OSDs with the OSD map",
+      triggers: [],
+      failureMessage: "could not compare this node's OSDs with the OSD map",
       level: "debug",
       run: async (signal) => {
         const changes = member.cephChanges;

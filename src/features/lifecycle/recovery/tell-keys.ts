@@ -1,6 +1,6 @@
 import { kinds } from "../../../control/decisions.ts";
 import { importOwnKeys } from "../../../control/own-keys.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 
@@ -14,10 +14,10 @@ export function owesKeysToMonitors(entries: readonly Entry[], store: Pick<LocalS
 }
 
 /** Monitors that were made anew know of no daemon but OSDs: each node tells them the keys of its own, once. */
-export const tellKeys: Upkeep = ({ journal, deps }) => [
+export const tellKeys: ReconcilerFactory = ({ journal, deps }) => [
   {
-    follows: ["journal"],
-    trouble: "could not register this node's daemons with the rebuilt monitors yet",
+    triggers: ["journal"],
+    failureMessage: "could not register this node's daemons with the rebuilt monitors yet",
     run: async () => {
       const { cephNode, store, log } = deps;
       const last = journal

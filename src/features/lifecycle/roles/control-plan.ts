@@ -3,7 +3,7 @@ import type { CountedSpec } from "../../../ceph/plan/service-daemons.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { isMdsName } from "../../../ids/ceph-name.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import type { FollowedCounted, NamedDaemon } from "../../../node/services/counted-services.ts";
+import type { CountedWait, NamedDaemon } from "../../../node/services/counted-services.ts";
 
 export const controlDaemons: readonly NamedDaemon[] = ["mon", "mgr", "mds"];
 
@@ -24,7 +24,7 @@ export function planControl(
   service: NamedDaemon,
   members: readonly ControlMember[],
   before: CountedSpec,
-): { readonly spec: { targets: PeerId[]; off: PeerId[] }; readonly waits: FollowedCounted[] } {
+): { readonly spec: { targets: PeerId[]; off: PeerId[] }; readonly waits: CountedWait[] } {
   const off = members.filter(({ id, control }) => !(control ?? !before.off.includes(id)));
   const able = members.filter((one) => one.alive && !off.includes(one));
   if (able.length === 0) {

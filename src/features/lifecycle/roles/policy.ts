@@ -10,11 +10,7 @@ import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import { requireElectable } from "../../../node/member/electorate.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import {
-  type FollowedCounted,
-  followCounted,
-  followedCounted,
-} from "../../../node/services/counted-services.ts";
+import { type CountedWait, countedWait, waitForCounted } from "../../../node/services/counted-services.ts";
 import { countedEntry } from "../../../node/services/service-entries.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
@@ -51,10 +47,7 @@ function controlMembers(cluster: KnowsMembers, policy: PlacementPolicy | undefin
 /**
  * Stores the policy and the desired state that follows from it. Throws PLACEMENT_REFUSED before anything is written.
  */
-export function applyPolicy(
-  cluster: KnowsMembers & WritesDocument,
-  policy: PlacementPolicy,
-): FollowedCounted[] {
+export function applyPolicy(cluster: KnowsMembers & WritesDocument, policy: PlacementPolicy): CountedWait[] {
   const { document, journal } = cluster;
   const members = controlMembers(cluster, policy);
   const named = Object.keys(policy.members ?? {});
@@ -83,10 +76,10 @@ export function applyPolicy(
 
 export const placementJob = defineJob({
   kind: "placement.follow",
-  request: z.object({ waits: z.array(followedCounted) }),
+  request: z.object({ waits: z.array(countedWait) }),
   needs: "member",
   run: async ({ waits }, tools) => {
-    for (const wait of waits) await followCounted(wait, tools);
+    for (const wait of waits) await waitForCounted(wait, tools);
     return placementStatus(tools.cluster);
   },
 });

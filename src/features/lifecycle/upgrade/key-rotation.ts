@@ -9,7 +9,7 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { peerId } from "../../../ids/ids.ts";
 import { type CephWork, defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { finishOn } from "../../../node/member-job.ts";
+import { runJobOn } from "../../../node/member-job.ts";
 import { type PlacedKey, placedKeys } from "../../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
 import { rollingKinds, untilTurn } from "../../cluster/restarts/restart-turn.ts";
@@ -170,7 +170,7 @@ async function replaceLive(
   report(percent, `replacing the key of ${entity} on ${member.name}`);
   try {
     const path = `/1.0/disks/${id}/rekey-live`;
-    return liveKeyResult.parse(await finishOn(cluster, member.id, path, { deadlineMs: osdKeyMs, signal }))
+    return liveKeyResult.parse(await runJobOn(cluster, member.id, path, { deadlineMs: osdKeyMs, signal }))
       .replaced;
   } catch (error) {
     if (isMicrocephError(error, "NOT_FOUND")) return false;

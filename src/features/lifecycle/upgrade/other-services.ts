@@ -2,7 +2,7 @@ import type { RollingStep } from "../../../ceph/plan/rolling.ts";
 import type { KindRegistry } from "../../../control/services/registry.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { finishOn } from "../../../node/member-job.ts";
+import { runJobOn } from "../../../node/member-job.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 
 const restartTimeoutMs = 120_000;
@@ -32,7 +32,7 @@ export async function restartOtherServices(
     const member = namedMembers(cluster).find(({ handle }) => handle === host);
     if (member === undefined) continue;
     report(90, `restarting the ${kinds.service(type).title} on ${member.name}`);
-    await finishOn(cluster, member.id, `/1.0/services/${type}/restart`, {
+    await runJobOn(cluster, member.id, `/1.0/services/${type}/restart`, {
       deadlineMs: restartTimeoutMs,
       signal,
     });

@@ -1,7 +1,7 @@
 import { readlink } from "node:fs/promises";
 import type { Condition } from "../../../api/contract/health.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { UnitFolder } from "../../../ceph/runner/unit-directory.ts";
+import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { removeUnusedRuntimes } from "../../../node/unused-runtimes.ts";
@@ -58,7 +58,7 @@ export class RuntimeSwitch implements Resident {
     if (cephRuntime.pending !== null && majorOf(cephRuntime.pending.ceph) <= approved) {
       await cephRuntime.activatePending();
       this.#outdated = null;
-      cluster.upkeep.publishFacts();
+      cluster.reconcilers.publishFacts();
     }
     // No daemon can become outdated unless the active runtime changes.
     if (this.#outdated?.length === 0) return;
@@ -81,7 +81,8 @@ export async function outdatedUnits(
   const outdated: string[] = [];
   for (const { unit, pid, state } of await runner.list()) {
     if (state === "stopped") continue;
-    const used = (await runtimeOfProcess(pid)) ?? (await new UnitFolder(paths.supervisors, unit).runtime());
+    const used =
+      (await runtimeOfProcess(pid)) ?? (await new UnitDirectory(paths.supervisors, unit).runtime());
     if (used !== undefined && used !== runtime) outdated.push(unit);
   }
   return outdated;

@@ -45,7 +45,7 @@ export const restartServiceJob = defineJob({
       const daemon = cephNode.daemons.of(cephNode.kinds.daemon(service));
       await daemon.restart({ report: (text) => tools.report(50, text), signal });
     }
-    await cluster.upkeep.settleFacts();
+    await cluster.reconcilers.settleFacts();
     return { service };
   },
 });

@@ -1,4 +1,4 @@
-import { fewestPlaces } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains } from "../../../ceph/plan/failure-domain.ts";
 import { daemonsOf, planMemory } from "../../../ceph/plan/memory-budget.ts";
 import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
@@ -63,7 +63,7 @@ function hostsWith(hosts: readonly HostDisks[], deviceClass: string): HostDisks[
 function separationRecommendations({ hosts, pools }: Hardware, main: ClassSpace): Recommendation[] {
   const present = new Set(hosts.flatMap(({ osds }) => osds.map(({ deviceClass }) => deviceClass)));
   const isMixed = present.size > 1 && pools.some(({ deviceClass }) => deviceClass === null);
-  if (!isMixed || main.hosts < Math.min(fewestPlaces, hosts.filter(({ osds }) => osds.length > 0).length))
+  if (!isMixed || main.hosts < Math.min(minDomains, hosts.filter(({ osds }) => osds.length > 0).length))
     return [];
   return [
     {
@@ -96,7 +96,7 @@ function poolRecommendations({ pools }: Hardware, space: readonly ClassSpace[]):
       };
       const isUnused = !pools.some(({ deviceClass }) => deviceClass === name);
       return [
-        ...(isFlash && space.length > 1 && hosts >= fewestPlaces && isUnused ? [images] : []),
+        ...(isFlash && space.length > 1 && hosts >= minDomains && isUnused ? [images] : []),
         ...(hasErasure && index === 0 && (isFlash || name === "hdd") ? [files] : []),
       ];
     },
@@ -110,17 +110,17 @@ function redundancyLimits(main: ClassSpace, hosts: readonly HostDisks[]): string
     return [
       `Two hosts have ${kind}, so pools keep four copies. With a third host, three copies would be enough.`,
     ];
-  if (storageHosts < fewestPlaces) {
+  if (storageHosts < minDomains) {
     return [
       `Disks are in only ${counted(storageHosts, "host")}, so the cluster does not survive the failure of a host. To survive a host failure, the cluster needs disks in three hosts.`,
     ];
   }
-  if (main.hosts < fewestPlaces) {
+  if (main.hosts < minDomains) {
     return [
       `The device class with the most space is on fewer than three hosts. To survive the failure of a host, pools must therefore use the disks of all device classes.`,
     ];
   }
-  if (main.hosts > fewestPlaces) return [];
+  if (main.hosts > minDomains) return [];
   const erasure = main.erasure === null ? ", and no erasure code is safe" : "";
   return [
     `With ${kind} in only three hosts, the copies on a failed host cannot be restored elsewhere${erasure}. A fourth host would solve this.`,
@@ -135,7 +135,7 @@ function sizeLimits(space: ClassSpace, hosts: readonly HostDisks[]): string[] {
     members.map(() => [{ deviceClass: space.class, bytes: space.raw_bytes / members.length }]),
     hosts.length,
   );
-  if (smallest === undefined || members.length < fewestPlaces) return [];
+  if (smallest === undefined || members.length < minDomains) return [];
   if (space.replicated_bytes > even.replicated_bytes * (1 - notableLoss)) return [];
   return [
     `${smallest.name} has the least ${space.class} space (${formatBytes(totalBytes(smallest.disks))}), so the disks of the other hosts cannot be used fully. If the same space were spread evenly over the hosts, it would hold ${formatBytes(even.replicated_bytes)} instead of ${formatBytes(space.replicated_bytes)}.`,

@@ -1,4 +1,4 @@
-import { fewestPlaces } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains } from "../../../ceph/plan/failure-domain.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { counted } from "../../../ids/counted.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
@@ -50,8 +50,7 @@ export function planDisks(hosts: readonly HostHardware[]): HostPlan[] {
       Math.floor(Math.min((bytes * 0.99) / hardDisks.length, largest * dbShare.most) / gib) * gib;
     const disk = flash.find((one) => dbBytes(one) >= Math.max(gib, largest * dbShare.least));
     const isOnlyFlash = flash.length + host.osds.filter(isFlash).length === 1;
-    const suitsPool =
-      flashHosts >= fewestPlaces && totalBytes(flash) >= totalBytes(hardDisks) * leastPoolShare;
+    const suitsPool = flashHosts >= minDomains && totalBytes(flash) >= totalBytes(hardDisks) * leastPoolShare;
     if (disk === undefined || (isOnlyFlash && suitsPool)) return { host, added: free, db: null };
     return { host, added: free.filter((one) => one !== disk), db: { disk, bytesEach: dbBytes(disk) } };
   });

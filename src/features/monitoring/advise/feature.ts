@@ -53,7 +53,7 @@ export const feature: Feature<typeof adviseEndpoints> = {
   endpoints: adviseEndpoints,
   handlers: {
     advice: async (_, { cluster, daemon }) => {
-      await Promise.all([daemon.disks.look(), cluster.cephView.renewed(mapsTimeoutMs)]);
+      await Promise.all([daemon.disks.refresh(), cluster.cephView.renewed(mapsTimeoutMs)]);
       const { space, recommendations } = advise(hardwareOf(cluster, daemon.disks.all));
       const snapshots = snapshotRecommendations(cluster.document.view().services);
       return { space, recommendations: [...recommendations, ...snapshots] };

@@ -1,5 +1,5 @@
 import { automaticProfile, profileText, spreadOf } from "../../../ceph/plan/erasure.ts";
-import { fewestPlaces } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains } from "../../../ceph/plan/failure-domain.ts";
 import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import { twoHostTarget } from "../../../ceph/plan/two-hosts.ts";
 import type { ClassSpace } from "./contract.ts";
@@ -33,9 +33,9 @@ export function spaceOf(
   const counts = hosts.map(({ length }) => length);
   const capacities = hosts.map(totalBytes);
   const usable = (bytes: number): number => Math.floor(bytes * nearfullRatio);
-  const isTwoHosts = members >= fewestPlaces && hosts.length === 2 && counts.every((count) => count >= 2);
+  const isTwoHosts = members >= minDomains && hosts.length === 2 && counts.every((count) => count >= 2);
   const copies = isTwoHosts ? twoHostTarget.size : Math.min(fullSize, disks.length);
-  const places = hosts.length >= fewestPlaces ? capacities : disks.map(({ bytes }) => bytes);
+  const places = hosts.length >= minDomains ? capacities : disks.map(({ bytes }) => bytes);
   const replicated = isTwoHosts ? bytesPerPlace(capacities, 2) / 2 : bytesPerPlace(places, copies);
   const profile = automaticProfile(counts);
   const pairs = profile === null ? undefined : spreadOf(profile, counts)?.pairs;

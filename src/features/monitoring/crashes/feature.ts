@@ -23,7 +23,7 @@ export const feature: Feature<typeof crashEndpoints> = {
       presence === "failed" ? [] : killConditions(name, nodes[id as PeerId]?.killed ?? []),
     );
   },
-  upkeep: (member) => {
+  reconcilers: (member) => {
     const { cephNode, store, now, log } = member.deps;
     const reporter = new CrashReporter({
       directory: () => cephNode.deps.paths.crash,
@@ -41,7 +41,11 @@ export const feature: Feature<typeof crashEndpoints> = {
       log,
     });
     return [
-      { follows: [], trouble: "could not report crash dumps to Ceph", run: (signal) => reporter.run(signal) },
+      {
+        triggers: [],
+        failureMessage: "could not report crash dumps to Ceph",
+        run: (signal) => reporter.run(signal),
+      },
     ];
   },
 };

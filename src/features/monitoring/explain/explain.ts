@@ -63,13 +63,13 @@ export async function explain(
     KnowsServices &
     RunsCephCommands &
     Pick<MemberContext, "cephView" | "voter">,
-  holder: PeerId | null,
+  leader: PeerId | null,
   subject: string,
   signal: AbortSignal,
 ): Promise<Explanation> {
   // This comes before the pools, which need Ceph, because people ask about `mon` while the monitors do not answer.
   if (subject === "mon" && memberNamed(cluster, subject) === undefined) {
-    return { ...(await plannedReasons(cluster, holder, "seats", signal)), subject };
+    return { ...(await plannedReasons(cluster, leader, "seats", signal)), subject };
   }
   const reasons = isPlanned(cluster, subject)
     ? null
@@ -78,7 +78,7 @@ export async function explain(
       memberReasons(cluster, subject) ??
       (await poolReasons(cluster, subject, signal)) ??
       typeReasons(cluster, subject));
-  return reasons === null ? plannedReasons(cluster, holder, subject, signal) : { subject, reasons };
+  return reasons === null ? plannedReasons(cluster, leader, subject, signal) : { subject, reasons };
 }
 
 function memberReasons(
@@ -208,15 +208,15 @@ async function plannedReasons(
     KnowsServices &
     RunsCephCommands &
     Pick<MemberContext, "cephView" | "voter">,
-  holder: PeerId | null,
+  leader: PeerId | null,
   subject: string,
   signal: AbortSignal,
 ): Promise<Explanation> {
-  if (holder === null)
+  if (leader === null)
     throw new MicrocephError("NO_QUORUM", "the cluster has no leader, so no plan is available");
-  if (holder !== cluster.self) {
+  if (leader !== cluster.self) {
     const path = `/1.0/mesh/explain/${encodeURIComponent(subject)}`;
-    return explanation.parse(await readFrom(cluster, holder, path, { deadlineMs: leaderTimeoutMs, signal }));
+    return explanation.parse(await readFrom(cluster, leader, path, { deadlineMs: leaderTimeoutMs, signal }));
   }
   const known = cluster.voter.reasons();
   const reasons = known.get(subject);

@@ -11,18 +11,18 @@ const askMs = 8_000;
 /** What is being done and planned, as the holder of the lease knows it. Throws PEER_UNREACHABLE. */
 export async function planOf(
   cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "journal" | "voter">,
-  holder: PeerId | null,
+  leader: PeerId | null,
   signal: AbortSignal,
 ): Promise<ClusterPlan> {
-  if (holder === null || holder === cluster.self) return ownPlan(cluster, holder);
+  if (leader === null || leader === cluster.self) return ownPlan(cluster, leader);
   try {
     return clusterPlan
       .omit({ incidents: true })
-      .parse(await readFrom(cluster, holder, "/1.0/plan", { deadlineMs: askMs, signal }));
+      .parse(await readFrom(cluster, leader, "/1.0/plan", { deadlineMs: askMs, signal }));
   } catch (error) {
     // One of the release before knows its plan by subject only.
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
-    const name = nameOf(cluster, holder);
+    const name = nameOf(cluster, leader);
     throw new MicrocephError(
       "NOT_READY",
       `the leader ${name} runs an older version that cannot report its plan`,
@@ -33,17 +33,17 @@ export async function planOf(
 
 function ownPlan(
   cluster: KnowsMembers & Pick<MemberContext, "journal" | "voter">,
-  holder: PeerId | null,
+  leader: PeerId | null,
 ): ClusterPlan {
   const { journal, voter } = cluster;
   const troubles = voter.troubles();
   return {
-    holder: holder === null ? null : nameOf(cluster, holder),
+    holder: leader === null ? null : nameOf(cluster, leader),
     open: journal.openEntries().map(({ id, reason, agent, openedAt }) => ({
       ...{ id, reason, openedAt, node: agent === null ? null : nameOf(cluster, agent) },
       trouble: troubles.get(id) ?? null,
     })),
-    planned: [...(holder === null ? [] : voter.reasons())]
+    planned: [...(leader === null ? [] : voter.reasons())]
       .map(([subject, reasons]) => ({ subject, reasons: [...reasons] }))
       .filter(({ reasons }) => reasons.length > 0),
   };

@@ -66,7 +66,7 @@ export class MemberEvidence {
   start(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    void this.#watch(() => this.capacity.cluster.cephView.looked());
+    void this.#watch(() => this.capacity.cluster.cephView.nextPoll());
     void this.#watch(() => this.capacity.nextReading());
   }
 

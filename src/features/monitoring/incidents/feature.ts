@@ -15,7 +15,7 @@ import { repairCopies } from "./repair-copies.ts";
 export const feature: Feature<typeof incidentEndpoints> = {
   endpoints: incidentEndpoints,
   resident: EvidenceWatch,
-  upkeep: watchDevices,
+  reconcilers: watchDevices,
   conditions: singleHostConditions,
   incidents: currentIncidents,
   handlers: {

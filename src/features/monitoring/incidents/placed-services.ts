@@ -2,14 +2,14 @@ import type { Condition } from "../../../api/contract/health.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { fitHolders, placedOn, specOf } from "../../../node/services/placed-report.ts";
+import { placedOn, specOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { info } from "../status/condition.ts";
 import type { ServiceFacts } from "./facts.ts";
 
 /** The services that are enabled, as the journal and the document have them. */
 export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFacts[] {
   const { services } = cluster.deps.cephNode.kinds;
-  const holders = fitHolders(cluster);
+  const holders = virtualIpCandidates(cluster);
   return services.flatMap((kind) => {
     const spec = specOf(cluster, kind);
     if (spec === null || spec.count + spec.targets.length === 0) return [];

@@ -40,7 +40,7 @@ export const feature: Feature<typeof statusEndpoints> = {
         const left = end - performance.now();
         if (isReady || left <= 0 || now.waitingFor !== first.waitingFor) return now;
         const event = daemon.events.next(signal, Math.min(left, readyPollMs));
-        await (daemon.cluster ? Promise.race([event, daemon.cluster.cephView.looked()]) : event);
+        await (daemon.cluster ? Promise.race([event, daemon.cluster.cephView.nextPoll()]) : event);
       }
     },
     status: (_, { daemon }) => {

@@ -8,7 +8,7 @@ import type { Json } from "../../../ids/json.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
-import { followService } from "../../../node/services/service-wait.ts";
+import { waitForService } from "../../../node/services/service-wait.ts";
 import { type BucketStats, bucketDetails, bucketStats } from "../../access/s3/bucket-stats.ts";
 import { configureBucket } from "../../access/s3/configure-bucket.ts";
 import { configureGateways } from "../../access/s3/configure-gateways.ts";
@@ -121,7 +121,7 @@ export async function restoreS3User({ name, metadata }: S3UserRecord, work: Ceph
   if (specOf(cluster, s3Kind) === null) {
     const request = enableGatewayRequest.parse({});
     await assertPackages(cluster, s3Kind, request, signal);
-    await followService(await configureGateways(daemon, request, signal), work);
+    await waitForService(await configureGateways(daemon, request, signal), work);
   }
   await untilGatewayServes(work);
   if ((await s3UsersOf(work).list()).some((one) => one.name === name)) return false;

@@ -26,7 +26,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
   entries: [settingsEntry, runnerEntry, stateEntry, removedEntry, restoringEntry, restoredEntry],
   jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
   resident: BackupTurns,
-  upkeep: (member) => [...reconcileBackups(member), ...probeTargets(member)],
+  reconcilers: (member) => [...reconcileBackups(member), ...probeTargets(member)],
   conditions: (node) => {
     const { cluster } = node;
     if (cluster === null) return [];

@@ -1,6 +1,6 @@
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
 import { concernsTarget } from "./restic-errors.ts";
@@ -39,7 +39,7 @@ async function probe(member: MemberContext, target: Target, signal: AbortSignal)
   }
 }
 
-export const probeTargets: Upkeep = (member) => {
+export const probeTargets: ReconcilerFactory = (member) => {
   const probedAt = new Map<string, number>();
   const probeIfDue = async (target: Target, signal: AbortSignal): Promise<void> => {
     const { id, runner, state } = target;
@@ -52,8 +52,8 @@ export const probeTargets: Upkeep = (member) => {
   };
   return [
     {
-      follows: [],
-      trouble: "could not probe a backup target",
+      triggers: [],
+      failureMessage: "could not probe a backup target",
       run: async (signal) => {
         for (const target of targetsIn(member)) await probeIfDue(target, signal);
       },

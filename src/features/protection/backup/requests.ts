@@ -3,7 +3,7 @@ import { type Job, job as jobSchema } from "../../../api/contract/jobs.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
-import { type Call, shown } from "../../../node/call.ts";
+import { type Call, publicJob } from "../../../node/call.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember, readFrom } from "../../../node/member-job.ts";
@@ -154,7 +154,7 @@ export async function startRestoreFromUrl(
     const asked = other as { readonly location?: Json; readonly selection?: Json } | null;
     return state === "running" && JSON.stringify([kind, asked?.location, asked?.selection]) === wanted;
   });
-  if (resumed !== undefined) return shown(resumed);
+  if (resumed !== undefined) return publicJob(resumed);
   const secretsId = `restore-${randomBytes(6).toString("hex")}`;
   await storeSecrets(call, secretsId, { ...given, host_keys: hostKeys });
   return call.join(restoreJob, { location, secretsId, isTemporary: true, selection });

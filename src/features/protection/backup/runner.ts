@@ -8,7 +8,7 @@ import type {
   KnowsMembers,
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { askMember, readFrom } from "../../../node/member-job.ts";
 import { routes } from "./routes.ts";
 import { dueOperation } from "./schedule.ts";
@@ -105,12 +105,12 @@ async function startDueOperations(
   }
 }
 
-export const reconcileBackups: Upkeep = (member) => {
+export const reconcileBackups: ReconcilerFactory = (member) => {
   const unfitSince = new Map<string, number>();
   return [
     {
-      follows: [],
-      trouble: "could not start a scheduled backup",
+      triggers: [],
+      failureMessage: "could not start a scheduled backup",
       run: async (signal) => {
         takeOverTargets(member, unfitSince);
         await startDueOperations(member, signal);

@@ -37,7 +37,7 @@ export const feature: Feature<typeof replicationEndpoints> = {
   endpoints: replicationEndpoints,
   entries: [importEntry],
   jobs: [promoteSiteJob, demoteSiteJob],
-  upkeep: followRemotes,
+  reconcilers: followRemotes,
   services: [imageMirrorKind, fileMirrorKind],
   handlers: {
     mirrors: (_, { cluster }) => placedReport(cluster, imageMirrorKind),

@@ -22,17 +22,17 @@ export const feature: Feature<typeof snapshotEndpoints> = {
   endpoints: snapshotEndpoints,
   entries: [policyEntry, problemEntry, outageEntry, holdEntry],
   jobs: [restoreJob, purgeJob],
-  upkeep: (member) => {
+  reconcilers: (member) => {
     const scheduler = new Scheduler(member);
     return [
       {
-        follows: ["document"],
-        trouble: "could not run the snapshot policies",
+        triggers: ["document"],
+        failureMessage: "could not run the snapshot policies",
         run: (signal) => scheduler.run(signal),
       },
       {
-        follows: [],
-        trouble: "could not check whether missing copies keep Ceph from freeing snapshots",
+        triggers: [],
+        failureMessage: "could not check whether missing copies keep Ceph from freeing snapshots",
         run: (signal) => scheduler.watchOutages(member.deps.cephNode.commands, signal),
       },
     ];

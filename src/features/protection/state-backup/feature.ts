@@ -7,7 +7,7 @@ import { restoreBackup } from "./restore.ts";
 /** What a cluster is, in one sealed file. */
 export const feature: Feature<typeof backupEndpoints> = {
   endpoints: backupEndpoints,
-  upkeep: restoreCephRecords,
+  reconcilers: restoreCephRecords,
   handlers: {
     backup: makeBackup,
     restore: restoreBackup,

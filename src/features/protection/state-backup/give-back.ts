@@ -8,7 +8,7 @@ import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
 import { acceptOlderKeys } from "../../../control/renew-key.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 import { type CephRecords, cephRecords } from "./contents.ts";
@@ -21,10 +21,10 @@ export function putRecords(store: LocalStore, records: CephRecords): void {
 }
 
 /** Restores the Ceph records of the backup from which this node was restored, as soon as the monitors answer. */
-export const restoreCephRecords: Upkeep = (member) => [
+export const restoreCephRecords: ReconcilerFactory = (member) => [
   {
-    follows: [],
-    trouble: "could not restore the backup's Ceph keys and settings to the monitors yet",
+    triggers: [],
+    failureMessage: "could not restore the backup's Ceph keys and settings to the monitors yet",
     run: async (signal) => {
       const { cephNode, store, log } = member.deps;
       if (cephNode.commands === null || !member.cephView.answers) return;

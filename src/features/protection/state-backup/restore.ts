@@ -53,7 +53,7 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   }
   store.transaction(() => {
     store.requireFormat(contents.v);
-    daemon.keepHandle(handle);
+    daemon.storeHandle(handle);
     voteRestored(store, { handle, peer: identity.peerId, generation });
     putRecoveryRequest(store, { generation, lost: voters.filter((peer) => peer !== identity.peerId) });
     putDocument(store, key.id, document);

@@ -214,7 +214,7 @@ export class MemberWatch {
       if (this.#isEager() && this.#isDue()) {
         await delay(this.#failure === null ? settleMs : outdatedMs / 2);
         if (!signal.aborted && this.#isDue()) await this.#renew();
-      } else await this.cluster.cephView.looked();
+      } else await this.cluster.cephView.nextPoll();
     }
   }
 

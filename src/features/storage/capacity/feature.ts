@@ -1,7 +1,7 @@
 import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import type { Feature, Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { CapacityWatch, memberWatchOf } from "./capacity-watch.ts";
@@ -13,7 +13,7 @@ import { parseNewDisks } from "./new-disk.ts";
 const deadlineMs = 10_000;
 
 /** Every member ends raises that are due, so it does not matter which member began one or which member leads. */
-const restoreFullRatio: Upkeep = (member) => {
+const restoreFullRatio: ReconcilerFactory = (member) => {
   // A raise changes the OSD map, so nothing needs checking until its epoch changes.
   let epochWithoutRaise: number | null = null;
   const run = async (signal: AbortSignal): Promise<void> => {
@@ -30,7 +30,7 @@ const restoreFullRatio: Upkeep = (member) => {
     deps.log.info({ ratio }, "restored Ceph's full ratio");
     cephView.refresh();
   };
-  return [{ follows: [], trouble: "could not check whether the full ratio must be restored", run }];
+  return [{ triggers: [], failureMessage: "could not check whether the full ratio must be restored", run }];
 };
 
 const planCapacity: Handler<"planCapacity"> = async ({ add }, { daemon, cluster, signal }) => {
@@ -57,7 +57,7 @@ const planCapacity: Handler<"planCapacity"> = async ({ add }, { daemon, cluster,
 export const feature: Feature<typeof capacityEndpoints> = {
   endpoints: capacityEndpoints,
   resident: CapacityWatch,
-  upkeep: restoreFullRatio,
+  reconcilers: restoreFullRatio,
   conditions: (node) =>
     (node.resident(CapacityWatch).member?.assessment().findings ?? []).map(({ code, severity, text }) => ({
       code,

@@ -6,7 +6,7 @@ import { defaultClassIn, ruleChanges } from "../../../ceph/placement/managed-rul
 import { poolNamed, summarize } from "../../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { fewestPlaces } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains } from "../../../ceph/plan/failure-domain.ts";
 import { ruleAtLevel, ruleShape } from "../../../ceph/plan/rule-names.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { crushOptions } from "../failure-domain/planner.ts";
@@ -181,7 +181,7 @@ function spreadOverHosts({ crush, osds, pools }: PlacementSnapshot): Change[] {
       ({ id, reweight }) => reweight > 0 && (deviceClass ?? tree.classOf(id)) === tree.classOf(id),
     );
     const hosts = new Set(usable.flatMap(({ id }) => tree.above(id, "host") ?? [])).size;
-    if (hosts < Math.max(fewestPlaces, size)) return [];
+    if (hosts < Math.max(minDomains, size)) return [];
     return [...ruleChanges(rule, defaultClass), { kind: "set-pool", pool: name, rule }];
   });
 }

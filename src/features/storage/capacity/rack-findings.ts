@@ -1,5 +1,5 @@
 import type { PoolForecast } from "../../../ceph/placement/forecast.ts";
-import { fewestPlaces, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
 import { ruleShape } from "../../../ceph/plan/rule-names.ts";
 import { awaitingZone } from "../../../ceph/plan/topology.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
@@ -61,7 +61,7 @@ export function missingZoneFindings({ forecast }: SpaceView, members: readonly Z
   for (const { rule, size, failureDomain, shares } of forecast.pools) {
     if (ruleShape(rule) === null || failureDomain !== "host") continue;
     const osds = forecast.osds.filter(({ id }) => shares.has(id));
-    if (new Set(osds.flatMap(({ rack }) => rack ?? [])).size < Math.max(fewestPlaces, size)) continue;
+    if (new Set(osds.flatMap(({ rack }) => rack ?? [])).size < Math.max(minDomains, size)) continue;
     for (const { host, rack } of osds) if (rack === null) unzoned.add(host);
   }
   return members

@@ -1,6 +1,6 @@
 import type { OsdAux } from "../../../ceph/daemons/osd-parts.ts";
 import type { WriteGuard } from "../../../ceph/disks/device-guard.ts";
-import type { StatedDisk } from "../../../ceph/disks/disks.ts";
+import type { DiskInfo } from "../../../ceph/disks/disks.ts";
 import type { AuxKind } from "../../../ceph/disks/match/plan.ts";
 import {
   allOurs,
@@ -17,7 +17,7 @@ import type { WantedAux, WantedCarrier, WantedOsd } from "./wanted-disks.ts";
 
 export interface CarrierDeps extends PartitionDeps {
   /** Reads the facts of a device. Throws if there is no such block device. */
-  readonly inspect: (path: string) => Promise<StatedDisk>;
+  readonly inspect: (path: string) => Promise<DiskInfo>;
   readonly guard: WriteGuard;
   readonly wipe: (device: WritableDevice) => Promise<void>;
 }

@@ -1,4 +1,4 @@
-import type { StatedDisk, SurveyedDisk } from "../../../ceph/disks/disks.ts";
+import type { DiskInfo, SurveyedDisk } from "../../../ceph/disks/disks.ts";
 import { matches, type PatternTest } from "../../../ceph/disks/match/evaluate.ts";
 import { parseMatch } from "../../../ceph/disks/match/parse.ts";
 import {
@@ -18,7 +18,7 @@ export type DiskResult = DiskReport["report"][number];
 export interface ChooseDeps {
   readonly newUuid: () => string;
   /** Reads the facts of a device. Throws if there is no such block device. */
-  readonly inspect: (path: string) => Promise<StatedDisk>;
+  readonly inspect: (path: string) => Promise<DiskInfo>;
   /** All whole disks of this node. */
   readonly survey: () => Promise<readonly SurveyedDisk[]>;
   readonly readTable: (path: string) => Promise<PartitionTable | undefined>;

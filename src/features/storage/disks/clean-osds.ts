@@ -1,15 +1,15 @@
 import { cleanOsd, purgedHere } from "../../../ceph/daemons/osd-clean.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 
 const callMs = 15_000;
 
 /** What this node has of OSDs that are out of Ceph for good goes, each by itself. */
-export const cleanOsds: Upkeep = (member) => [
+export const cleanOsds: ReconcilerFactory = (member) => [
   {
-    follows: ["journal"],
-    trouble: "could not clean up a removed OSD yet",
+    triggers: ["journal"],
+    failureMessage: "could not clean up a removed OSD yet",
     run: async () => {
       const { cephNode, log, onDisks } = member.deps;
       const purged = purgedOsds(member.journal.entries());
@@ -25,7 +25,7 @@ export const cleanOsds: Upkeep = (member) => [
         log.info({ osd: local.osd, disk: local.path }, "cleaned up a removed OSD");
       }
       if (osds.length > 0) await onDisks();
-      member.upkeep.publishFacts();
+      member.reconcilers.publishFacts();
     },
   },
 ];

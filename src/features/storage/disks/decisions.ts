@@ -4,13 +4,13 @@ import { DrainGuard } from "./drain-guard.ts";
 import { removalExecutors, removalPlanner } from "./osd-removal.ts";
 
 /** OSDs that are to go are drained and purged. */
-export const diskDecisions: Decisions = (member, holder) => ({
+export const diskDecisions: Decisions = (member, leader) => ({
   planners: {
     removals: removalPlanner({
-      ...holder,
-      specs: holder.removals,
+      ...leader,
+      specs: leader.removals,
       ownerOf: (uuid) => ownerOf(member, uuid),
-      guard: new DrainGuard(member.deps.cephNode.placement, holder.now),
+      guard: new DrainGuard(member.deps.cephNode.placement, leader.now),
       forget: (uuid) => member.document.setRemoval(uuid, null),
     }),
   },

@@ -111,8 +111,8 @@ export const adoptDisksJob = defineJob({
         });
       });
     }
-    await daemon.disks.look();
-    await cluster.upkeep.settleFacts();
+    await daemon.disks.refresh();
+    await cluster.reconcilers.settleFacts();
     cluster.cephView.refresh();
     return { report, ...(warnings.length > 0 && { warnings }) };
   },

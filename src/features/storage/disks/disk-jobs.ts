@@ -84,21 +84,24 @@ export const addDisksJob = defineJob({
           return memory === null ? [] : newOsdWarnings(memory, newOsds);
         },
         onUp: () => {
-          cluster.upkeep.publishFacts();
+          cluster.reconcilers.publishFacts();
           cluster.cephView.refresh();
         },
       },
       tools,
     );
-    await daemon.disks.look();
+    await daemon.disks.refresh();
     await shown(cluster);
     return result;
   },
 });
 
 /** Who asks once the job has ended sees what it did, by the word of this node and of Ceph. */
-async function shown({ upkeep, cephView }: Pick<MemberContext, "cephView" | "upkeep">): Promise<void> {
-  await Promise.all([upkeep.settleFacts(), cephView.renewed(lookMs)]);
+async function shown({
+  reconcilers,
+  cephView,
+}: Pick<MemberContext, "cephView" | "reconcilers">): Promise<void> {
+  await Promise.all([reconcilers.settleFacts(), cephView.renewed(lookMs)]);
 }
 
 /** Whether data is out of reach while this one is stopped; it is stopped all the same, also where Ceph cannot say. */

@@ -1,12 +1,12 @@
 import { z } from "zod";
 import type { Job } from "../../../api/contract/jobs.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
-import { wholeWithout } from "../../../ceph/command/served-without.ts";
+import { isCompleteWithout } from "../../../ceph/command/served-without.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
-import { type Call, shown } from "../../../node/call.ts";
+import { type Call, publicJob } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
@@ -125,7 +125,7 @@ export function startReplacement({ daemon, start }: Call, asked: DiskReplacement
     if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
     const { osd, disk } = replacementRequest.parse(job.request);
     if (osd !== asked.osd) continue;
-    if (disk === asked.disk) return shown(job);
+    if (disk === asked.disk) return publicJob(job);
     throw new MicrocephError(
       "DISK_IN_USE",
       `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
@@ -205,7 +205,7 @@ export async function checkLeaving(
   if (entry.destroyed) return { uuid: null, wished: true, mode: "replace", add: null };
   const osd = entry.id;
   const mode: OsdRemoval["mode"] = bypass ? "replace-now" : "replace";
-  if (!bypass && !entry.up && (await wholeWithout(osd, ceph, call)) === false) {
+  if (!bypass && !entry.up && (await isCompleteWithout(osd, ceph, call)) === false) {
     throw new MicrocephError(
       "OSD_NEEDED",
       `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --bypass-safety-checks to accept the loss of data that has no other replica`,

@@ -34,7 +34,7 @@ export const feature: Feature<typeof diskEndpoints> = {
     ...Object.values(osdJobs),
   ],
   conditions: osdConditions,
-  upkeep: (member) => [...cleanOsds(member), ...startWaitingOsds(member)],
+  reconcilers: (member) => [...cleanOsds(member), ...startWaitingOsds(member)],
   decisions: diskDecisions,
   handlers: {
     disks: (_, { cluster }) => configuredDisks(cluster),
@@ -74,7 +74,7 @@ export const feature: Feature<typeof diskEndpoints> = {
       await daemon.diskTurns.run([`disk ${(await statDisk(path)).disk}`], async () =>
         wipeDisk(await guard.toWipe(path)),
       );
-      await daemon.disks.look();
+      await daemon.disks.refresh();
       return { path };
     },
     restartOsd: ({ osdid }, call) => startOsdJob(call, "restart", osdid),

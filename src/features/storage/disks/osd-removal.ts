@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { CallOptions, CephCommands, OsdDump } from "../../../ceph/command/commands.ts";
-import { wholeWithout } from "../../../ceph/command/served-without.ts";
+import { isCompleteWithout } from "../../../ceph/command/served-without.ts";
 import { rotationKeyPaths } from "../../../ceph/daemons/osd-encryption.ts";
 import { planRemoval, type RemovalMode, type RemovalStep } from "../../../ceph/plan/osd-removal.ts";
 import { leavingOsds } from "../../../control/crush/crush-facts.ts";
@@ -172,7 +172,7 @@ async function isSpare(
   call: CallOptions,
 ): Promise<boolean | null> {
   try {
-    if (!up) return await wholeWithout(id, ceph, call);
+    if (!up) return await isCompleteWithout(id, ceph, call);
     const groups = await ceph.placementGroupsOf(id, call);
     if (groups.some(({ state }) => !/^active\+clean(\+|$)/.test(state))) return false;
     return await ceph.okToStop([id], call);
@@ -187,7 +187,7 @@ async function isSpare(
  * OSD that is down.
  */
 function othersServe(ceph: CephCommands, { id, up }: MappedOsd, call: CallOptions): Promise<boolean | null> {
-  return up ? ceph.okToStop([id], call) : wholeWithout(id, ceph, call);
+  return up ? ceph.okToStop([id], call) : isCompleteWithout(id, ceph, call);
 }
 
 function keepsId(mode: RemovalMode | null): boolean {

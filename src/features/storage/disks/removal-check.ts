@@ -5,7 +5,7 @@ import { predictor } from "../../../ceph/placement/gate.ts";
 import { readReported } from "../../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { planDomains } from "../../../ceph/plan/class-domains.ts";
-import { crushSettings, parseDomainSpec, requestToGiveWay } from "../../../ceph/plan/crush-spec.ts";
+import { crushSettings, narrowingForRemoval, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import { type CrushStep, isNarrower, ourRules } from "../../../ceph/plan/failure-domain.ts";
 import { estimateCrushChange } from "../../../control/crush/crush-estimate.ts";
 import {
@@ -89,7 +89,7 @@ export async function checkSpare(
   if (downgrades) {
     const { osds } = await commandsOf(cluster).osdDump(call);
     const uuids = osds.filter(({ id }) => leavers.osds.includes(id)).map(({ uuid }) => uuid);
-    cluster.document.setSetting(crushSettings.spec, JSON.stringify(requestToGiveWay(uuids)));
+    cluster.document.setSetting(crushSettings.spec, JSON.stringify(narrowingForRemoval(uuids)));
   }
   return { mode, downgrades };
 }

@@ -1,6 +1,6 @@
 import { awaitingMonitors } from "../../../ceph/daemons/osd-adopt.ts";
-import { letRun } from "../../../ceph/daemons/osd-control.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import { resumeOsd } from "../../../ceph/daemons/osd-control.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 import { keepHostPlace } from "./former-host.ts";
 
@@ -16,20 +16,20 @@ export function noteWaitingOsds(store: LocalStore): void {
  * Starts the OSDs that were adopted without monitors, once monitors answer. An OSD that ran earlier would move itself
  * to a new host bucket outside its rack the moment that it reached a monitor.
  */
-export const startWaitingOsds: Upkeep = (member) => [
+export const startWaitingOsds: ReconcilerFactory = (member) => [
   {
-    follows: ["journal"],
-    trouble: "could not start the adopted OSDs yet",
+    triggers: ["journal"],
+    failureMessage: "could not start the adopted OSDs yet",
     run: async (signal) => {
       const { cephNode, store, log } = member.deps;
       if (store.get(waitingKey) === undefined || !member.cephView.answers) return;
       const osds = await awaitingMonitors(cephNode.deps);
       const warnings =
         osds.length === 0 ? [] : await keepHostPlace(member, osds, { deadlineMs: callMs, signal });
-      for (const osd of osds) await letRun(cephNode.deps, osd);
+      for (const osd of osds) await resumeOsd(cephNode.deps, osd);
       log.info({ osds, warnings }, "started the adopted OSDs");
       if ((await awaitingMonitors(cephNode.deps)).length === 0) store.delete(waitingKey);
-      member.upkeep.publishFacts();
+      member.reconcilers.publishFacts();
     },
   },
 ];

@@ -12,12 +12,12 @@ import { crushOptions, crushPlanner } from "./planner.ts";
 export const feature: Feature<typeof failureDomainEndpoints> = {
   endpoints: failureDomainEndpoints,
   jobs: [planDomainJob, setDomainJob, setZoneJob],
-  decisions: (member, holder) => ({
+  decisions: (member, leader) => ({
     planners: {
-      crush: unlessGuest(holder, crushPlanner(crushOptions, holder, layoutDepsOf(member, holder))),
+      crush: unlessGuest(leader, crushPlanner(crushOptions, leader, layoutDepsOf(member, leader))),
     },
     executors: ({ callMs, removals }, { ceph }) =>
-      crushExecutors({ ceph, callMs, removals, estimate: holder.estimate }),
+      crushExecutors({ ceph, callMs, removals, estimate: leader.estimate }),
   }),
   handlers: {
     planFailureDomain: (request, { start }) => start(planDomainJob, request),

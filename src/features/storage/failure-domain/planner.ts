@@ -1,6 +1,6 @@
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { summarize } from "../../../ceph/placement/obstacles.ts";
-import { cephsTries, triesNeeded } from "../../../ceph/plan/choose-tries.ts";
+import { defaultTries, triesNeeded } from "../../../ceph/plan/choose-tries.ts";
 import { planDomains } from "../../../ceph/plan/class-domains.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import { isNarrower, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
@@ -228,7 +228,7 @@ export function crushPlanner(
   const chooseTries: Plan = async ({ tree, pools }, _settleMs, call) => {
     // OSDs that go no longer count, so that their data finds a place at once.
     const tries = triesNeeded(stayingOsds(tree.osds, deps.removals()), pools);
-    if (tries === cephsTries) return [];
+    if (tries === defaultTries) return [];
     const now = await deps.ceph()?.chooseTries(call);
     if (now === undefined || now >= tries) return [];
     return [

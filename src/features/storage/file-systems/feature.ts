@@ -13,7 +13,7 @@ import {
 export const feature: Feature<typeof fileSystemEndpoints> = {
   endpoints: fileSystemEndpoints,
   jobs: [removeFileSystemJob],
-  upkeep: allowLargeFilesInShares,
+  reconcilers: allowLargeFilesInShares,
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),

@@ -3,7 +3,7 @@ import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
-import type { Upkeep } from "../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { sharesOf } from "../../access/shares/stored-shares.ts";
 
@@ -41,7 +41,7 @@ export async function allowLargeFiles(
 }
 
 /** Covers the shares that an earlier version has created. Each voter checks each file system once after its start. */
-export const allowLargeFilesInShares: Upkeep = (member) => {
+export const allowLargeFilesInShares: ReconcilerFactory = (member) => {
   const checked = new Set<string>();
   const run = async (signal: AbortSignal): Promise<void> => {
     if (!member.voter.votes || !member.cephView.answers) return;
@@ -51,5 +51,5 @@ export const allowLargeFilesInShares: Upkeep = (member) => {
       checked.add(fs);
     }
   };
-  return [{ follows: [], trouble: "could not raise the limit on the size of files in shares", run }];
+  return [{ triggers: [], failureMessage: "could not raise the limit on the size of files in shares", run }];
 };

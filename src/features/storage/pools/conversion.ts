@@ -1,5 +1,5 @@
 import type { Shape } from "../../../api/contract/shape.ts";
-import { fewestPlaces } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains } from "../../../ceph/plan/failure-domain.ts";
 import {
   disksByHost,
   fitsTwoHosts,
@@ -66,7 +66,7 @@ export async function previewConversion(
     facts.defaultRule === twoHostTarget.rule && facts.defaultSize === twoHostTarget.size;
   const changesDefaults =
     layout === "two-hosts" ? isManagedRule(facts.defaultRule) && !hasTwoHostDefaults : hasTwoHostDefaults;
-  const lacksWitness = layout === "two-hosts" && facts.members < fewestPlaces;
+  const lacksWitness = layout === "two-hosts" && facts.members < minDomains;
   const plan: ConversionPlan = {
     layout,
     crush_rule: target.rule,
@@ -84,7 +84,7 @@ export async function previewConversion(
 
 function suitableLayout({ osds }: LayoutFacts): Layout {
   const disks = disksByHost(osds);
-  if (disks.size >= fewestPlaces) return "three-replicas";
+  if (disks.size >= minDomains) return "three-replicas";
   if (fitsTwoHosts(osds)) return "two-hosts";
   throw new MicrocephError(
     "OSD_NEEDED",

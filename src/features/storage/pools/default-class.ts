@@ -3,7 +3,7 @@ import { CrushTree, domainsOf } from "../../../ceph/placement/crush-tree.ts";
 import { defaultClassIn, ruleChanges } from "../../../ceph/placement/managed-rules.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot, Rule } from "../../../ceph/placement/snapshot.ts";
-import { fewestPlaces, ourRules, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains, ourRules, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { inClass, ruleShape } from "../../../ceph/plan/rule-names.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -106,7 +106,7 @@ export async function automaticSeparation(
   const isSpread = rulesInUse(snapshot).every(
     (rule) => rule.name !== twoHostRule && (domainsOf(rule)[0] ?? "osd") !== "osd",
   );
-  if (!isSpread || disksPerHost(placedDisks(snapshot)).length < fewestPlaces) return [];
+  if (!isSpread || disksPerHost(placedDisks(snapshot)).length < minDomains) return [];
   if (missingDisks(snapshot, leaving).length > 0) return [];
   const forecast = await model.predict(snapshot, [], signal);
   return forecast.pools.every(({ unmappable }) => unmappable === 0) ? separationEdits(snapshot) : [];
@@ -141,7 +141,7 @@ export function checkOlderLeader(
   for (const edit of edits) {
     if (edit.kind !== "set-rule-class" || edit.deviceClass === null) continue;
     const disks = inClass(placedDisks(snapshot), edit.deviceClass);
-    if (disksPerHost(disks).length >= fewestPlaces || !isMixed()) continue;
+    if (disksPerHost(disks).length >= minDomains || !isMixed()) continue;
     throw new MicrocephError(
       "CLASS_NEEDED",
       `${edit.deviceClass} cannot become the default class, because its disks are on fewer than three hosts. A member runs an earlier version of MicroCeph Mesh that does not support such a default class`,

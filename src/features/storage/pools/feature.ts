@@ -48,9 +48,9 @@ export const feature: Feature<typeof poolEndpoints> = {
   jobs: [removePoolJob, setReplicasJob, convertPoolsJob, setPoolClassJob],
   conditions: ({ cluster }) => (cluster ? poolConditions(cluster) : []),
   // The failure domain's planner proposes these decisions, because both change the default rule.
-  decisions: (_, holder) => ({
+  decisions: (_, leader) => ({
     planners: {},
-    executors: (_deps, { ceph }) => ({ [kinds.poolLayout]: layoutExecutor(ceph, holder) }),
+    executors: (_deps, { ceph }) => ({ [kinds.poolLayout]: layoutExecutor(ceph, leader) }),
   }),
   handlers: {
     pools: (_, { cluster, signal }) => listPools(cluster, signal),

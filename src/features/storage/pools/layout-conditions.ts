@@ -1,5 +1,5 @@
 import type { Condition } from "../../../api/contract/health.ts";
-import { fewestPlaces } from "../../../ceph/plan/failure-domain.ts";
+import { minDomains } from "../../../ceph/plan/failure-domain.ts";
 import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import {
   disksByHost,
@@ -21,7 +21,7 @@ export function layoutConditions({
   const names = (chosen: LayoutFacts["pools"]): string | null =>
     chosen.every(({ internal }) => internal) ? null : listedPools(chosen.map(({ name }) => name));
 
-  if (disks.size >= fewestPlaces) {
+  if (disks.size >= minDomains) {
     const wide = names(poolsToConvert("three-replicas", pools));
     if (wide === null) return [];
     // Ceph's balancer takes the replicas to be in pairs. Next to a single replica, it may add a third one to a pair.
@@ -33,7 +33,7 @@ export function layoutConditions({
     return [(isAtRisk ? warning : info)("POOLS_KEEP_FOUR_COPIES", text)];
   }
   // Without a third member, the monitors do not survive the loss of a host, whatever the pools do.
-  if (disks.size < 2 || members < fewestPlaces) return [];
+  if (disks.size < 2 || members < minDomains) return [];
   if (fitsTwoHosts(osds)) {
     const exposed = names(poolsToConvert("two-hosts", pools));
     if (exposed === null) return [];

@@ -5,7 +5,7 @@ import { judgeChange, predictor, type Verdict } from "../../../ceph/placement/ga
 import { summarize } from "../../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { pgRoom } from "../../../ceph/plan/placement-groups.ts";
+import { pgCapacity } from "../../../ceph/plan/placement-groups.ts";
 import { poolDefault } from "../../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { tooFewGroupsText } from "../../../node/pg-limit.ts";
@@ -44,7 +44,7 @@ export async function groupLimitObstacles(
   if (needed <= 0) return [];
   const osds = (await ceph.osdTree(call)).osds.filter(({ reweight }) => reweight > 0).length;
   const pools = before.pools.map(({ mapping, size }) => ({ pgNumSoon: mapping.length, size }));
-  const room = pgRoom({ pools, osds, perOsd: await poolDefault(ceph, "mon_max_pg_per_osd", call) });
+  const room = pgCapacity({ pools, osds, perOsd: await poolDefault(ceph, "mon_max_pg_per_osd", call) });
   return needed > room ? [tooFewGroupsText(osds, room, needed)] : [];
 }
 

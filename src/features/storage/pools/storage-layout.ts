@@ -11,12 +11,7 @@ import {
   shortageText,
   spreadOf,
 } from "../../../ceph/plan/erasure.ts";
-import {
-  type FailureDomain,
-  fewestPlaces,
-  ourRules,
-  twoHostRule,
-} from "../../../ceph/plan/failure-domain.ts";
+import { type FailureDomain, minDomains, ourRules, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
 import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import { inClass, ruleName } from "../../../ceph/plan/rule-names.ts";
 import { isManagedRule, type PoolTarget } from "../../../ceph/plan/two-hosts.ts";
@@ -95,7 +90,7 @@ export function planStorageLayout(facts: StorageFacts, request: StorageRequest):
   };
   const data: StorageTarget = erasureTarget(facts, request, dataClass, dataDisks, notes) ?? replicated();
   const hostCount = disksPerHost(dataDisks).length;
-  if (data.rule.includes("_osd") && hostCount < Math.min(fewestPlaces, disksPerHost(disks).length)) {
+  if (data.rule.includes("_osd") && hostCount < Math.min(minDomains, disksPerHost(disks).length)) {
     notes.push(
       `The ${dataClass} disks are on only ${counted(hostCount, "host")}, so the failure of a host can lose this data.`,
     );
@@ -154,7 +149,7 @@ function separate(
   const isSafeUnasked =
     defaults.rule !== twoHostRule &&
     missingDisks(snapshot, leaving).length === 0 &&
-    disksPerHost(inClass(disks, largest)).length >= Math.max(fewestPlaces, size);
+    disksPerHost(inClass(disks, largest)).length >= Math.max(minDomains, size);
   const deviceClass = (chosen !== null ? classes : isSafeUnasked ? [largest] : []).find(suits);
   return deviceClass == null ? [] : defaultClassEdits(snapshot, deviceClass);
 }
@@ -166,7 +161,7 @@ function canReplace(
   { rule, size }: PoolTarget,
 ): boolean {
   const hosts = disksPerHost(some);
-  const needed = Math.max(fewestPlaces, size);
+  const needed = Math.max(minDomains, size);
   return (
     some.length >= size &&
     hosts.length >= Math.min(needed, disksPerHost(all).length) &&
@@ -199,7 +194,7 @@ function classTarget(facts: StorageFacts, deviceClass: string, disks: readonly P
 /** From three hosts on, each copy needs a host of its own. */
 function mostCopies(disks: readonly PlacedDisk[]): number {
   const hosts = disksPerHost(disks).length;
-  return hosts >= fewestPlaces ? hosts : disks.length;
+  return hosts >= minDomains ? hosts : disks.length;
 }
 
 /** Null if the data is to be replicated. */
@@ -262,7 +257,7 @@ function checkWorkingDisks(
 }
 
 function hostOrRack({ defaults }: StorageFacts, disks: readonly PlacedDisk[], size: number): FailureDomain {
-  return defaults.rule === ourRules.rack && racksOf(disks) >= Math.max(fewestPlaces, size) ? "rack" : "host";
+  return defaults.rule === ourRules.rack && racksOf(disks) >= Math.max(minDomains, size) ? "rack" : "host";
 }
 
 function racksOf(disks: readonly PlacedDisk[]): number {

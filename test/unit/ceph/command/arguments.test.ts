@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import {
-  checkWords,
+  checkArguments,
   parseOutput,
-  quoteWords,
+  quoteArguments,
   refusalIn,
   refusedError,
 } from "../../../../src/ceph/command/arguments.ts";
@@ -16,7 +16,7 @@ describe("the words of a command", () => {
     [["a", "it's"], `a 'it'"'"'s'`],
     [["a", '"; $(x) \\ #'], `a '"; $(x) \\ #'`],
   ])("%j become %s", (words, line) => {
-    expect(quoteWords(words)).toBe(line);
+    expect(quoteArguments(words)).toBe(line);
     // sh reads these quotes as Python's shlex does.
     const read = execFileSync("sh", ["-c", `printf '%s\\n' ${line}`], { encoding: "utf8" });
     expect(read.split("\n").slice(0, -1)).toEqual(words);
@@ -33,12 +33,12 @@ describe("the words of a command", () => {
     [["osd", "pool", "create", "--format=xml"]],
     [["osd", "pool", "create", "-c/etc/other.conf"]],
   ])("%j are refused", (words) => {
-    expect(() => checkWords(words)).toThrowError(expect.objectContaining({ code: "USAGE" }));
+    expect(() => checkArguments(words)).toThrowError(expect.objectContaining({ code: "USAGE" }));
   });
 
   it("may end with the flags of the monitors", () => {
-    checkWords(["osd", "pool", "set", "p", "size", "1", "--yes-i-really-mean-it"]);
-    checkWords(["osd", "pool", "create", "p", "8", "8", "replicated", "--pg_num_min=8"]);
+    checkArguments(["osd", "pool", "set", "p", "size", "1", "--yes-i-really-mean-it"]);
+    checkArguments(["osd", "pool", "create", "p", "8", "8", "replicated", "--pg_num_min=8"]);
   });
 });
 

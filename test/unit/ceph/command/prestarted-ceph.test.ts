@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
-import { CephAhead } from "../../../../src/ceph/command/prestarted-ceph.ts";
+import { PrestartedCeph } from "../../../../src/ceph/command/prestarted-ceph.ts";
 
 /** Waits as sitecustomize.py does when it is told to; then it answers as `ceph -f json` on a pipe. */
 const fake = `
@@ -17,7 +17,7 @@ while read -r line; do
 done`;
 
 let folder: string;
-let ahead: CephAhead;
+let ahead: PrestartedCeph;
 let child: CephChild;
 let argv: readonly [string, ...string[]];
 const kept = { maxBytes: 1_000_000, keepMs: 60_000 };
@@ -27,7 +27,7 @@ beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "ahead-"));
   await writeFile(join(folder, "starts"), "");
   argv = ["sh", "-c", fake, "ceph", folder];
-  ahead = new CephAhead();
+  ahead = new PrestartedCeph();
   child = new CephChild({ argv, ahead }, { log: pino({ level: "silent" }) });
 });
 

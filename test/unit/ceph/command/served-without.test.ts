@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { CephStatus, OsdDump, PlacementGroup, Pool } from "../../../../src/ceph/command/commands.ts";
 import { placementGroupsSchema } from "../../../../src/ceph/command/osd-schemas.ts";
-import { servedWithout, wholeWithout } from "../../../../src/ceph/command/served-without.ts";
+import { isCompleteWithout, servedWithout } from "../../../../src/ceph/command/served-without.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
 
@@ -104,7 +104,7 @@ it.each<[string, readonly [string, readonly number[]][], number, boolean | null]
     status: async () => ({ pgs: { unfound } }) as CephStatus,
     pools: async () => namedPools,
   };
-  expect(await wholeWithout(osdId(1), ceph)).toBe(expected);
+  expect(await isCompleteWithout(osdId(1), ceph)).toBe(expected);
 });
 
 it.each([
@@ -121,7 +121,7 @@ it.each([
     status: async () => ({ pgs: { unfound: 0 } }) as CephStatus,
     pools: async () => namedPools,
   };
-  expect(await wholeWithout(osdId(1), ceph)).toBe(expected);
+  expect(await isCompleteWithout(osdId(1), ceph)).toBe(expected);
 });
 
 it("does not know what Ceph does not tell, and hides no other error", async () => {

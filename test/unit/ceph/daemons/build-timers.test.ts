@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
 import {
-  BuildPace,
-  slowDown,
+  BuildPhase,
+  restoreTimers,
   useBootTimers,
   useBuildTimers,
 } from "../../../../src/ceph/daemons/build-timers.ts";
@@ -87,7 +87,7 @@ describe("timers after a boot", () => {
     await useBootTimers(paths, "n1", { deadlineMs: 10_000, listens: async () => true });
     expect([set.get("mon_election_timeout"), elections]).toEqual([timer, called]);
     expect(set.get("paxos_propose_interval")).toBe("0.02");
-    await slowDown(paths, "mon", "n1");
+    await restoreTimers(paths, "mon", "n1");
     expect([...set]).toEqual([]);
   });
 
@@ -144,7 +144,7 @@ describe("timers for the time of building", () => {
     await daemon(`${type}.n1`);
     expect(await useBuildTimers(paths, type, "n1")).toBe(true);
     expect(set.get(name)).toBe(value);
-    expect(await slowDown(paths, type, "n1")).toBe(true);
+    expect(await restoreTimers(paths, type, "n1")).toBe(true);
     expect([...set]).toEqual([]);
   });
 
@@ -152,7 +152,7 @@ describe("timers for the time of building", () => {
     await daemon("mon.n1");
     ofFile.set("mon_probe_timeout", "0.100000");
     for (const _again of [1, 2]) {
-      expect(await slowDown(paths, "mon", "n1")).toBe(true);
+      expect(await restoreTimers(paths, "mon", "n1")).toBe(true);
       expect([...set]).toEqual([["mon_probe_timeout", "2"]]);
     }
   });
@@ -173,7 +173,7 @@ describe("timers for the time of building", () => {
   });
 
   it("are no matter where there is no such daemon", async () => {
-    expect(await slowDown(paths, "mon", "n1")).toBe(false);
+    expect(await restoreTimers(paths, "mon", "n1")).toBe(false);
   });
 });
 
@@ -181,29 +181,29 @@ describe("the end of the building", () => {
   it("comes when nothing was decided for a while, and again after the next decision", () => {
     vi.useFakeTimers();
     const slow = vi.fn(async () => undefined);
-    const pace = new BuildPace({
+    const pace = new BuildPhase({
       quietMs: 1000,
-      slowDown: slow,
+      restoreTimers: slow,
       isFailingOver: () => false,
       onError: () => undefined,
     });
-    pace.look(1);
+    pace.noteDecisions(1);
     vi.advanceTimersByTime(900);
-    pace.look(2);
+    pace.noteDecisions(2);
     vi.advanceTimersByTime(900);
     expect(slow).not.toHaveBeenCalled();
     expect(pace.isOver).toBe(false);
-    pace.look(2);
+    pace.noteDecisions(2);
     vi.advanceTimersByTime(100);
     expect(slow).toHaveBeenCalledTimes(1);
     expect(pace.isOver).toBe(true);
     vi.advanceTimersByTime(10_000);
     expect(slow).toHaveBeenCalledTimes(1);
-    pace.look(3);
+    pace.noteDecisions(3);
     expect(pace.isOver).toBe(false);
     vi.advanceTimersByTime(1000);
     expect(slow).toHaveBeenCalledTimes(2);
-    pace.look(4);
+    pace.noteDecisions(4);
     pace.stop();
     vi.advanceTimersByTime(1000);
     expect(slow).toHaveBeenCalledTimes(2);
@@ -213,7 +213,12 @@ describe("the end of the building", () => {
     vi.useFakeTimers();
     const slow = vi.fn(async () => undefined);
     const isFailingOver = vi.fn(() => true);
-    new BuildPace({ quietMs: 1000, slowDown: slow, isFailingOver, onError: () => undefined }).look(1);
+    new BuildPhase({
+      quietMs: 1000,
+      restoreTimers: slow,
+      isFailingOver,
+      onError: () => undefined,
+    }).noteDecisions(1);
     vi.advanceTimersByTime(2500);
     expect(slow).not.toHaveBeenCalled();
     isFailingOver.mockReturnValue(false);

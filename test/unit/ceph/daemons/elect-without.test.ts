@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from "vitest";
 import { parseMonStatus } from "../../../../src/ceph/command/schemas.ts";
-import { areTorn, electWithout } from "../../../../src/ceph/daemons/elect-without.ts";
+import { electionsConflict, electWithout } from "../../../../src/ceph/daemons/elect-without.ts";
 import { PaxosInterval } from "../../../../src/ceph/daemons/paxos-interval.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import type { Json } from "../../../../src/ids/json.ts";
@@ -123,5 +123,5 @@ it.each([
   ["the leader and a peon that elect by connectivity", "n1", 2, 3, true, false],
 ])("knows whether monitors that miss each other are torn: %s", async (_case, self, rank, by, lives, torn) => {
   strategy = by;
-  expect(await areTorn(parseMonStatus(statusOf(self)), { rank }, async () => lives)).toBe(torn);
+  expect(await electionsConflict(parseMonStatus(statusOf(self)), { rank }, async () => lives)).toBe(torn);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { complaintIn } from "../../../../src/ceph/daemons/last-error.ts";
+import { lastErrorIn } from "../../../../src/ceph/daemons/last-error.ts";
 
 describe("what a daemon complained of last", () => {
   const line = (text: string): string => `2026-11-22T10:00:00.000+0000 7f0012ab -1 ${text}\n`;
@@ -17,14 +17,14 @@ describe("what a daemon complained of last", () => {
     ],
     [`${line("a first word")}${line("Falling back to public interface")}`, "a first word"],
   ])("of %j is %j", (log, complaint) => {
-    expect(complaintIn(log)).toBe(complaint);
+    expect(lastErrorIn(log)).toBe(complaint);
   });
 
   it.each([
     ["10:00:00", "failed to bind"],
     ["10:00:01", null],
   ])("since %s is %j", (time, complaint) => {
-    expect(complaintIn(line("failed to bind"), Date.parse(`2026-11-22T${time}Z`))).toBe(complaint);
+    expect(lastErrorIn(line("failed to bind"), Date.parse(`2026-11-22T${time}Z`))).toBe(complaint);
   });
 
   // As ceph-osd 20.2 writes it to its standard error, seen on damaged stores; the thread differs at each start.
@@ -93,7 +93,7 @@ describe("what a daemon complained of last", () => {
       ],
     ],
   ])("tells the cause and not what follows from it: %s", (_what, cause, lines) => {
-    expect(complaintIn(`${lines.join("\n")}\n`)).toBe(cause);
+    expect(lastErrorIn(`${lines.join("\n")}\n`)).toBe(cause);
   });
 });
 
@@ -104,6 +104,6 @@ it("prefers the cause of a gateway's failed start to the lines that follow from 
     "ERROR:  initialize frontend fail, r = 98",
   ];
   expect(
-    complaintIn(lines.map((text) => `2026-11-22T10:00:00.000+0000 7fb8abd5a180 -1 ${text}`).join("\n")),
+    lastErrorIn(lines.map((text) => `2026-11-22T10:00:00.000+0000 7fb8abd5a180 -1 ${text}`).join("\n")),
   ).toBe(lines[0]);
 });

@@ -4,8 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
-import { endMgrStart, putMgrBehind } from "../../../../src/ceph/daemons/mgr.ts";
-import { goBehind } from "../../../../src/ceph/daemons/priority.ts";
+import { lowerMgrPriority, restoreMgrPriority } from "../../../../src/ceph/daemons/mgr.ts";
+import { lowerPriority } from "../../../../src/ceph/daemons/priority.ts";
 import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 
@@ -34,7 +34,7 @@ afterEach(() => {
 });
 
 it("puts a manager behind when the runner tells of its process, without asking again", async ({ skip }) => {
-  const put = putMgrBehind(deps, n1);
+  const put = lowerMgrPriority(deps, n1);
   await vi.advanceTimersByTimeAsync(1_000);
   for (const tell of listeners) {
     tell({ unit: "mgr.n1", pid: null });
@@ -43,13 +43,13 @@ it("puts a manager behind when the runner tells of its process, without asking a
   await put;
   expect([status.mock.calls.length, listeners.size, vi.getTimerCount()]).toEqual([1, 0, 0]);
   const nice = getPriority(pid);
-  await goBehind(pid);
+  await lowerPriority(pid);
   skip(getPriority(pid) === getPriority(), "priorities cannot be changed here");
   expect(nice).toBeGreaterThan(getPriority());
 });
 
 it("waits three seconds at most for a manager, and takes no other daemon for it", async () => {
-  const put = putMgrBehind(deps, n1);
+  const put = lowerMgrPriority(deps, n1);
   for (const tell of listeners) tell({ unit: "mon.n1", pid });
   await vi.advanceTimersByTimeAsync(3_000);
   await put;
@@ -58,9 +58,9 @@ it("waits three seconds at most for a manager, and takes no other daemon for it"
 
 it("gives the usual priority back to the session of a manager that is between two runs", async ({ skip }) => {
   const file = `/proc/${pid}/autogroup`;
-  await goBehind(pid);
+  await lowerPriority(pid);
   skip(!existsSync(file) || !readFileSync(file, "utf8").includes("nice 6"), "sessions have no priority here");
   status.mockResolvedValue({ pid: null, supervisorPid: pid });
-  await endMgrStart(deps, n1);
+  await restoreMgrPriority(deps, n1);
   expect(readFileSync(file, "utf8")).toContain("nice 0");
 });

@@ -2,7 +2,7 @@ import { mkdir, readFile, readlink, symlink, writeFile } from "node:fs/promises"
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readyMarker } from "../../../../src/ceph/daemons/osd.ts";
-import { followParts, movedParts } from "../../../../src/ceph/daemons/osd-moved-parts.ts";
+import { movedParts, relinkParts } from "../../../../src/ceph/daemons/osd-moved-parts.ts";
 import { partsFile } from "../../../../src/ceph/daemons/osd-parts.ts";
 import { listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
 import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
@@ -31,7 +31,7 @@ describe.skipIf(!hasLoopDevices)("OSDs whose disks have other names since a boot
   };
   const follow = async (id: number, uuid: string): Promise<void> => {
     const moved = await movedParts(node.deps, osdId(id), uuid, () => listBlockDevices(devices.roots));
-    await followParts(node.deps, osdId(id), moved);
+    await relinkParts(node.deps, osdId(id), moved);
   };
   const block = (id: number): Promise<string> => readlink(join(home(id), "block"));
   const parts = async (id: number) => JSON.parse(await readFile(join(home(id), partsFile), "utf8"));

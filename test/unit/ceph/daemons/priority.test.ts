@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { describe, expect, it } from "vitest";
-import { goAsUsual, goBehind } from "../../../../src/ceph/daemons/priority.ts";
+import { lowerPriority, restorePriority } from "../../../../src/ceph/daemons/priority.ts";
 
 /** Whether this process may give itself a better priority: only then it could undo what it does. */
 function mayRaise(): boolean {
@@ -24,11 +24,11 @@ describe("a program that is to go behind others", () => {
       await once(child, "spawn");
       const pid = child.pid ?? 0;
       const own = getPriority();
-      await goBehind(pid);
+      await lowerPriority(pid);
       expect(getPriority(pid)).toBe(mayRaise() ? Math.min(19, own + 6) : own);
       expect(getPriority()).toBe(own);
       for (const _again of [1, 2]) {
-        await goAsUsual(pid);
+        await restorePriority(pid);
         expect(getPriority(pid)).toBe(own);
       }
     } finally {
@@ -46,9 +46,9 @@ describe("a program that is to go behind others", () => {
       const session = (): string => readFileSync(`/proc/${child.pid}/autogroup`, "utf8");
       // Empty in the session of init, where a test may well be started.
       const before = session();
-      await goBehind(child.pid ?? 0);
+      await lowerPriority(child.pid ?? 0);
       expect(session()).toEqual(detached ? expect.stringContaining("nice 6") : before);
-      await goAsUsual(child.pid ?? 0);
+      await restorePriority(child.pid ?? 0);
       expect(session()).toBe(before);
     } finally {
       child.kill("SIGKILL");
@@ -58,7 +58,7 @@ describe("a program that is to go behind others", () => {
   it("may have ended", async () => {
     const child = spawn("true");
     await once(child, "exit");
-    await goBehind(child.pid ?? 0);
-    await goAsUsual(child.pid ?? 0);
+    await lowerPriority(child.pid ?? 0);
+    await restorePriority(child.pid ?? 0);
   });
 });

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { describe, expect, it } from "vitest";
-import { labelInWords, parseBluestoreLabel } from "../../../../src/ceph/disks/bluestore-label.ts";
+import { describeLabel, parseBluestoreLabel } from "../../../../src/ceph/disks/bluestore-label.ts";
 import { bluestoreLabel } from "../../../support/store-marks.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
@@ -15,7 +15,7 @@ describe("the label of BlueStore", () => {
   it("tells the OSD and its cluster, and nothing of its key", () => {
     const found = parseBluestoreLabel(main);
     expect(found).toEqual({ osdUuid: uuid, part: "main", cephFsid: fsid, osd: 7 });
-    expect(found && labelInWords(found)).toBe(`osd.7 of the Ceph cluster ${fsid}`);
+    expect(found && describeLabel(found)).toBe(`osd.7 of the Ceph cluster ${fsid}`);
   });
 
   it.each([
@@ -24,7 +24,7 @@ describe("the label of BlueStore", () => {
     ["main", `the OSD with the uuid ${uuid}`],
   ])("of %s without more tells the uuid", (part, words) => {
     const found = parseBluestoreLabel(label(part, {}));
-    expect(found && labelInWords(found)).toBe(words);
+    expect(found && describeLabel(found)).toBe(words);
   });
 
   it("does not show what is no number and no uuid", () => {

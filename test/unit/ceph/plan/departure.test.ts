@@ -14,7 +14,7 @@ function member(name: string, change: Partial<QuorumMember> = {}): QuorumMember 
     alive: true,
     admitted: 1,
     leaving: null,
-    seats: null,
+    rolePreference: null,
     ...absence,
     ...change,
   };

@@ -29,7 +29,7 @@ function desired({
     { length: count },
     (_, index): QuorumMember => ({
       ...{ peer: peer(index + 1), handle: handleOf(index + 1), zone: null, alive: true },
-      ...{ admitted: index + 1, leaving: null, seats: null, lost: false, steady: true },
+      ...{ admitted: index + 1, leaving: null, rolePreference: null, lost: false, steady: true },
       ...change(index + 1),
     }),
   );
@@ -37,10 +37,13 @@ function desired({
     targets: targets.map(peer),
     off: off.map(peer),
   });
-  const sign = (seats: QuorumSpec | null, n: number): string[] =>
-    seats === null ? [] : [`${seats === "away" ? "-" : "+"}${n}`];
+  const sign = (rolePreference: QuorumSpec | null, n: number): string[] =>
+    rolePreference === null ? [] : [`${rolePreference === "away" ? "-" : "+"}${n}`];
   const spared = plan.reasons.map((reason) => /^(n\d) must run/.exec(reason)?.[1] ?? reason);
-  return [...plan.members.flatMap(({ seats }, index) => sign(seats, index + 1)), ...spared].join(" ");
+  return [
+    ...plan.members.flatMap(({ rolePreference }, index) => sign(rolePreference, index + 1)),
+    ...spared,
+  ].join(" ");
 }
 
 describe("monitors by name", () => {
@@ -114,7 +117,7 @@ describe("monitors by name", () => {
 
   it("comes after what is said of a member's seats: a migration, or that it leaves", () => {
     const migrated = (n: number): Partial<QuorumMember> =>
-      n === 2 ? { seats: "away" } : n === 4 ? { seats: "preferred" } : {};
+      n === 2 ? { rolePreference: "away" } : n === 4 ? { rolePreference: "preferred" } : {};
     expect(desired({ count: 5, voters: [1, 2, 3], targets: [2], off: [4], change: migrated })).toBe("-2 +4");
     const leaver = (n: number): Partial<QuorumMember> => (n === 5 ? { leaving: "moving" } : {});
     expect(desired({ count: 5, voters: [1, 2, 3], targets: [5], change: leaver })).toBe("");

@@ -19,7 +19,7 @@ function members(count: number, change: (n: number) => Partial<QuorumMember> = (
     alive: true,
     admitted: index + 1,
     leaving: null,
-    seats: null,
+    rolePreference: null,
     lost: false,
     steady: true,
     ...change(index + 1),
@@ -65,7 +65,7 @@ describe("planSeats", () => {
   it("takes a monitor that is lost out before it adds one that might cost the quorum", () => {
     // The first gives its seats up, the second is lost, and the fourth has a vote and no monitor yet.
     const change = (n: number): Partial<QuorumMember> =>
-      n === 1 ? { seats: "away" } : n === 2 ? { alive: false, lost: true } : {};
+      n === 1 ? { rolePreference: "away" } : n === 2 ? { alive: false, lost: true } : {};
     const { next, reasons } = planQuorum(
       facts({
         members: members(4, change),
@@ -396,7 +396,7 @@ describe("seats of those who leave", () => {
 
 describe("a member whose seats are to go to another", () => {
   const spec = (n: number) =>
-    n === 1 ? { seats: "away" as const } : n === 4 ? { seats: "preferred" as const } : {};
+    n === 1 ? { rolePreference: "away" as const } : n === 4 ? { rolePreference: "preferred" as const } : {};
   const five = (change: Partial<QuorumFacts>): QuorumFacts =>
     facts({ members: members(5, spec), monitors: [name(1), name(2), name(3)], ...change });
   const three = [peer(1), peer(2), peer(3)];
@@ -441,7 +441,7 @@ describe("a member whose seats are to go to another", () => {
 
   it("moves the only seat of two members", () => {
     const two = (change: Partial<QuorumFacts>): QuorumFacts =>
-      facts({ members: members(2, (n) => ({ seats: n === 1 ? "away" : "preferred" })), ...change });
+      facts({ members: members(2, (n) => ({ rolePreference: n === 1 ? "away" : "preferred" })), ...change });
     expect(planQuorum(two({})).next).toMatchObject({ kind: "voter", peer: peer(2) });
     expect(planQuorum(two({ voters: [peer(1), peer(2)] })).next).toMatchObject({
       kind: "monitor",

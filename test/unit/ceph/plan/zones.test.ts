@@ -15,7 +15,7 @@ import type { Handle, PeerId } from "../../../../src/ids/ids.ts";
 function membersIn(zones: string): QuorumMember[] {
   return [...zones].map((zone, admitted) => ({
     ...{ peer: `n${admitted}` as PeerId, handle: `n${admitted}` as Handle, zone, admitted },
-    ...{ alive: true, steady: true, lost: false, leaving: null, seats: null },
+    ...{ alive: true, steady: true, lost: false, leaving: null, rolePreference: null },
   }));
 }
 

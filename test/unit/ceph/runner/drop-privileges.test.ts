@@ -77,7 +77,7 @@ describe.skipIf(!canChangeUser)("a unit with an account", () => {
       writeFileSync(join(home, name), name, { mode: 0o600 });
     }
     runner = new ProcessRunner(
-      { folder: supervisors(), dropsPrivileges: true },
+      { directory: supervisors(), dropsPrivileges: true },
       { log: pino({ level: "silent" }) },
     );
     await runner.open();

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ProcessRunner } from "../../../../src/ceph/runner/process-runner.ts";
 import { isAlive, startTime } from "../../../../src/ceph/runner/processes.ts";
 import type { UnitSpec, UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { specHash, UnitFolder } from "../../../../src/ceph/runner/unit-directory.ts";
+import { specHash, UnitDirectory } from "../../../../src/ceph/runner/unit-directory.ts";
 
 const turn = (): Promise<void> => new Promise((next) => setImmediate(next));
 const log = pino({ level: "silent" });
@@ -17,7 +17,7 @@ let folder: string;
 let runner: ProcessRunner;
 
 function newRunner(backOff = { firstMs: 20, mostMs: 80, resetMs: 60_000 }): ProcessRunner {
-  return new ProcessRunner({ folder, sweepMs: 60_000, backOff }, { log });
+  return new ProcessRunner({ directory: folder, sweepMs: 60_000, backOff }, { log });
 }
 
 beforeEach(async () => {
@@ -202,7 +202,7 @@ describe("the process runner", () => {
     await runner.ensure("osd.1", marked);
     const before = await running("osd.1");
     process.kill(before.supervisorPid ?? 0, "SIGKILL");
-    const record = await new UnitFolder(folder, "osd.1").supervisor();
+    const record = await new UnitDirectory(folder, "osd.1").supervisor();
     while (await isAlive(record)) await turn();
     expect(await runner.status("osd.1")).toMatchObject({ state: "unsupervised", pid: before.pid });
     expect((await runner.ensure("osd.1", marked)).action).toBe("started");
@@ -222,7 +222,7 @@ describe("the process runner", () => {
     await runner.ensure("osd.1", marked);
     const before = await running("osd.1");
     process.kill(before.supervisorPid ?? 0, "SIGKILL");
-    const record = await new UnitFolder(folder, "osd.1").supervisor();
+    const record = await new UnitDirectory(folder, "osd.1").supervisor();
     while (await isAlive(record)) await turn();
     await runner.ensure("osd.1", { ...marked, argv: ["sleep", "3000"] });
     const after = await seen(
@@ -236,7 +236,7 @@ describe("the process runner", () => {
     const marked: UnitSpec = { ...program, env: { PATH: "/usr/bin:/bin", MARK: folder } };
     await runner.ensure("osd.1", marked);
     const before = await running("osd.1");
-    const record = await new UnitFolder(folder, "osd.1").supervisor();
+    const record = await new UnitDirectory(folder, "osd.1").supervisor();
     process.kill(before.supervisorPid ?? 0, "SIGKILL");
     while (await isAlive(record)) await turn();
     // As if the supervisor had been killed between the fork and the record.
@@ -262,7 +262,7 @@ describe("the process runner", () => {
 
   it("starts one program when several supervisors are started at once", async () => {
     const marked: UnitSpec = { ...program, env: { PATH: "/usr/bin:/bin", MARK: folder } };
-    const files = new UnitFolder(folder, "osd.1");
+    const files = new UnitDirectory(folder, "osd.1");
     await files.write(marked);
     const script = resolve(import.meta.dirname, "../../../../src/ceph/runner/supervise.sh");
     const args = [script, files.path, specHash(marked), "2000", "20", "80", "60000"];
@@ -281,19 +281,19 @@ describe("the process runner", () => {
   it("finishes a stop that was cut short before it starts the unit again", async () => {
     await runner.ensure("osd.1", program);
     const { pid } = await running("osd.1");
-    await new UnitFolder(folder, "osd.1").forbid();
+    await new UnitDirectory(folder, "osd.1").forbid();
     expect((await runner.ensure("osd.1", program)).action).toBe("started");
     const after = await seen(
       "osd.1",
       ({ state, pid: now }) => state === "running" && now !== null && now !== pid,
     );
-    expect(await isAlive(await new UnitFolder(folder, "osd.1").child())).toBe(true);
+    expect(await isAlive(await new UnitDirectory(folder, "osd.1").child())).toBe(true);
     expect(after.restarts).toBe(0);
   });
 
   it("repairs a dead supervisor by itself", async () => {
     await runner.close();
-    runner = new ProcessRunner({ folder, sweepMs: 20 }, { log });
+    runner = new ProcessRunner({ directory: folder, sweepMs: 20 }, { log });
     await runner.open();
     await runner.ensure("osd.1", program);
     const before = await running("osd.1");

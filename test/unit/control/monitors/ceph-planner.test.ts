@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, CrushRule, OsdTree, Pool } from "../../../../src/ceph/command/commands.ts";
 import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts";
-import { requestToGiveWay } from "../../../../src/ceph/plan/crush-spec.ts";
+import { narrowingForRemoval } from "../../../../src/ceph/plan/crush-spec.ts";
 import { isCephsOwn } from "../../../../src/ceph/plan/pool-profile.ts";
 import type { QuorumSpec } from "../../../../src/ceph/plan/quorum.ts";
 import type { CrushChange } from "../../../../src/control/crush/crush-estimate.ts";
@@ -185,7 +185,7 @@ function planners() {
         ...{ peer: peer(n), handle: handle(`n${n}`), zone: null, admitted: n },
         alive: !dead.includes(`n${n}`),
         leaving: leaving.get(n) ?? null,
-        seats: seatSpecs.get(n) ?? null,
+        rolePreference: seatSpecs.get(n) ?? null,
         address: noAddress ? null : (addresses.get(n) ?? `10.0.0.${n}`),
         addresses: [addresses.get(n) ?? `10.0.0.${n}`],
         ...{ lost: false, servicesLost: false, steady: true },
@@ -977,7 +977,7 @@ describe("consent to moving data", () => {
     const spec = { osd: 2, mode: "drain", at: "", by: peer(0) } as const;
     removals = { "uuid-2": spec };
     expect(await settled(), "nobody confirmed it").toEqual([]);
-    specs.set("crush.failure-domain", JSON.stringify(requestToGiveWay(["uuid-2"])));
+    specs.set("crush.failure-domain", JSON.stringify(narrowingForRemoval(["uuid-2"])));
     wouldMove = 11 * 2 ** 30;
     expect(await settled(), "however much it moves").toMatchObject([
       { body: { from: "host", to: "osd", pools: ["rbd"] } },

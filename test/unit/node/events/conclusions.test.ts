@@ -5,8 +5,8 @@ import { type CephSnapshot, cephEvents } from "../../../../src/node/events/ceph-
 import { documentEvents } from "../../../../src/node/events/document-events.ts";
 import type { NewEvent } from "../../../../src/node/events/event-log.ts";
 import { journalEvents } from "../../../../src/node/events/journal-events.ts";
-import { type LeaseTold, leaseEvents } from "../../../../src/node/events/lease-events.ts";
-import { sightEvents } from "../../../../src/node/events/peer-events.ts";
+import { leaseEvents, type ReportedLease } from "../../../../src/node/events/lease-events.ts";
+import { peerEvents } from "../../../../src/node/events/peer-events.ts";
 import type { QuorumReport } from "../../../../src/node/member/quorum-view.ts";
 import type { ClusterDocument, NodeFacts } from "../../../../src/state/document/cluster-document.ts";
 import type { Entry, JournalRecord } from "../../../../src/state/journal/types.ts";
@@ -179,13 +179,13 @@ describe("from Ceph's maps", () => {
 });
 
 describe("from the lease", () => {
-  const anew: LeaseTold = { epoch: 0, holder: null, quorum: null };
+  const anew: ReportedLease = { epoch: 0, holder: null, quorum: null };
   const report = (holder: PeerId | null, epoch: number | null, ok = true): QuorumReport => ({
     holder,
     epoch,
     ok,
   });
-  function after(told0: LeaseTold, ...reports: QuorumReport[]): string[] {
+  function after(told0: ReportedLease, ...reports: QuorumReport[]): string[] {
     let state = told0;
     return reports.flatMap((one) => {
       const { events, told: next } = leaseEvents(state, one);
@@ -194,7 +194,7 @@ describe("from the lease", () => {
     });
   }
 
-  it.each<[string, LeaseTold, QuorumReport[], string[]]>([
+  it.each<[string, ReportedLease, QuorumReport[], string[]]>([
     ["taken", anew, [report(a, 5)], ["lease.taken holder:a,epoch:5"]],
     ["told once", anew, [report(a, 5), report(a, 5)], ["lease.taken holder:a,epoch:5"]],
     [
@@ -238,7 +238,7 @@ it("from the lobbies: who comes and who goes", () => {
   const seen = (...peers: PeerId[]) => new Map(peers.map((peer) => [peer as string, sighting(peer)]));
   const types = (events: readonly NewEvent[]): string[] =>
     told(events).map((text) => text.replace(/ .*"peer":"([^"]*)".*/, " $1"));
-  expect(types(sightEvents(seen(), seen(a)))).toEqual([`peer.seen ${a}`]);
-  expect(types(sightEvents(seen(a), seen(a, b)))).toEqual([`peer.seen ${b}`]);
-  expect(types(sightEvents(seen(a, b), seen(b)))).toEqual([`peer.lost ${a}`]);
+  expect(types(peerEvents(seen(), seen(a)))).toEqual([`peer.seen ${a}`]);
+  expect(types(peerEvents(seen(a), seen(a, b)))).toEqual([`peer.seen ${b}`]);
+  expect(types(peerEvents(seen(a, b), seen(b)))).toEqual([`peer.lost ${a}`]);
 });

@@ -16,7 +16,7 @@ class Node {
   readonly store: LocalStore;
   readonly peers: Node[] = [];
   /** What becomes of a message to that node; by default it arrives. */
-  gossip: (to: Node, body: Json) => void = (to, body) => to.relay.hear(this.name, body);
+  gossip: (to: Node, body: Json) => void = (to, body) => to.relay.receive(this.name, body);
   log: EventLog;
   relay: EventRelay;
   readonly #limit: number;
@@ -38,7 +38,7 @@ class Node {
   }
 
   tell(step: string): void {
-    this.relay.tell("job.changed", { id: "1", kind: "disk.add", state: "running", step, progress: 0 });
+    this.relay.publish("job.changed", { id: "1", kind: "disk.add", state: "running", step, progress: 0 });
   }
 
   /** What its stream shows of the others' jobs. */
@@ -104,8 +104,8 @@ describe("an event that only one node knows of", () => {
 
   it("comes once though the message comes twice", () => {
     a.gossip = (to, body) => {
-      to.relay.hear(a.name, body);
-      to.relay.hear(a.name, body);
+      to.relay.receive(a.name, body);
+      to.relay.receive(a.name, body);
     };
     a.tell("one");
     a.tell("two");
@@ -117,11 +117,11 @@ describe("an event that only one node knows of", () => {
     const messages: Json[] = [];
     a.gossip = (to, body) => {
       messages.push(body);
-      to.relay.hear(a.name, body);
+      to.relay.receive(a.name, body);
     };
     a.tell("one");
     await b.restart();
-    for (const message of messages) b.relay.hear(a.name, message);
+    for (const message of messages) b.relay.receive(a.name, message);
     expect(b.heard()).toEqual(["one"]);
   });
 
@@ -130,7 +130,7 @@ describe("an event that only one node knows of", () => {
     a.gossip = () => undefined;
     a.tell("two");
     a.tell("three");
-    a.gossip = (to, body) => to.relay.hear(a.name, body);
+    a.gossip = (to, body) => to.relay.receive(a.name, body);
     a.log.emit("quorum.lost", {});
     a.tell("four");
     await settled();
@@ -143,7 +143,7 @@ describe("an event that only one node knows of", () => {
     a.tell("one");
     a.gossip = () => undefined;
     a.tell("two");
-    a.gossip = (to, body) => to.relay.hear(a.name, body);
+    a.gossip = (to, body) => to.relay.receive(a.name, body);
     await vi.advanceTimersByTimeAsync(3_000);
     expect(b.heard()).toEqual(["one", "two"]);
   });
@@ -166,7 +166,7 @@ describe("an event that only one node knows of", () => {
     b.relay.onConnect(a.name);
     await settled();
     expect(b.heard()).toEqual([]);
-    a.gossip = (to, body) => to.relay.hear(a.name, body);
+    a.gossip = (to, body) => to.relay.receive(a.name, body);
     a.tell("two");
     expect(b.heard()).toEqual(["two"]);
   });
@@ -210,7 +210,7 @@ describe("an event that only one node knows of", () => {
     ["of a type that is not known", event("job.exploded", {})],
     ["with data that does not fit", event("job.changed", { id: 1 })],
   ])("is counted and dropped when it is %s", (_what, body) => {
-    b.relay.hear(a.name, body as Json);
+    b.relay.receive(a.name, body as Json);
     expect(b.heard()).toEqual([]);
     expect(b.relay.counters().malformed).toBe(1);
   });

@@ -57,8 +57,8 @@ describe("its renewal", () => {
 
   it("is asked of one voter after the other, as those of the release before cannot do it", async () => {
     for (let n = 0; n < 4; n += 1) {
-      renewal.look();
-      renewal.look();
+      renewal.check();
+      renewal.check();
       await settle();
     }
     expect(asked).toEqual([peer("b"), peer("c")]);
@@ -84,7 +84,7 @@ describe("its renewal", () => {
 
   it("waits for a voter", async () => {
     voters = [];
-    renewal.look();
+    renewal.check();
     await settle();
     expect(asked).toEqual([]);
   });

@@ -6,13 +6,13 @@ import type { Json } from "../../../../src/ids/json.ts";
 import {
   foundingOf,
   fsidOf,
+  hasLostVoterRole,
   isGoneForGood,
   lostForGood,
   networksOf,
   recoveredKind,
   recoveryOf,
   votersOf,
-  votesNoMore,
 } from "../../../../src/node/member/cluster-facts.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 
@@ -71,11 +71,11 @@ describe("votersOf", () => {
 
 it("counts a voter no more whose new seat was given up: it had been taken out for it", () => {
   const entries = [entry(foundKind, full), voter(one, "n2")];
-  expect([votersOf(entries), votesNoMore(entries, one)]).toEqual([[founder, one], false]);
+  expect([votersOf(entries), hasLostVoterRole(entries, one)]).toEqual([[founder, one], false]);
   entries.push(voter(one, "n2", "abandoned"));
-  expect([votersOf(entries), votesNoMore(entries, one)]).toEqual([[founder], true]);
+  expect([votersOf(entries), hasLostVoterRole(entries, one)]).toEqual([[founder], true]);
   entries.push(voter(one, "n2", "open"));
-  expect(votesNoMore(entries, one)).toBe(false);
+  expect(hasLostVoterRole(entries, one)).toBe(false);
 });
 
 describe("a vote that was being given while the majority was lost", () => {
@@ -91,14 +91,14 @@ describe("a vote that was being given while the majority was lost", () => {
   it("counts when it was given after the recovery", () => {
     const entries = [entry(foundKind, full), voter(one, "n2"), given(12, 2), recovered];
     expect(votersOf(entries)).toEqual([one, two]);
-    expect(votesNoMore(entries, two)).toBe(false);
+    expect(hasLostVoterRole(entries, two)).toBe(false);
     expect([...lostForGood(entries)]).toEqual([founder]);
   });
 
   it("is gone when it was given before", () => {
     const entries = [entry(foundKind, full), voter(one, "n2"), given(8, 1), recovered];
     expect(votersOf(entries)).toEqual([one]);
-    expect(votesNoMore(entries, two)).toBe(true);
+    expect(hasLostVoterRole(entries, two)).toBe(true);
     expect([...lostForGood(entries)]).toEqual([founder, two]);
   });
 });
@@ -128,10 +128,10 @@ describe("after a recovery", () => {
 
   it("only the one that was left votes, until others are seated again", () => {
     expect(votersOf(after)).toEqual([one]);
-    expect([founder, one, two].map((of) => votesNoMore(after, of))).toEqual([true, false, true]);
+    expect([founder, one, two].map((of) => hasLostVoterRole(after, of))).toEqual([true, false, true]);
     const again = [...after, voter(two, "n3")];
     expect(votersOf(again)).toEqual([one, two]);
-    expect(votesNoMore(again, two)).toBe(false);
+    expect(hasLostVoterRole(again, two)).toBe(false);
     expect([...lostForGood(after)]).toEqual([founder, two]);
     expect([...lostForGood(again)]).toEqual([founder]);
   });
@@ -139,7 +139,7 @@ describe("after a recovery", () => {
   it("nothing counts before it is done", () => {
     const open = [...before, entry(recoveredKind, body, "open")];
     expect(votersOf(open)).toEqual([founder, one, two]);
-    expect(votesNoMore(open, two)).toBe(false);
+    expect(hasLostVoterRole(open, two)).toBe(false);
     expect(recoveryOf(open)).toBeNull();
     expect(recoveryOf(after)).toEqual(body);
   });

@@ -12,7 +12,7 @@ interface Attempt {
 /** Plays the attempts as a supervisor does, and returns each change of the report. The last attempt does not end. */
 async function changes(unit: string, attempts: readonly Attempt[]) {
   let [now, serves, error, delay] = [0, false, "", 1];
-  const loops = new CrashLoops({ complaint: async () => error, serves: async () => serves });
+  const loops = new CrashLoops({ lastError: async () => error, serves: async () => serves });
   const seen: { text: string; attempt: number; second: number }[] = [];
   for (const [restarts, attempt] of attempts.entries()) {
     const play = async (state: UnitStatus["state"], reason: string, seconds: number): Promise<void> => {
@@ -20,7 +20,7 @@ async function changes(unit: string, attempts: readonly Attempt[]) {
       for (let second = 0; second < seconds; second += 1, now += 1000) {
         serves = second >= (attempt.servesAt ?? Infinity);
         const report = (await loops.note([status], now)).get(unit);
-        const text = report?.state === "waiting" ? `${report.reason}: ${report.complaint}` : "running";
+        const text = report?.state === "waiting" ? `${report.reason}: ${report.lastError}` : "running";
         if (text !== seen.at(-1)?.text) seen.push({ text, attempt: restarts, second });
       }
     };

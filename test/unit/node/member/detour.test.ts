@@ -59,15 +59,15 @@ function started(): () => Promise<void> {
     later: (ms) => void wakes.push(ms),
     log: pino({ level: "silent" }),
   });
-  return () => detour.look(new AbortController().signal);
+  return () => detour.reconcile(new AbortController().signal);
 }
 
 /** The link is whole from now on; `ms` later it is looked at again. */
-async function whole(look: () => Promise<void>, ms: number): Promise<void> {
+async function whole(reconcile: () => Promise<void>, ms: number): Promise<void> {
   broken = { here: false, elsewhere: false };
-  await look();
+  await reconcile();
   clock += ms;
-  await look();
+  await reconcile();
 }
 
 beforeEach(() => {
@@ -99,21 +99,21 @@ it("raises an operator's affinity while two other hosts cannot reach each other,
   broken = { here: false, elsewhere: true };
   await started()();
   expect(affinities).toEqual([1, 1 - least, 1 - least, 1]);
-  const look = started();
-  await whole(look, 59_999);
+  const reconcile = started();
+  await whole(reconcile, 59_999);
   expect(affinities[1]).toBe(1 - least);
-  await whole(look, 1);
+  await whole(reconcile, 1);
   expect([affinities, configKeys, stored.size]).toEqual([[1, 0.5, 0, 1], {}, 0]);
 });
 
 it("restores the value that the operator set last, to the exact step", async () => {
-  const look = started();
-  await look();
+  const reconcile = started();
+  await reconcile();
   const third = Math.floor(0.3 * 65536) / 65536;
   [affinities[0], affinities[1]] = [third, 1];
-  await look();
+  await reconcile();
   expect(affinities).toEqual([least, least, 0, 1]);
-  await whole(look, 60_000);
+  await whole(reconcile, 60_000);
   expect([affinities, configKeys]).toEqual([[third, 1, 0, 1], {}]);
 });
 
@@ -125,25 +125,25 @@ it("restores the operator's value on another host, after the disk has moved ther
 });
 
 it("takes one back after the other once the link is whole, however long it was broken", async () => {
-  const look = started();
-  await look();
+  const reconcile = started();
+  await reconcile();
   clock += 600_000;
-  await whole(look, 19_999);
+  await whole(reconcile, 19_999);
   expect([strategy, affinities[0], Math.min(...wakes)]).toEqual(["connectivity", least, 1]);
-  await whole(look, 1);
+  await whole(reconcile, 1);
   expect([strategy, affinities[0], wakes.at(-1)]).toEqual(["connectivity", 1, 40_000]);
-  await whole(look, 40_000);
+  await whole(reconcile, 40_000);
   expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
 });
 
 it("keeps both while the other end is silent and no witness is there, also after a restart", async () => {
   await started()();
   isSilent = true;
-  const look = started();
-  await whole(look, 600_000);
+  const reconcile = started();
+  await whole(reconcile, 600_000);
   expect([strategy, affinities[0]]).toEqual(["connectivity", least]);
   isSilent = false;
-  await whole(look, 60_000);
+  await whole(reconcile, 60_000);
   expect([strategy, affinities[0]]).toEqual(["classic", 1]);
 });
 
@@ -159,29 +159,29 @@ it.each<[string, Record<string, Json>]>([
   ["connectivity", { disallowed_leaders: "n3" }],
   ["connectivity", { "disallowed_leaders: ": "n3" }],
 ])("leaves what a person has set meanwhile: %s %j", async (chosen, map) => {
-  const look = started();
-  await look();
+  const reconcile = started();
+  await reconcile();
   [strategy, monmap, affinities[0]] = [chosen, map, 0.25];
-  await whole(look, 60_000);
+  await whole(reconcile, 60_000);
   expect([strategy, affinities[0], stored.size]).toEqual([chosen, 0.25, 0]);
 });
 
 it("leaves monitors that elected by connectivity before", async () => {
   strategy = "connectivity";
-  const look = started();
-  await look();
-  await whole(look, 60_000);
+  const reconcile = started();
+  await reconcile();
+  await whole(reconcile, 60_000);
   expect(strategy).toBe("connectivity");
 });
 
 it("is primary again at once when two others miss each other, and leaves their elections alone", async () => {
-  const look = started();
-  await look();
+  const reconcile = started();
+  await reconcile();
   broken = { here: false, elsewhere: true };
-  await look();
+  await reconcile();
   expect(affinities[0]).toBe(1);
   clock += 60_000;
-  await look();
+  await reconcile();
   expect(strategy).toBe("connectivity");
 });
 
@@ -189,8 +189,8 @@ const commandNumbers = Array.from({ length: 13 }, (_, index) => index + 1);
 
 it.each(commandNumbers)("leaves nothing behind when the daemon ends at command %i", async (at) => {
   lostAnswer = at;
-  const look = started();
-  await expect(look().then(() => whole(look, 60_000))).rejects.toThrow("no answer");
+  const reconcile = started();
+  await expect(reconcile().then(() => whole(reconcile, 60_000))).rejects.toThrow("no answer");
   await whole(started(), 60_000);
   expect([strategy, affinities, configKeys, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], {}, 0]);
 });

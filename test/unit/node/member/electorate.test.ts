@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import {
   electorateOf,
+  handleElectorate,
   limitVoters,
   relayedFor,
   requireElectable,
   settingsOf,
-  takeElectorate,
 } from "../../../../src/node/member/electorate.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
@@ -66,7 +66,7 @@ describe("who may vote", () => {
       body: { peer: n2, leaving: "moving" },
       state: "done",
     } as unknown as Entry);
-    await expect(takeElectorate(runtime, n2, { peers: [n2] })).rejects.toMatchObject({
+    await expect(handleElectorate(runtime, n2, { peers: [n2] })).rejects.toMatchObject({
       code: "MEMBER_LEAVING",
     });
     expect(electorateOf(entries)).toBeNull();
@@ -75,7 +75,7 @@ describe("who may vote", () => {
   it("is not for other members to say, neither by themselves nor by a voter's API", async () => {
     const relayed = relayedFor.run(n3, () => limitVoters(runtime, "n3", signal));
     await expect(relayed).rejects.toMatchObject(refused);
-    await expect(takeElectorate(runtime, n3, { peers: [n3] })).rejects.toMatchObject(refused);
+    await expect(handleElectorate(runtime, n3, { peers: [n3] })).rejects.toMatchObject(refused);
     await expect(limitVoters({ ...runtime, self: n3 }, "n3", signal)).rejects.toMatchObject(refused);
     expect(entries).toEqual([]);
     await relayedFor.run(n2, () => limitVoters(runtime, "n1", signal));

@@ -70,7 +70,7 @@ async function setUp(chain: RecordChain) {
     () => undefined,
   );
   const audit = new EtcdAudit(member, { etcd: voter.etcd, keys, resign: () => {}, onChange: () => {} });
-  const look = (): Promise<void> => voters.settle(audit.look());
+  const look = (): Promise<void> => voters.settle(audit.pollNow());
   return { voters, voter, journal, commit, put, lostVoters, offline, nodes, keys, audit, look };
 }
 

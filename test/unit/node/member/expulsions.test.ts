@@ -5,10 +5,10 @@ import type { Json } from "../../../../src/ids/json.ts";
 import {
   expelKind,
   expelledBy,
-  judge,
-  requireSay,
-  standDownPlanner,
-  takeJudgement,
+  handleExpulsion,
+  requestExpulsion,
+  requireNotExpelled,
+  resignationPlanner,
 } from "../../../../src/node/member/expulsions.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { leavingNow } from "../../../../src/node/member/member-labels.ts";
@@ -84,12 +84,12 @@ beforeEach(() => {
 
 describe("a member that is shown out for cause", () => {
   it("leaves by a decision, whatever the document says, until another one has it stay", async () => {
-    expect(await judge(runtime, { peer: n3, leaving: "moving" }, signal)).toBe(true);
+    expect(await requestExpulsion(runtime, { peer: n3, leaving: "moving" }, signal)).toBe(true);
     labels = {};
     expect(leavingNow(runtime)(n3)).toBe("moving");
-    await takeJudgement(runtime, n2, { peer: n3, leaving: "moving" });
+    await handleExpulsion(runtime, n2, { peer: n3, leaving: "moving" });
     expect(entries.map(({ reason }) => reason)).toEqual(["the removal of n3 was requested by n1"]);
-    await takeJudgement(runtime, n2, { peer: n3, leaving: null });
+    await handleExpulsion(runtime, n2, { peer: n3, leaving: null });
     expect(leavingNow(runtime)(n3)).toBeNull();
     expect(entries.at(-1)?.reason).toBe("the removal of n3 was cancelled by n2");
   });
@@ -99,26 +99,28 @@ describe("a member that is shown out for cause", () => {
     ["closed", "closed"],
   ])("cannot return as a new node: admission %s becomes %s", async (before, after) => {
     admission = before;
-    await judge(runtime, { peer: n3, leaving: "dead" }, signal);
+    await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal);
     expect(admission).toBe(after);
   });
 
   it("goes as dead also when it answers", async () => {
     labels = { [n2]: { leaving: "dead" } };
-    await judge(runtime, { peer: n3, leaving: "dead" }, signal);
+    await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal);
     expect(returnedMembers(runtime)).toEqual([n2]);
   });
 
   it("has no say: not about itself, nor about others", async () => {
-    await judge(runtime, { peer: n3, leaving: "moving" }, signal);
+    await requestExpulsion(runtime, { peer: n3, leaving: "moving" }, signal);
     for (const body of [
       { peer: n3, leaving: null },
       { peer: n2, leaving: "moving" },
     ]) {
-      await expect(takeJudgement(runtime, n3, body)).rejects.toMatchObject({ code: "MEMBER_LEAVING" });
+      await expect(handleExpulsion(runtime, n3, body)).rejects.toMatchObject({ code: "MEMBER_LEAVING" });
     }
-    expect(() => requireSay(runtime, n3)).toThrow(expect.objectContaining({ code: "MEMBER_LEAVING" }));
-    expect(() => requireSay(runtime, n2)).not.toThrow();
+    expect(() => requireNotExpelled(runtime, n3)).toThrow(
+      expect.objectContaining({ code: "MEMBER_LEAVING" }),
+    );
+    expect(() => requireNotExpelled(runtime, n2)).not.toThrow();
     expect([...expelledBy(entries)]).toEqual([[n3, "moving"]]);
   });
 
@@ -132,7 +134,7 @@ describe("a member that is shown out for cause", () => {
       },
     };
     let resigned = 0;
-    const planner = standDownPlanner(member, () => {
+    const planner = resignationPlanner(member, () => {
       resigned += 1;
     });
     const plan = () => planner(signal, 1);
@@ -149,10 +151,10 @@ describe("a member that is shown out for cause", () => {
 describe("the word of who decides", () => {
   it("is asked for where the lease is", async () => {
     holder = n2;
-    expect(await judge(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(true);
+    expect(await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(true);
     expect(asked).toEqual([[n2, methods.judge, { peer: n3, leaving: "dead" }]]);
     holder = null;
-    await expect(judge(runtime, { peer: n3, leaving: "dead" }, signal)).rejects.toMatchObject({
+    await expect(requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).rejects.toMatchObject({
       code: "NO_QUORUM",
     });
   });
@@ -163,7 +165,7 @@ describe("the word of who decides", () => {
     pass = () => {
       holder = n1;
     };
-    expect(await judge(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(true);
+    expect(await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(true);
     pass = goesOn;
     expect([...expelledBy(entries)]).toEqual([[n3, "dead"]]);
   });
@@ -173,6 +175,6 @@ describe("the word of who decides", () => {
     answer = () => {
       throw new MicrocephError("UNSUPPORTED_BY_PEER", "not known here");
     };
-    expect(await judge(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(false);
+    expect(await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(false);
   });
 });

@@ -1,7 +1,7 @@
 import { pino } from "pino";
 import { beforeEach, expect, it, vi } from "vitest";
 import { peerId } from "../../../../src/ids/ids.ts";
-import { LinkUpkeep } from "../../../../src/node/member/link-reconciler.ts";
+import { LinkReconciler } from "../../../../src/node/member/link-reconciler.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const second = peerId(`12D3KooW${"b".repeat(44)}`);
@@ -11,7 +11,7 @@ const stuck = ["192.0.2.2:6802", "192.0.2.3:3300"]
   .map((other) => `0 96 192.0.2.1:49258 ${other} timer:(on,53sec,9)\n`)
   .join("");
 let calls: string[];
-let links: LinkUpkeep;
+let links: LinkReconciler;
 
 beforeEach(() => {
   calls = [];
@@ -19,7 +19,7 @@ beforeEach(() => {
     calls.push(args.at(-1) ?? "");
     return { exitCode: 0, stdout: stuck, stderr: "" };
   };
-  links = new LinkUpkeep(
+  links = new LinkReconciler(
     partialMember({
       journal: { members: () => new Map() },
       addressesOf: (peer: string) => addresses[peer] ?? [],

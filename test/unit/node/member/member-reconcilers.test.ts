@@ -5,7 +5,7 @@ import { features } from "../../../../src/features/features.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { MemberUpkeep } from "../../../../src/node/member/member-reconcilers.ts";
+import { MemberReconcilers } from "../../../../src/node/member/member-reconcilers.ts";
 import { exportKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
@@ -30,7 +30,7 @@ let configured: unknown[];
 let answer: Json;
 let maps: number;
 let hasCommands: boolean;
-let upkeep: MemberUpkeep;
+let reconcilers: MemberReconcilers;
 let clock: number;
 let cephAnswers: boolean;
 let moves: (string | null)[];
@@ -126,8 +126,8 @@ function runtime(): MemberContext {
     deps: { paths: cephPaths("/nonexistent"), runner: { list: async () => units }, memory: new Map() },
   };
   return partialMember({
-    get upkeep() {
-      return upkeep;
+    get reconcilers() {
+      return reconcilers;
     },
     handle: "n1",
     options: { settings: { name: "n1", lobbyPort: 7443 } },
@@ -167,7 +167,7 @@ function runtime(): MemberContext {
       disks: () => [],
       now: () => 0,
       steadyNow: () => clock,
-      upkeep: features.flatMap((one) => one.upkeep ?? []),
+      reconcilers: features.flatMap((one) => one.reconcilers ?? []),
     },
   });
 }
@@ -213,10 +213,10 @@ beforeEach(() => {
   answer = access;
   maps = 0;
   hasCommands = false;
-  upkeep = new MemberUpkeep(runtime());
+  reconcilers = new MemberReconcilers(runtime());
 });
 afterEach(() => {
-  upkeep.stop();
+  reconcilers.stop();
   vi.useRealTimers();
 });
 
@@ -232,13 +232,13 @@ describe("what a member says of its daemons", () => {
   };
 
   it("is read once a minute while they are well, and at once after a change", async () => {
-    upkeep.start();
+    reconcilers.start();
     await settle();
     units = [gateway];
     expect((await saidAfter(50_000))?.services).toEqual([]);
     expect((await saidAfter(10_000))?.services).toEqual(["rgw"]);
     units = [];
-    upkeep.publishFacts();
+    reconcilers.publishFacts();
     await settle();
     expect(facts.at(-1)?.services).toEqual([]);
   });
@@ -246,7 +246,7 @@ describe("what a member says of its daemons", () => {
   it("is read once more, after a pause, for many changes in a row", async () => {
     for (const unit of ["rgw.n1", "mds.n1", "mgr.n1"]) {
       units = [{ ...gateway, unit }];
-      upkeep.publishFacts();
+      reconcilers.publishFacts();
       await settle();
     }
     await expect
@@ -255,10 +255,10 @@ describe("what a member says of its daemons", () => {
   });
 
   it("stays the same through the turns of a crash loop, until the daemon has run for a while", async () => {
-    upkeep.start();
+    reconcilers.start();
     for (const state of ["waiting", "running"]) {
       units = [{ ...gateway, state, restarts: 2 }];
-      await upkeep.settleFacts();
+      await reconcilers.settleFacts();
       expect(facts.at(-1)?.failing, state).toEqual(["rgw"]);
     }
     units = [{ ...gateway, restarts: 2, since: -10_000 }];
@@ -266,7 +266,7 @@ describe("what a member says of its daemons", () => {
   });
 
   it("stays the same while the attempts of a crash loop take longer than the usual probation", async () => {
-    upkeep.start();
+    reconcilers.start();
     const turns = [
       { unit: "mds.n1", state: "running", restarts: 1, since: -90_000 },
       { unit: "mds.n1", state: "waiting", restarts: 1, since: -60_000 },
@@ -276,7 +276,7 @@ describe("what a member says of its daemons", () => {
     ];
     for (const turn of turns) {
       units = [{ ...gateway, ...turn }];
-      await upkeep.settleFacts();
+      await reconcilers.settleFacts();
     }
     expect(facts.at(-1)?.failing).toEqual(["mds"]);
   });
@@ -285,23 +285,23 @@ describe("what a member says of its daemons", () => {
 describe("what a member sees to", () => {
   it("names a member that it does not reach, and takes that back when it answers", async () => {
     unreached = [voter];
-    await upkeep.settleFacts();
+    await reconcilers.settleFacts();
     expect(facts.at(-1)).toMatchObject({ unreached: [voter] });
     unreached = [];
-    upkeep.unreachedChanged();
+    reconcilers.unreachedChanged();
     await settle();
     expect(facts.at(-1)).not.toHaveProperty("unreached");
   });
 
   it("says what it is at the start, and again when that has changed without a word", async () => {
-    upkeep.start();
+    reconcilers.start();
     await settle();
     expect(facts.at(-1)?.addresses).toEqual(["10.0.0.1"]);
     address = "10.0.0.2";
     vi.advanceTimersByTime(10_000);
     await settle();
     expect(facts.at(-1)?.addresses).toEqual(["10.0.0.2"]);
-    upkeep.stop();
+    reconcilers.stop();
     expect(vi.getTimerCount()).toBe(0);
   });
 
@@ -311,10 +311,10 @@ describe("what a member sees to", () => {
     ["once it is", () => entries.push(bootstrapped), 1],
   ])("asks a voter how to reach Ceph: %s", async (_what, arrange, times) => {
     arrange();
-    upkeep.start();
+    reconcilers.start();
     await settle();
     expect(asked).toHaveLength(times);
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     // It knows now, and asks no more.
     expect(asked).toHaveLength(times);
@@ -324,15 +324,15 @@ describe("what a member sees to", () => {
   it("asks nobody while no voter is connected, and again after an answer that is none", async () => {
     entries.push(bootstrapped);
     connected = [];
-    upkeep.start();
+    reconcilers.start();
     await settle();
     expect(asked).toEqual([]);
     connected = [voter];
     answer = null;
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     answer = access;
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     expect(asked).toEqual([voter, voter]);
     expect(configured).toEqual([access]);
@@ -342,19 +342,19 @@ describe("what a member sees to", () => {
     entries.push(bootstrapped);
     configured.push(access);
     hasCommands = true;
-    upkeep.start();
+    reconcilers.start();
     clock = 30_000;
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     expect(asked).toEqual([]);
     clock = 30_001;
     answer = { ...access, publicNetwork: "10.9.0.0/24" };
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     expect(configured.at(-1)).toEqual(answer);
     expect(reconnected).toHaveLength(1);
     clock = 60_000;
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     expect(asked).toHaveLength(1);
   });
@@ -370,10 +370,10 @@ describe("what a member sees to", () => {
       state: "done",
     } as never);
     configured.push(access);
-    upkeep.start();
+    reconcilers.start();
     clock = 30_001;
     answer = { ...access, adminKey: "another" };
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     const { publicNetwork, clusterNetwork } = body;
     expect(configured.at(-1)).toEqual({ ...access, adminKey: "another", publicNetwork, clusterNetwork });
@@ -386,13 +386,13 @@ describe("what a member sees to", () => {
       clusterNetwork: null,
       monitors: [{ name: "n1", peer: voter, addresses: [] }],
     };
-    upkeep.start();
+    reconcilers.start();
     entries.push({ id: "7-a", body, kind: "ceph.renumber", state: "open" } as never);
     await settle();
-    upkeep.journalChanged();
+    reconcilers.journalChanged();
     await settle();
     entries.push({ id: "8-a", body, kind: "ceph.renumber", state: "done" } as never);
-    upkeep.journalChanged();
+    reconcilers.journalChanged();
     await settle();
     expect(moves).toEqual([null, "8-a"]);
     // Whatever another member said of the networks meanwhile.
@@ -401,34 +401,34 @@ describe("what a member sees to", () => {
 
   it("reads the monitor map anew when a monitor was decided, and one reading at a time", async () => {
     hasCommands = true;
-    upkeep.followMonMap();
-    upkeep.followMonMap();
+    reconcilers.applyMonMap();
+    reconcilers.applyMonMap();
     await settle();
     expect(maps).toBe(1);
     entries.push({ kind: "ceph.mon", state: "done" });
-    upkeep.journalChanged();
+    reconcilers.journalChanged();
     await settle();
-    upkeep.journalChanged();
+    reconcilers.journalChanged();
     await settle();
     expect(maps).toBe(2);
   });
 
   it("tells its ingress of gateways that come and go, once of each change, and again after a failure", async () => {
-    upkeep.start();
+    reconcilers.start();
     await settle();
     backends = [{ handle: "n2" }];
-    upkeep.documentChanged();
-    upkeep.journalChanged();
+    reconcilers.documentChanged();
+    reconcilers.journalChanged();
     await settle();
     unreachable = true;
     backends = [{ handle: "n2" }, { handle: "n3" }];
-    upkeep.documentChanged();
+    reconcilers.documentChanged();
     await settle();
     unreachable = false;
-    upkeep.look();
+    reconcilers.reconcile();
     await settle();
     certificate = "abc";
-    upkeep.documentChanged();
+    reconcilers.documentChanged();
     await settle();
     expect(followed).toEqual(["", "n2", "n2,n3", "n2,n3", "n2,n3,abc"]);
   });
@@ -436,11 +436,11 @@ describe("what a member sees to", () => {
   it("does not look for gateways where there is no ingress, and does once there is", async () => {
     hasIngress = false;
     backends = [{ handle: "n2" }];
-    upkeep.start();
+    reconcilers.start();
     await settle();
     expect(followed).toEqual([]);
     hasIngress = true;
-    upkeep.documentChanged();
+    reconcilers.documentChanged();
     await settle();
     expect(followed).toEqual(["n2"]);
   });
@@ -460,19 +460,19 @@ describe("what a member sees to", () => {
     off("rgw", "n1", 5);
     off("ingress", "n2", 6);
     off("mds", "n1", 7);
-    upkeep.journalChanged();
+    reconcilers.journalChanged();
     await settle();
     expect(drops).toEqual(["mds 7", "rgw 5"]);
   });
 
   it("tells clients on its host what the document says, from its start on", async () => {
-    upkeep.start();
+    reconcilers.start();
     await settle();
     expect(clients).toEqual([{ rbd_cache: "true" }]);
   });
 
   it("its NFS gateway shows what is exported", () => {
-    new MemberUpkeep(runtime()).documentChanged();
+    new MemberReconcilers(runtime()).documentChanged();
     expect(exported).toEqual(["/home"]);
   });
 });

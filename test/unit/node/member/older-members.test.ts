@@ -12,7 +12,9 @@ function barred(known: ReturnType<typeof adoptedMember>, voters = [n1]): string[
     publicAddress: () => null,
     addressesOf: () => [],
   });
-  return plannedMembers(member).flatMap(({ handle, seats }) => (seats === "away" ? handle : []));
+  return plannedMembers(member).flatMap(({ handle, rolePreference }) =>
+    rolePreference === "away" ? handle : [],
+  );
 }
 
 it("gives an older release no vote in an adopted cluster, also after the take-over", () => {

@@ -3,7 +3,7 @@ import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import {
-  lookEveryMs,
+  pollIntervalMs,
   type QuorumReport,
   QuorumView,
   type QuorumViewDeps,
@@ -26,7 +26,7 @@ function make(change: Partial<QuorumViewDeps>): QuorumView {
     self,
     voters: () => voters,
     isVoter: () => true,
-    look: async () => lease,
+    readLease: async () => lease,
     ask: async () => null,
     isReachable: (of) => reachable.includes(of),
     isLinked: (of) => reachable.includes(of),
@@ -59,18 +59,18 @@ afterEach(async () => {
 
 describe("QuorumView", () => {
   it("looks after a decision only when it tells of another holder, or of a quorum that was missed", async () => {
-    const look = vi.fn<QuorumViewDeps["look"]>(async () => lease);
+    const readLease = vi.fn<QuorumViewDeps["readLease"]>(async () => lease);
     const looksAfter = async (by: PeerId, epoch: number): Promise<number> => {
-      look.mockClear();
+      readLease.mockClear();
       view.decidedBy({ by, epoch });
       await settle();
-      return look.mock.calls.length;
+      return readLease.mock.calls.length;
     };
-    make({ look }).start();
+    make({ readLease }).start();
     await settle();
     expect([await looksAfter(one, 7), await looksAfter(one, 8), await looksAfter(two, 7)]).toEqual([0, 1, 1]);
-    look.mockImplementationOnce(cutOff);
-    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    readLease.mockImplementationOnce(cutOff);
+    await vi.advanceTimersByTimeAsync(pollIntervalMs);
     expect(view.report()).toEqual({ ...lease, ok: false });
     expect(await looksAfter(one, 7)).toBe(1);
     expect(view.report().ok).toBe(true);
@@ -78,11 +78,11 @@ describe("QuorumView", () => {
 
   it("looks again after a decision that came during a look that fails", async () => {
     const stalled = Promise.withResolvers<never>();
-    const look = vi.fn<QuorumViewDeps["look"]>(async () => lease);
-    make({ look }).start();
+    const readLease = vi.fn<QuorumViewDeps["readLease"]>(async () => lease);
+    make({ readLease }).start();
     await settle();
-    look.mockImplementationOnce(() => stalled.promise);
-    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    readLease.mockImplementationOnce(() => stalled.promise);
+    await vi.advanceTimersByTimeAsync(pollIntervalMs);
     view.decidedBy({ by: one, epoch: 7 });
     stalled.reject(new Error("no answer in time"));
     await settle();
@@ -98,10 +98,10 @@ describe("QuorumView", () => {
       return { ...lease, ok };
     };
     make({ isVoter: () => false, ask }).start();
-    await vi.advanceTimersByTimeAsync(2 * lookEveryMs);
+    await vi.advanceTimersByTimeAsync(2 * pollIntervalMs);
     expect(asked.splice(0)).toEqual([one, two, two, one]);
     ok = false;
-    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    await vi.advanceTimersByTimeAsync(pollIntervalMs);
     expect(asked).toEqual([two, one, two]);
     expect(view.report().ok).toBe(false);
   });
@@ -126,9 +126,10 @@ describe("QuorumView", () => {
     ["as that of a learner", { elsewhere: true, voter: false, looks: 3, silent: false }],
   ])("calls its own etcd silent or not, when it does not answer %s", async (_what, given) => {
     if (!given.voter) voters = [one, two];
-    make({ look: cutOff, ask: async () => (given.elsewhere ? { ...lease, ok: true } : null) }).start();
+    make({ readLease: cutOff, ask: async () => (given.elsewhere ? { ...lease, ok: true } : null) }).start();
     await settle();
-    for (let look = 1; look < given.looks; look += 1) await vi.advanceTimersByTimeAsync(lookEveryMs);
+    for (let readLease = 1; readLease < given.looks; readLease += 1)
+      await vi.advanceTimersByTimeAsync(pollIntervalMs);
     expect(view.ownSilent).toBe(given.silent);
   });
 
@@ -151,20 +152,20 @@ describe("QuorumView", () => {
   it("calls its own etcd silent no longer once it answers again", async () => {
     let answers = false;
     make({
-      look: async () => (answers ? lease : cutOff()),
+      readLease: async () => (answers ? lease : cutOff()),
       ask: async () => ({ ...lease, ok: true }),
     }).start();
-    await vi.advanceTimersByTimeAsync(3 * lookEveryMs);
+    await vi.advanceTimersByTimeAsync(3 * pollIntervalMs);
     expect(view.ownSilent).toBe(true);
     answers = true;
-    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    await vi.advanceTimersByTimeAsync(pollIntervalMs);
     expect(view.ownSilent).toBe(false);
   });
 
   it("says what the own etcd says, once per change, and looks again now and then", async () => {
     let looks = 0;
     make({
-      look: async () => {
+      readLease: async () => {
         looks += 1;
         return lease;
       },
@@ -178,7 +179,7 @@ describe("QuorumView", () => {
 
   it.each<[string, Partial<QuorumViewDeps>]>([
     ["no voter", { isVoter: () => false }],
-    ["a learner, or cut off", { look: cutOff }],
+    ["a learner, or cut off", { readLease: cutOff }],
   ])("asks the voters that can be reached: %s", async (_what, change) => {
     const asked: PeerId[] = [];
     reachable = [two];
@@ -237,7 +238,7 @@ describe("QuorumView", () => {
   it("keeps who held it when nobody can tell any more", async () => {
     let cut = false;
     make({
-      look: async () => (cut ? cutOff() : lease),
+      readLease: async () => (cut ? cutOff() : lease),
       ask: () => Promise.reject(new Error("gone")),
     }).start();
     await settle();
@@ -262,7 +263,7 @@ describe("QuorumView", () => {
     let looks = 0;
     let ended = false;
     make({
-      look: (signal) => {
+      readLease: (signal) => {
         looks += 1;
         return new Promise((_, reject) => {
           signal.addEventListener("abort", () => {

@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, it } from "vitest";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import {
-  callOffRemoval,
+  cancelMemberRemoval,
+  requestedRemovals,
   returnedMembers,
-  wantedRemovals,
 } from "../../../../src/node/member/returned-members.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
@@ -48,26 +48,26 @@ beforeEach(() => {
 describe("a member that was declared dead", () => {
   it("is taken at that word while it does not answer", () => {
     expect(returnedMembers(runtime)).toEqual([]);
-    expect(Object.keys(wantedRemovals(runtime))).toEqual(["uuid-2", "uuid-3"]);
+    expect(Object.keys(requestedRemovals(runtime))).toEqual(["uuid-2", "uuid-3"]);
   });
 
   it("keeps its disks as soon as it answers, before anybody has called the removal off", () => {
     alive.push(n2);
     expect(returnedMembers(runtime)).toEqual([n2]);
     // Of one that moves what it carries nothing changes.
-    expect(Object.keys(wantedRemovals(runtime))).toEqual(["uuid-3"]);
+    expect(Object.keys(requestedRemovals(runtime))).toEqual(["uuid-3"]);
   });
 
   it("goes all the same where its keys are to be replaced: it may be in wrong hands", () => {
     alive.push(n2);
     settings = { "revoke.n2": n2 };
     expect(returnedMembers(runtime)).toEqual([]);
-    expect(Object.keys(wantedRemovals(runtime))).toEqual(["uuid-2", "uuid-3"]);
+    expect(Object.keys(requestedRemovals(runtime))).toEqual(["uuid-2", "uuid-3"]);
   });
 
   it("is a member like any other once it is called off", () => {
     alive.push(n2);
-    callOffRemoval(runtime, n2);
+    cancelMemberRemoval(runtime, n2);
     expect([labels.n2, Object.keys(removals)]).toEqual([{ leaving: null }, ["uuid-3"]]);
     expect(returnedMembers(runtime)).toEqual([]);
   });

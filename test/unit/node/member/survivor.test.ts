@@ -46,7 +46,7 @@ function survivor(change: Partial<SurvivorDeps> = {}): Survivor {
       if (!agreeing.has(peer)) throw new MicrocephError("NOT_FOUND", "an earlier version");
       return { agrees: true };
     },
-    goOn: async ({ generation, lost, agreed }) => void alone.push({ generation, lost, agreed }),
+    continueAlone: async ({ generation, lost, agreed }) => void alone.push({ generation, lost, agreed }),
     now: () => now,
     log: quiet,
     ...change,
@@ -65,13 +65,13 @@ beforeEach(() => {
 describe("the one that is left of two voters", () => {
   /** It loses the other one, and looks until that has lasted. */
   async function loses(one: Survivor): Promise<void> {
-    await one.look();
+    await one.pollNow();
     etcd = { ...etcd, leads: false };
     quorum = false;
     gone.add(other);
-    await one.look();
+    await one.pollNow();
     now += goneMs;
-    await one.look();
+    await one.pollNow();
   }
 
   it("goes on alone where it led and most members agree", async () => {
@@ -82,12 +82,12 @@ describe("the one that is left of two voters", () => {
 
   it("waits first: the other one may be back", async () => {
     const one = survivor();
-    await one.look();
+    await one.pollNow();
     Object.assign(etcd, { leads: false });
     quorum = false;
     for (const back of [false, true, false]) {
       gone = new Set(back ? [] : [other]);
-      await one.look();
+      await one.pollNow();
       now += goneMs - 1;
     }
     expect(alone).toEqual([]);
@@ -108,7 +108,7 @@ describe("the one that is left of two voters", () => {
 
   it("does not where another term has begun since it led", async () => {
     const one = survivor();
-    await one.look();
+    await one.pollNow();
     etcd = { ...etcd, leads: false, term: 3 };
     await loses(one);
     expect(alone).toEqual([]);
@@ -158,7 +158,7 @@ describe("with real etcd", () => {
       self,
       handle: handle("n1"),
       voters: () => [self],
-      tellVote: () => undefined,
+      publishVoteLoss: () => undefined,
       options: {
         settings: { stateDir: cluster.root, leaseTtlSeconds: 2 },
         cluster: { id: testCluster, name: "c", publicKey: "" },
@@ -203,19 +203,19 @@ describe("with real etcd", () => {
     const remembered: string[] = [];
     const one = survivor({
       etcd: () => seat.etcd(),
-      goOn: ({ generation, isStill }) =>
+      continueAlone: ({ generation, isStill }) =>
         seat.recover(generation, { isStill, remember: () => void remembered.push("wish") }),
     });
     await until("n1 leads", async () => (await seat.etcd())?.leads === true);
-    await one.look();
+    await one.pollNow();
     expect(new Set((await seat.etcd())?.voters)).toEqual(new Set([self, other]));
     await n2.kill();
     quorum = false;
     gone.add(other);
     await until("n1 knows that it is alone", async () => (await seat.etcd())?.leads === false);
-    await one.look();
+    await one.pollNow();
     now += goneMs;
-    await one.look();
+    await one.pollNow();
     expect(remembered).toEqual(["wish"]);
     expect(seat.generation).toBe(5);
     expect((await client.memberList()).map(({ name }) => name)).toEqual(["n1"]);

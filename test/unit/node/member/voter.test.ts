@@ -123,8 +123,8 @@ function runtime(): MemberContext {
     },
     quorum: { refresh: () => undefined },
     voters: () => [],
-    upkeep: { publishFacts: () => undefined },
-    tellVote: () => undefined,
+    reconcilers: { publishFacts: () => undefined },
+    publishVoteLoss: () => undefined,
   });
 }
 
@@ -196,7 +196,7 @@ describe("a voter's seat", () => {
         openedNumber: number,
       },
     ];
-    seat.followJournal();
+    seat.applyJournal();
     await started;
     await expect.poll(() => existsSync(join(folder, "etcd")), { timeout: 20_000 }).toBe(false);
     await expect.poll(() => seat.votes).toBe(false);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
 import type { EventLog } from "../../../../src/node/events/event-log.ts";
 import { cephMetrics } from "../../../../src/node/metrics/ceph.ts";
-import { loopAtEase, nextLoopState } from "../../../../src/node/metrics/loop-slow.ts";
+import { initialLoopState, nextLoopState } from "../../../../src/node/metrics/loop-slow.ts";
 import { LoopWatch } from "../../../../src/node/metrics/loop-watch.ts";
 import { meshMetrics } from "../../../../src/node/metrics/mesh.ts";
 import { processMetrics } from "../../../../src/node/metrics/process.ts";
@@ -62,7 +62,7 @@ describe("what is declared", () => {
 
 describe("an event loop is slow", () => {
   const after = (...p99: number[]): boolean =>
-    p99.reduce((state, one) => nextLoopState(state, { p50: 0, p99: one, max: one }), loopAtEase).slow;
+    p99.reduce((state, one) => nextLoopState(state, { p50: 0, p99: one, max: one }), initialLoopState).slow;
 
   it.each<[string, number[], boolean]>([
     ["never", [0, 0.01], false],

@@ -4,10 +4,10 @@ import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import {
+  type CountedWait,
   configureCounted,
   countedReport,
   disableCounted,
-  type FollowedCounted,
 } from "../../../../src/node/services/counted-services.ts";
 import { serviceJob } from "../../../../src/node/services/service-job.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
@@ -80,8 +80,7 @@ beforeEach(() => {
 });
 
 const tools = { report: () => undefined, signal: new AbortController().signal } as unknown as JobTools;
-const follow = (asked: FollowedCounted): Promise<Json> =>
-  serviceJob.run(daemon, asked as unknown as Json, tools);
+const follow = (asked: CountedWait): Promise<Json> => serviceJob.run(daemon, asked as unknown as Json, tools);
 
 describe("managers and metadata servers by name", () => {
   it("are wanted here when nobody says where, and a wish takes the contrary back", () => {

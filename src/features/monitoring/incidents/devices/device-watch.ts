@@ -15,7 +15,7 @@ import {
   systemRoots,
 } from "../../../../ceph/disks/inventory.ts";
 import { readTail } from "../../../../files/tail.ts";
-import type { Upkeep } from "../../../../node/member/reconciler.ts";
+import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { runProgram } from "../../../../process/run-program.ts";
 import { disksBelow } from "./identify.ts";
@@ -133,15 +133,15 @@ export class DeviceWatch {
   }
 }
 
-export const watchDevices: Upkeep = (member) => {
+export const watchDevices: ReconcilerFactory = (member) => {
   const { deps } = member;
   const { paths } = deps.cephNode.deps;
   const watch = new DeviceWatch({ paths, smart: new SmartReader(runProgram), now: deps.now });
   let last = { at: -Infinity, running: "" };
   return [
     {
-      follows: ["document"],
-      trouble: "could not check the disks of this node's OSDs",
+      triggers: ["document"],
+      failureMessage: "could not check the disks of this node's OSDs",
       level: "debug",
       run: async () => {
         const { nodes, removals } = member.document.view();
@@ -151,7 +151,8 @@ export const watchDevices: Upkeep = (member) => {
           return;
         const identify = running !== last.running;
         last = { at: deps.steadyNow(), running };
-        if (await watch.check((uuid) => removals[uuid] !== undefined, identify)) member.upkeep.publishFacts();
+        if (await watch.check((uuid) => removals[uuid] !== undefined, identify))
+          member.reconcilers.publishFacts();
       },
     },
   ];

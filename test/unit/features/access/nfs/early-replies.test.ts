@@ -18,7 +18,9 @@ it.each([
     cephView: { answers: true },
     deps: { cephNode: { commands, daemons: { of: () => ({ isHere }) } } },
   });
-  const task = feature.upkeep?.(member).find(({ trouble }) => trouble.includes("mds_early_reply"));
+  const task = feature
+    .reconcilers?.(member)
+    .find(({ failureMessage }) => failureMessage.includes("mds_early_reply"));
   await task?.run(new AbortController().signal);
   expect(task).toBeDefined();
   expect(values).toEqual(after);

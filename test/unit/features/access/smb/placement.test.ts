@@ -23,7 +23,7 @@ function member(name: string, heldSince?: number, alive = true): PlannedMember {
     alive,
     admitted: 1,
     leaving: null,
-    seats: null,
+    rolePreference: null,
     lost: false,
     servicesLost: false,
     maintained: false,

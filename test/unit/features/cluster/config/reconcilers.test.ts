@@ -30,7 +30,7 @@ function started(before: Readonly<Record<string, string>>) {
     cephView: state,
     voter: state,
   });
-  const tasks = feature.upkeep?.(member).filter(({ follows }) => follows.length === 0) ?? [];
+  const tasks = feature.reconcilers?.(member).filter(({ triggers }) => triggers.length === 0) ?? [];
   const look = async (times = 1): Promise<void> => {
     for (let n = 0; n < times; n++) {
       await Promise.allSettled(tasks.map(({ run }) => run(new AbortController().signal)));

@@ -26,7 +26,7 @@ function start(
       handle: handle("n1"),
       document: { view: () => ({ settings: {}, nodes: { own: { memory } } }) },
       self: "own",
-      upkeep: { reportMemory: (facts) => void reports.push(facts) },
+      reconcilers: { reportMemory: (facts) => void reports.push(facts) },
       deps: { cephNode: { deps: { runner, paths: { adminSocket: () => "" } } } },
     },
   });

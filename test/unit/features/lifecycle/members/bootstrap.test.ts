@@ -53,7 +53,7 @@ class FakeDaemon {
     return this.transition();
   }
 
-  readonly disks = { look: async () => undefined };
+  readonly disks = { refresh: async () => undefined };
   readonly diskTurns = new Exclusive();
   readonly duplicates = { stage: "running" };
 
@@ -97,7 +97,7 @@ function runtime(calls: string[], cephNode: { commands: unknown } | null = null)
         },
       },
     },
-    upkeep: { publishFacts: () => undefined, settleFacts: () => calls.push("facts") },
+    reconcilers: { publishFacts: () => undefined, settleFacts: () => calls.push("facts") },
     cephView: { refresh: () => undefined, renewed: async () => undefined },
   };
 }

@@ -52,7 +52,7 @@ function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
       },
     },
   });
-  const absence = { zone: null, admitted: 1, seats: null, lost: false, steady: true };
+  const absence = { zone: null, admitted: 1, rolePreference: null, lost: false, steady: true };
   const departures = departuresOf(runtime, {
     members: () => [
       { ...absence, peer: third, handle: handle("n1"), alive: true, leaving: null },

@@ -14,7 +14,7 @@ import {
 import type { PeerId } from "../../../../../src/ids/ids.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
 import { hashOfToken, proveToken, tokenIdOf } from "../../../../../src/mesh/identity/token-proof.ts";
-import { takeJudgement } from "../../../../../src/node/member/expulsions.ts";
+import { handleExpulsion } from "../../../../../src/node/member/expulsions.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
 import { honourToken, tokenVerdicts } from "../../../../../src/node/member/token-use.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
@@ -307,7 +307,7 @@ describe("what would let a removed member in again", () => {
   });
 
   it("goes at once with --revoke, whoever made it", async () => {
-    await takeJudgement(runtime(two), two.self, { peer: one.self, leaving: "dead" });
+    await handleExpulsion(runtime(two), two.self, { peer: one.self, leaving: "dead" });
     expect([honour(two, peer(7), its), honour(two, peer(8), others)]).toEqual([false, false]);
     expect(judged()).toEqual([peer(6)]);
   });

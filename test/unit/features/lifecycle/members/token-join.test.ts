@@ -56,7 +56,7 @@ const daemon = (): Daemon =>
     cluster: {
       self: "me",
       deps: { cephNode: { rewriteConf: async () => undefined, access: null } },
-      upkeep: { settleFacts: async () => undefined },
+      reconcilers: { settleFacts: async () => undefined },
       options: { cluster: { id: cluster } },
       journal: { entries: () => [], members: () => new Map([["me", { handle: "n3", name: "n3" }]]) },
       document: { view: () => ({ nodes: {}, labels: {}, tokens: {} }) },

@@ -5,7 +5,7 @@ import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { type CephPaths, cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
 import { ProcessRunner } from "../../../../../src/ceph/runner/process-runner.ts";
-import { UnitFolder } from "../../../../../src/ceph/runner/unit-directory.ts";
+import { UnitDirectory } from "../../../../../src/ceph/runner/unit-directory.ts";
 import { outdatedUnits } from "../../../../../src/features/lifecycle/upgrade/runtime-switch.ts";
 
 const newer = "/opt/microceph/20-bbbbbbb";
@@ -15,7 +15,7 @@ let runner: ProcessRunner;
 beforeEach(async () => {
   paths = cephPaths(mkdtempSync(join(tmpdir(), "switch-")));
   const backOff = { firstMs: 60_000, mostMs: 60_000, resetMs: 60_000 };
-  runner = new ProcessRunner({ folder: paths.supervisors, backOff }, { log: pino({ level: "silent" }) });
+  runner = new ProcessRunner({ directory: paths.supervisors, backOff }, { log: pino({ level: "silent" }) });
   await runner.open();
 });
 afterEach(async () => {
@@ -39,5 +39,5 @@ it("records the runtime of a manager that an earlier version started", async () 
   const spec = { argv: ["sleep", "1000"], stopSeconds: 2 } as const;
   await runner.ensure("mgr.n1", spec);
   expect((await runner.ensure("mgr.n1", { ...spec, runtime: "/usr" })).action).toBe("unchanged");
-  expect((await new UnitFolder(paths.supervisors, "mgr.n1").spec())?.runtime).toBe("/usr");
+  expect((await new UnitDirectory(paths.supervisors, "mgr.n1").spec())?.runtime).toBe("/usr");
 });

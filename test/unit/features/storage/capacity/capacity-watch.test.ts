@@ -39,7 +39,7 @@ function watchedMember() {
     stamp: "epoch 1",
     quorum: names,
     health: { osds: { total: 3 }, monitors: { total: 3 }, usage },
-    looked: () => new Promise<void>((resolve) => setTimeout(resolve, 15_000)),
+    nextPoll: () => new Promise<void>((resolve) => setTimeout(resolve, 15_000)),
   };
   const member = partialMember({
     cephView,
