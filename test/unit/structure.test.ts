@@ -7,16 +7,17 @@ const source = resolve(import.meta.dirname, "../../src");
 /** Which rooms a room may import, values and types; "types:" marks rooms of which only types may be. */
 const allowed: Readonly<Record<string, readonly string[]>> = {
   ids: [],
+  health: ["ids"],
   errors: [],
   files: [],
   process: ["errors"],
   start: [],
   version: ["process"],
   discovery: ["errors", "ids"],
-  mesh: ["errors", "files", "ids", "version"],
+  mesh: ["errors", "files", "health", "ids", "version"],
   state: ["errors", "files", "ids", "process", "version", "types:mesh"],
-  ceph: ["errors", "files", "ids", "process", "version"],
-  control: ["ceph", "errors", "files", "ids", "process", "types:state"],
+  ceph: ["errors", "files", "health", "ids", "process", "version"],
+  control: ["ceph", "errors", "files", "health", "ids", "process", "types:state"],
   api: ["errors", "ids"],
   cli: ["api", "errors", "files", "ids", "version"],
   node: [
@@ -26,6 +27,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "discovery",
     "errors",
     "files",
+    "health",
     "ids",
     "mesh",
     "process",
@@ -40,6 +42,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "discovery",
     "errors",
     "files",
+    "health",
     "ids",
     "mesh",
     "node",
@@ -47,7 +50,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "state",
     "version",
   ],
-  web: ["api", "cli", "errors", "features", "ids"],
+  web: ["api", "cli", "errors", "features", "health", "ids"],
 };
 
 /** The lists of all features, and the files that read them. */
@@ -61,7 +64,7 @@ const translators = ["api/microceph-replies.ts", "api/microcluster.ts"];
 
 /** Modules that a pure core must not touch: time, files, network and processes are handed in. */
 const impure = /^node:(fs|net|dgram|http|child_process|timers|process|worker_threads)/;
-const pureFolders = ["ceph/plan", "discovery/core", "ids"];
+const pureFolders = ["ceph/plan", "discovery/core", "health", "ids"];
 
 interface Import {
   readonly file: string;

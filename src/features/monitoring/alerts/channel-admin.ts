@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { Condition } from "../../../api/contract/health.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, withCommand } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import { info, warning } from "../status/condition.ts";
 import { type Channel, channelSetting, channelsIn, silencedUntil, silenceSetting } from "./channels.ts";
 import {
   type AlertStatus,
@@ -19,10 +19,30 @@ import type { DestinationStore } from "./destination-store.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { undelivered } from "./ledger.ts";
 
-/** A channel that fails for this long becomes a condition, which the other channels report. */
-const failingMs = 600_000;
-/** A member normally receives a channel's destination within seconds. */
-const missingMs = 120_000;
+const channelFailing = defineCondition<{ name: string; error: string }>({
+  code: "ALERT_CHANNEL_FAILING",
+  severity: "warning",
+  delayMs: 600_000,
+  problem: ({ name, error }) => say`alerts do not reach the channel ${name}: ${error}`,
+  advice: ({ name }) => say`after fixing that, ${run("testAlert", { name })}`,
+});
+
+const urlMissing = defineCondition<string>({
+  code: "ALERT_URL_MISSING",
+  severity: "warning",
+  // A member normally receives a channel's destination within seconds.
+  delayMs: 120_000,
+  problem: (name) => say`a {member|node} has not received the URL of the alert channel ${name}`,
+  advice: (name) => say`remove the channel${withCommand("removeAlert", { name })}, and add it again`,
+});
+
+const silenced = defineCondition<string>({
+  code: "ALERTS_SILENCED",
+  severity: "info",
+  problem: (until) => say`alerts are silenced until ${until}`,
+  advice: say`to end that, ${run("endSilence")}`,
+});
+
 /** A read does not wait longer than this for the other members. */
 const readTimeoutMs = 1_500;
 
@@ -113,18 +133,12 @@ export class ChannelAdmin {
     this.#missingSince = new Map(missing.map(({ id }) => [id, this.#missingSince.get(id) ?? steadyNow()]));
     const until = silencedUntil(document.view().settings, now());
     const conditions = channels.flatMap(({ id, name }): Condition[] => {
-      if (steadyNow() - (this.#missingSince.get(id) ?? Infinity) > missingMs) {
-        const text = `a member has not received the URL of the alert channel ${name}; run \`microceph alert remove ${name}\` and add the channel again`;
-        return [warning("ALERT_URL_MISSING", text)];
-      }
+      const missing = urlMissing.raiseAfter(steadyNow() - (this.#missingSince.get(id) ?? Infinity), name);
       const { failingSince = null, error } = dispatcher.ledger.attempts[id] ?? {};
-      if (failingSince === null || now() - Date.parse(failingSince) < failingMs) return [];
-      const text = `alerts do not reach the channel ${name}: ${error}; after fixing that, run: microceph alert test ${name}`;
-      return [warning("ALERT_CHANNEL_FAILING", text)];
+      if (missing.length > 0 || failingSince === null) return missing;
+      return channelFailing.raiseAfter(now() - Date.parse(failingSince), { name, error: error ?? "" });
     });
-    if (until === null) return conditions;
-    const text = `alerts are silenced until ${until}; to end that, run: microceph alert silence off`;
-    return [...conditions, info("ALERTS_SILENCED", text)];
+    return until === null ? conditions : [...conditions, silenced.raise(until)];
   }
 
   #channels(): Channel[] {

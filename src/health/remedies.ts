@@ -1,0 +1,309 @@
+import { shellWord } from "../ids/shell-word.ts";
+
+/** Where a command is typed. In a snap, Ceph's programs have the snap's name as a prefix. */
+interface Shell {
+  readonly ceph: string;
+  readonly snap: string | undefined;
+}
+
+/** The first part of the address of a view of the web page. */
+export type View = keyof typeof viewTitles;
+
+const viewTitles = {
+  alerts: "alerts",
+  backups: "backups",
+  clients: "clients",
+  disks: "disks",
+  nodes: "nodes",
+  shares: "shares",
+  snapshots: "snapshots",
+  users: "share users",
+} as const;
+
+/** A remedy has a button that performs it, or a link to the view that does, or a reason for having neither. */
+type OnPage = { readonly button: string } | { readonly view: View } | { readonly noButton: string };
+
+type Declared = OnPage & { readonly command: string | ((args: never, shell: Shell) => string) };
+
+const onHost = {
+  noButton: "It changes or inspects the host's operating system, which the page cannot reach.",
+};
+const cephTool = { noButton: "It needs judgement about Ceph's internals, which the page does not show." };
+const recovery = { noButton: "It can discard data, and must work while the cluster cannot serve the page." };
+const terminalOnly = { noButton: "The page has no view for this operation." };
+const needsFiles = { noButton: "It reads files on the host." };
+const help = { noButton: "It prints the help of a command." };
+
+type Named = { readonly name: string };
+type Osd = { readonly osd: number };
+type OnMember = { readonly member: { readonly id: string; readonly name: string } };
+type Client = { readonly kind: string; readonly name: string };
+
+/** Quotes the interpolated values for a shell. */
+function sh(words: TemplateStringsArray, ...values: readonly (string | number)[]): string {
+  return String.raw(words, ...values.map((value) => shellWord(String(value))));
+}
+
+/**
+ * Everything that advice can tell somebody to run. Words in capitals are placeholders. The commands that list
+ * incidents, such as `status` and `doctor`, are not remedies, because they would show the same advice again.
+ */
+export const remedies = {
+  // Disks and space
+  addDisk: {
+    button: "Add a disk",
+    command: ({ node }: { readonly node?: string }) =>
+      node === undefined ? "microceph disk add PATH" : sh`microceph disk add PATH --target ${node}`,
+  },
+  adoptDisks: { button: "Find disks", command: (_: OnMember) => "microceph disk adopt" },
+  startDisk: { button: "Start disk", command: ({ osd }: Osd) => `microceph disk start ${osd}` },
+  restartDisk: { button: "Restart disk", command: ({ osd }: Osd) => `microceph disk restart ${osd}` },
+  removeDisk: { button: "Remove disk", command: ({ osd }: Osd) => `microceph disk remove ${osd}` },
+  replaceDisk: {
+    button: "Replace disk",
+    command: ({
+      osd,
+      path = "PATH",
+      encrypt,
+    }: Osd & { readonly path?: string; readonly encrypt?: boolean }) =>
+      sh`microceph disk replace ${osd} ${path}` + (encrypt ? " --encrypt" : ""),
+  },
+  recreateDisk: {
+    noButton: "The page replaces a disk only with another disk.",
+    command: ({ osd, path }: Osd & { readonly path: string }) => sh`microceph disk replace ${osd} ${path}`,
+  },
+  restartSomeDisk: { ...cephTool, command: "microceph disk restart OSD" },
+  replaceSomeDisk: { view: "disks", command: "microceph disk replace OSD PATH" },
+  listDisks: { view: "disks", command: "microceph disk list" },
+  listHostDisks: { ...terminalOnly, command: "microceph disk list --host-only" },
+  setDiskClass: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph disk set-class OSD --class ${name}`,
+  },
+  showCapacity: { view: "disks", command: "microceph capacity" },
+  previewDisk: { view: "disks", command: "microceph capacity --add NODE=SIZE" },
+  useReserve: { button: "Allow deleting", command: "microceph capacity raise-full-ratio" },
+  restoreReserve: { button: "Restore the reserve", command: "microceph capacity restore-full-ratio" },
+  showJobs: { button: "Show progress", command: "microceph jobs list" },
+  bench: { ...terminalOnly, command: "microceph bench" },
+
+  // Pools and placement
+  listPools: { ...terminalOnly, command: "microceph pool list" },
+  removePool: { ...terminalOnly, command: "microceph pool remove POOL" },
+  convertPools: {
+    ...terminalOnly,
+    command: ({ yes }: { readonly yes: boolean }) => `microceph pool convert${yes ? " --yes" : ""}`,
+  },
+  setReplicas: {
+    ...terminalOnly,
+    command: ({ size }: { readonly size?: number }) => `microceph pool set-rf --size ${size ?? "N"} POOL`,
+  },
+  useAllClasses: { ...terminalOnly, command: "microceph pool set-class --default --class any" },
+  widenFailureDomain: {
+    ...terminalOnly,
+    command: ({ yes }: { readonly yes: boolean }) =>
+      `microceph cluster failure-domain set auto${yes ? " --yes" : ""}`,
+  },
+  setZone: {
+    ...terminalOnly,
+    command: ({ name, zone = "ZONE" }: Named & { readonly zone?: string }) =>
+      sh`microceph cluster zone set ${name} ${zone} --yes`,
+  },
+  unsetZone: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph cluster zone unset ${name} --yes`,
+  },
+  listFileSystems: { ...terminalOnly, command: "microceph fs list" },
+
+  // Members
+  approveNode: { view: "nodes", command: ({ name }: Named) => sh`microceph mesh approve ${name}` },
+  listNodes: { view: "nodes", command: "microceph mesh status" },
+  addPeer: { ...terminalOnly, command: "microceph mesh add ADDRESS" },
+  chooseCluster: { ...terminalOnly, command: "microceph mesh join CLUSTER" },
+  setVoters: {
+    ...terminalOnly,
+    command: ({ handles }: { readonly handles: readonly string[] }) =>
+      sh`microceph mesh setting set voters ${handles.join()}`,
+  },
+  endMaintenance: {
+    button: "End maintenance",
+    command: ({ member }: OnMember) => sh`microceph cluster maintenance exit ${member.name}`,
+  },
+  endSomeMaintenance: { view: "nodes", command: "microceph cluster maintenance exit NODE" },
+  removeNode: {
+    button: "Remove node",
+    command: ({ member }: OnMember) => sh`microceph cluster remove ${member.name} --dead`,
+  },
+  cancelShutdown: { button: "Start again", command: "microceph cluster shutdown --cancel" },
+  upgrade: { button: "Upgrade Ceph", command: "microceph cluster upgrade run" },
+  bootstrapCeph: { ...terminalOnly, command: "microceph cluster bootstrap-ceph" },
+  previewTakeOver: { ...terminalOnly, command: "microceph cluster take-over --dry-run" },
+  rotateKeys: { ...terminalOnly, command: "microceph cluster rotate-keys" },
+  setEncryption: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph cluster encryption set ${name}`,
+  },
+  movePublicNetwork: { ...recovery, command: "microceph cluster network set --public SUBNET --move" },
+  extendPublicNetwork: {
+    ...terminalOnly,
+    command: ({ network }: { readonly network: string }) =>
+      sh`microceph cluster network set --public ${`${network},SUBNET`}`,
+  },
+  showMemory: { ...terminalOnly, command: "microceph memory" },
+  previewRecovery: { ...recovery, command: "microceph cluster recover --dry-run" },
+  previewMonitorRebuild: { ...recovery, command: "microceph cluster recover --monitors-from-osds --dry-run" },
+  recoverRollback: { ...recovery, command: "microceph cluster recover --rolled-back" },
+  restoreState: { ...recovery, command: "microceph cluster restore FILE" },
+  resetNode: {
+    ...recovery,
+    command: ({ keepDisks }: { readonly keepDisks: boolean }) =>
+      `microceph cluster reset${keepDisks ? " --keep-disks" : ""}`,
+  },
+  unblockNode: { ...recovery, command: "microceph cluster unblock" },
+
+  // Services and clients
+  restartService: {
+    button: "Restart service",
+    command: ({ service, member }: OnMember & { readonly service: string }) =>
+      sh`microceph restart ${service} --target ${member.name}`,
+  },
+  explain: {
+    button: "Show why",
+    command: ({ subject }: { readonly subject: string }) => sh`microceph explain ${subject}`,
+  },
+  enableDaemon: {
+    ...terminalOnly,
+    command: ({ name, node }: Named & { readonly node?: string }) =>
+      node === undefined ? sh`microceph enable ${name}` : sh`microceph enable ${name} --target ${node}`,
+  },
+  serviceHelp: { ...help, command: ({ name }: Named) => sh`microceph enable ${name} --help` },
+  ingressWithoutNfs: {
+    ...terminalOnly,
+    command: "microceph enable ingress --vip ADDRESS --service rgw --service dashboard",
+  },
+  nfsAtVirtualIp: { ...terminalOnly, command: "microceph enable nfs --cluster-id NAME --follow-vip" },
+  listExports: { view: "shares", command: "microceph nfs export list" },
+  removeExport: { view: "shares", command: ({ name }: Named) => sh`microceph nfs export remove ${name}` },
+  offerShare: { view: "shares", command: ({ name }: Named) => sh`microceph share set ${name} --smb true` },
+  setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user passwd ${name}` },
+  setLanName: { ...terminalOnly, command: "microceph name set NAME" },
+  connectClient: {
+    view: "clients",
+    command: ({ kind, name }: Client) => sh`microceph connect ${kind} ${name}`,
+  },
+  narrowClient: {
+    ...terminalOnly,
+    command: ({ kind, name }: Client) => sh`microceph connect ${kind} ${name} --narrow`,
+  },
+  widenClient: {
+    ...terminalOnly,
+    command: ({ kind, name, fs }: Client & { readonly fs: string }) =>
+      sh`microceph connect ${kind} ${name} --fs ${fs}`,
+  },
+  removeClient: { view: "clients", command: ({ name }: Named) => sh`microceph connect remove ${name}` },
+  keepOlderKey: { ...terminalOnly, command: "microceph client keep-older NAME" },
+  rekeyClient: { ...terminalOnly, command: "microceph client rekey NAME" },
+  setGatewayCertificate: {
+    ...needsFiles,
+    command: "microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE",
+  },
+  setPageCertificate: {
+    ...needsFiles,
+    command: "microceph ui --ssl-certificate FILE --ssl-private-key FILE",
+  },
+  servePage: { ...terminalOnly, command: "microceph ui" },
+  replaceAuthority: {
+    noButton: "Every browser then distrusts the page, so the page offers it only next to that warning.",
+    command: "microceph certificate authority --replace",
+  },
+
+  // Protection and alerts
+  runBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup run ${name}` },
+  verifyBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup verify ${name}` },
+  listSnapshots: { view: "snapshots", command: ({ name }: Named) => sh`microceph snapshot list ${name}` },
+  removeSnapshotPolicy: {
+    view: "snapshots",
+    command: ({ name }: Named) => sh`microceph snapshot policy remove ${name}`,
+  },
+  purgeSnapshots: { button: "Delete snapshots", command: "microceph snapshot purge" },
+  testAlert: { view: "alerts", command: ({ name }: Named) => sh`microceph alert test ${name}` },
+  removeAlert: { view: "alerts", command: ({ name }: Named) => sh`microceph alert remove ${name}` },
+  endSilence: { view: "alerts", command: "microceph alert silence off" },
+
+  // Ceph's own tool
+  acknowledgeCrashes: {
+    button: "Acknowledge",
+    command: (_: object, { ceph }: Shell) => `${ceph} crash archive-all`,
+  },
+  repairCopies: {
+    button: "Repair copies",
+    // A long list is repaired in parts: the incident then names the remaining groups.
+    command: ({ groups }: { readonly groups: readonly string[] }, { ceph }: Shell) =>
+      groups.length === 1
+        ? `${ceph} pg repair ${groups[0]}`
+        : `for pg in ${groups.slice(0, 64).join(" ")}; do ${ceph} pg repair $pg; done`,
+  },
+  ceph: {
+    ...cephTool,
+    // Each entry has the arguments of one call, quoted for a shell.
+    command: ({ calls }: { readonly calls: readonly string[] }, { ceph }: Shell) =>
+      calls.map((call) => `${ceph} ${call}`).join(" && "),
+  },
+
+  // The host
+  restartDaemon: {
+    ...onHost,
+    command: (_: object, { snap }: Shell) =>
+      snap === undefined ? "systemctl restart microcephd" : `snap restart ${snap}.daemon`,
+  },
+  holdSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh --hold ${name}` },
+  refreshSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh ${name}` },
+  synchroniseClock: { ...onHost, command: "timedatectl set-ntp true" },
+  showFreeSpace: { ...onHost, command: "df -h" },
+  showListeners: { ...onHost, command: "ss -ltnp" },
+  showOutOfMemory: { ...onHost, command: "journalctl -k --grep oom" },
+  disableLink: { ...onHost, command: ({ name }: Named) => sh`ip link set ${name} down` },
+} as const satisfies Record<string, Declared>;
+
+type Table = typeof remedies;
+export type RemedyKind = keyof Table;
+
+type ArgsOf<Kind extends RemedyKind> = Table[Kind]["command"] extends (
+  args: infer Args,
+  shell: Shell,
+) => string
+  ? Args
+  : object;
+
+/** Something to do about a condition. It is plain data, so the API can send it to the page. */
+export type Remedy<Kinds extends RemedyKind = RemedyKind> = {
+  [Kind in Kinds]: { readonly kind: Kind; readonly args: ArgsOf<Kind> };
+}[Kinds];
+
+/** The remedies that the page performs itself, each with a button of its own. */
+export type ButtonKind = {
+  [Kind in RemedyKind]: Table[Kind] extends { readonly button: string } ? Kind : never;
+}[RemedyKind];
+
+/** The kind of a remedy, and its arguments if it needs any. */
+export type RemedyCall = {
+  [Kind in RemedyKind]: object extends ArgsOf<Kind> ? [Kind, ArgsOf<Kind>?] : [Kind, ArgsOf<Kind>];
+}[RemedyKind];
+
+export function remedy(...[kind, args = {}]: RemedyCall): Remedy {
+  return { kind, args } as Remedy;
+}
+
+/** `snap` is undefined outside of a snap. */
+export function commandOf({ kind, args }: Remedy, snap?: string): string {
+  const { command }: Declared = remedies[kind];
+  const shell = { ceph: snap === undefined ? "ceph" : `${snap}.ceph`, snap };
+  return typeof command === "string" ? command : command(args as never, shell);
+}
+
+/** `view` is set if the button is a link. Null if the page has no button for the remedy. */
+export function buttonOf({ kind }: Remedy): { readonly label: string; readonly view?: View } | null {
+  const declared: Declared = remedies[kind];
+  if ("view" in declared) return { label: `Go to ${viewTitles[declared.view]}`, view: declared.view };
+  return "button" in declared ? { label: declared.button } : null;
+}
