@@ -1,4 +1,5 @@
 import type { Argument, Command, Option } from "commander";
+import { listedCommands } from "../../src/cli/command.ts";
 import { buildProgram } from "../../src/cli/program.ts";
 
 /** A program that is only looked at. */
@@ -22,6 +23,7 @@ export function cliPage(): string {
     `${program.description()}. Every command needs a running \`microcephd\`, except help and \`--version\`.`,
     "Results go to standard output. Warnings and errors go to standard error, as does progress if standard error is a terminal.",
     "Exit codes: 0 done, 1 failed, 2 invalid usage, 3 not ready, 4 refused for safety. [Errors](errors.md) lists every error code.",
+    "[Commands and confirmations](../operate.md#commands-and-confirmations) explains the verbs, the flags that confirm an operation, and the other spellings that work.",
     "## Options of every command",
     options(program.options),
     ...leaves(program).flatMap(({ path, command }) => section(path, command)),
@@ -38,7 +40,7 @@ interface Leaf {
 
 function leaves(command: Command, path = command.name()): Leaf[] {
   if (command.commands.length === 0) return [{ path, command }];
-  return command.commands.flatMap((child) => leaves(child, `${path} ${child.name()}`));
+  return listedCommands(command).flatMap((child) => leaves(child, `${path} ${child.name()}`));
 }
 
 function section(path: string, command: Command): string[] {
@@ -59,7 +61,10 @@ function argumentUsage(argument: Argument): string {
 }
 
 function options(list: readonly Option[]): string {
-  return list.map((option) => `- \`${option.flags}\`: ${described(option)}`).join("\n");
+  return list
+    .filter(({ hidden }) => !hidden)
+    .map((option) => `- \`${option.flags}\`: ${described(option)}`)
+    .join("\n");
 }
 
 function described(item: Argument | Option): string {

@@ -26,7 +26,7 @@ export const examples: readonly string[] = [
   "pool set-rf --size 3 images",
   "nfs export create /shared --fs shared",
   "nfs export create /photos --fs shared --path /photos --read-only --client 192.0.2.0/24",
-  "s3 user create alice",
+  "s3 user add alice",
   "s3 bucket create photos --owner alice",
   "s3 bucket set photos --versioning on --quota 500G",
   "enable rgw --count 2",
@@ -51,7 +51,8 @@ export const firstSteps: readonly string[] = [
   "status",
   "disk list",
   "disk add /dev/sdb",
-  "fs create shared",
+  "user add alice",
+  "share create photos",
   "ui",
 ];
 
@@ -61,7 +62,7 @@ export function helpFooter(command: Command): string {
   const shown = isRoot ? firstSteps.map(typed) : examplesOf(command);
   const block = shown.length === 0 ? "" : `\nExamples:\n${shown.map((line) => `  ${line}\n`).join("")}`;
   const more = isRoot
-    ? "Run `microceph COMMAND --help` for details. The options above work with every command."
+    ? "Run `microceph COMMAND --help` for details, and `microceph help --all` for all commands.\nThe options above work with every command."
     : "Run `microceph --help` for global options such as --format.";
   return `${block}\n${more}`;
 }

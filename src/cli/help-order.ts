@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import type { Command, Help } from "commander";
 
 /** The sections of a group's help, as heading → commands. Commands that are not listed follow in a last section. */
 const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -32,6 +32,16 @@ const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Monitoring:": "dashboard prometheus ui",
   },
 };
+
+/** What the owner of a small cluster needs. The top-level help lists the other commands only with `--all`. */
+const everyday = "cluster mesh disk share user snapshot backup status doctor alert capacity ui".split(" ");
+
+/** Returns a helper that lists only the everyday commands. */
+export function shortHelp(helper: Help): Help {
+  const visibleCommands: Help["visibleCommands"] = (program) =>
+    helper.visibleCommands(program).filter((command) => everyday.includes(command.name()));
+  return Object.assign(Object.create(helper), { visibleCommands });
+}
 
 const lastHeading = "Other commands:";
 

@@ -15,8 +15,16 @@ export function truth(text: string): boolean {
   throw new MicrocephError("USAGE", `"${text.slice(0, 40)}" is neither true nor false`);
 }
 
-/** Ceph's own word for what loses data. */
+/** Confirms an operation that can destroy data. Ceph's own commands use the same flag. */
 export const confirmOption = "--yes-i-really-mean-it";
+
+/** For an option that destroys data, where the API has no separate confirmation. Throws DATA_LOSS_UNCONFIRMED. */
+export function requireConfirmation(isConfirmed: boolean | undefined, consequence: string): void {
+  if (isConfirmed) return;
+  throw new MicrocephError("DATA_LOSS_UNCONFIRMED", consequence, {
+    hint: `Nothing was changed. To go ahead, run the command again with ${confirmOption}.`,
+  });
+}
 
 export const watchOption = ["--watch", "refresh every two seconds until you press Ctrl-C"] as const;
 

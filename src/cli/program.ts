@@ -3,12 +3,12 @@ import { type ExitCode, MicrocephError } from "../errors/microceph-error.ts";
 import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
 import type { CliCommand } from "./command.ts";
-import { pathOf } from "./command.ts";
+import { listedCommands, pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionCommand } from "./completion-command.ts";
 import { reportFailure } from "./failure.ts";
 import { helpFooter } from "./help-footer.ts";
-import { groupForHelp } from "./help-order.ts";
+import { groupForHelp, shortHelp } from "./help-order.ts";
 import type { CliIo } from "./io.ts";
 import { withOptionNames } from "./option-names.ts";
 import { line } from "./render/words.ts";
@@ -36,6 +36,10 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
     .option("-v, --verbose", "print API requests")
     .exitOverride()
     .configureHelp({
+      formatHelp(this: Help, command, helper) {
+        const isShort = command.parent === null && !args.includes("--all");
+        return Help.prototype.formatHelp.call(this, command, isShort ? shortHelp(helper) : helper);
+      },
       optionDescription(this: Help, option) {
         // The default of a repeatable option is an empty list; its description says what that means.
         return Help.prototype.optionDescription.call(this, option).replace(" (default: [])", "");
@@ -49,7 +53,7 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
       writeErr: () => undefined,
     });
   const [word, next] = commandWords(program, args);
-  const commands = [...(await loadCommands(word)), completionCommand];
+  const commands = [...(await loadCommands(word)), completionCommand].flatMap(spellingsOf);
   const below = (group = "") => commands.filter(({ path }) => `${path} `.startsWith(`${group} `));
   const named = [below(`${word} ${next}`), below(word)].find((found) => found.length > 0);
   attach(program, named ?? commands, io);
@@ -60,16 +64,30 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
   return program;
 }
 
-/** Whoever names a group first makes it. */
-function attach(program: Command, commands: readonly CliCommand[], io: CliIo): void {
+interface Spelling {
+  readonly command: CliCommand;
+  readonly path: string;
+  readonly isFormer: boolean;
+}
+
+function spellingsOf(command: CliCommand): Spelling[] {
+  const paths = [command.path, ...(command.formerPaths ?? [])];
+  return paths.map((path) => ({ command, path, isFormer: path !== command.path }));
+}
+
+/** Adds the commands to the program. A group is created when a path first names it. */
+function attach(program: Command, commands: readonly Spelling[], io: CliIo): void {
   const made = new Map([["", program]]);
-  const at = (path: string): Command => {
+  const at = (path: string, hidden = false): Command => {
     const [, group = "", bracket, name = ""] = /^(?:(.*) )?(\[)?([\w-]+)/.exec(path) ?? [];
-    const found = made.get(path) ?? at(group).command(name, { isDefault: bracket !== undefined });
-    made.set(path, found);
-    return found;
+    const known = made.get(path);
+    if (known !== undefined) return known;
+    const created = at(group).command(name, { isDefault: bracket !== undefined, hidden });
+    if (name === "list") created.alias("ls");
+    made.set(path, created);
+    return created;
   };
-  for (const one of commands) one.describe(at(one.path), io);
+  for (const { command, path, isFormer } of commands) command.describe(at(path, isFormer), io);
 }
 
 /** The arguments from the first on that is neither an option nor its value: there commander looks for a command. */
@@ -132,7 +150,9 @@ function typedCommand(program: Command, args: readonly string[]): Command {
 function coded(error: unknown, typed: Command): unknown {
   if (!(error instanceof CommanderError)) return withOptionNames(error, typed);
   if (error.code === "commander.help") {
-    const names = typed.commands.map((command) => command.name()).join(", ");
+    const names = listedCommands(typed)
+      .map((command) => command.name())
+      .join(", ");
     return new MicrocephError("USAGE", `\`${pathOf(typed)}\` takes one of: ${names}`);
   }
   return new MicrocephError("USAGE", error.message.replace(/^error: /, "").replaceAll("\n", " "));

@@ -77,7 +77,7 @@ export const errorCodes = {
     meaning:
       "The sign-in to the web page failed, because the account name, the password or the two-step code is wrong.",
     remedy:
-      "Try again. If you have lost the password or the authenticator app, run `microceph account reset NAME` on a member.",
+      "Try again. If you have lost the password or the authenticator app, run `microceph account set-password NAME` on a member.",
   },
   CODE_NEEDED: {
     http: 401,
@@ -254,7 +254,7 @@ export const errorCodes = {
     meaning:
       "The change narrows the failure domain (for example from host to OSD), so replicas of the same data could be stored on the same host or rack. A removal also gets this error if the cluster would no longer survive a failure that it survives now.",
     remedy:
-      "To accept this, run the command again with --confirm-failure-domain-downgrade. To remove OSDs while replicas are spread over racks, narrow the failure domain first: `microceph cluster failure-domain set host --confirm-failure-domain-downgrade`.",
+      "To accept this, run the command again with --yes. To remove OSDs while replicas are spread over racks, narrow the failure domain first: `microceph cluster failure-domain set host --force`.",
   },
   RULE_NOT_OURS: {
     http: 409,
@@ -659,7 +659,7 @@ export const errorCodes = {
     exit: 1,
     meaning: "The backup target has no free space. Earlier backups are intact.",
     remedy:
-      "Free some space or add a larger backup target, or store fewer backups with `microceph backup plan --keep RULE` or `--exclude SOURCE`. Then run `microceph backup run`.",
+      "Free some space or add a larger backup target, or store fewer backups with `microceph backup target set --keep RULE` or `--exclude SOURCE`. Then run `microceph backup run`.",
   },
   BACKUP_TARGET_LOCKED: {
     http: 409,
@@ -673,7 +673,7 @@ export const errorCodes = {
     meaning:
       "The backup or restore failed for some sources (such as shares or images). It succeeded for all other sources, and earlier backups are intact.",
     remedy:
-      "Fix the reported problem, and run the command again. To leave a source out of backups, use `microceph backup plan --exclude SOURCE`.",
+      "Fix the reported problem, and run the command again. To leave a source out of backups, use `microceph backup target set --exclude SOURCE`.",
   },
   BACKUP_DAMAGED: {
     http: 500,

@@ -18,7 +18,7 @@ export const list = {
     api: await import("./admin/page-server/routes.ts"),
     words: ["ui", "account", "certificate", "disable"],
   },
-  "access/lan-name": { api: await import("./access/lan-name/routes.ts"), words: ["name"] },
+  "access/lan-name": { api: await import("./access/lan-name/routes.ts"), words: ["name", "disable"] },
   "lifecycle/members": { api: await import("./lifecycle/members/routes.ts"), words: ["cluster", "init"] },
   "lifecycle/roles": { api: await import("./lifecycle/roles/routes.ts"), words: ["cluster"] },
   "lifecycle/adopt": { api: await import("./lifecycle/adopt/routes.ts"), words: ["cluster"] },

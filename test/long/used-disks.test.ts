@@ -103,7 +103,7 @@ labSuite("the disks of a used cluster", () => {
 
   it("asks before a replacement leaves the 2+1 pool without redundancy, and then replaces the disk", async () => {
     const [path = ""] = await used.lab.disk("n2", "768M");
-    const expected = /coded would have no redundancy.*--confirm-no-redundancy.*OSD_NEEDED/;
+    const expected = /coded would have no redundancy.*--yes.*OSD_NEEDED/;
     expect(await refusal(used, `disk replace 4 ${path} --dry-run`)).toMatch(expected);
     expect(await refusal(used, `disk replace 4 ${path}`)).toMatch(expected);
     await whileWriting(used, () =>

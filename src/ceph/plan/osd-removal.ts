@@ -83,7 +83,7 @@ export function planRemoval(facts: RemovalFacts): {
     };
   }
   if (mayStop === false && !isUp) {
-    const help = `reconnect its disk, or accept the loss of that data: microceph disk remove ${osd} --bypass-safety-checks`;
+    const help = `reconnect its disk, or accept the loss of that data: microceph disk remove ${osd} --force --yes-i-really-mean-it`;
     return { step: null, reason: `osd.${osd} is down, and some data is unavailable without it: ${help}` };
   }
   return { step: null, reason: `the data of osd.${osd} is moving to other OSDs` };

@@ -139,7 +139,7 @@ describe("cluster sql", () => {
   );
 
   test.for([
-    ["DELETE FROM core_token_records WHERE name = 'n4';", "microceph cluster token revoke"],
+    ["DELETE FROM core_token_records WHERE name = 'n4';", "microceph cluster token remove"],
     ["select 1; delete from disks", "microceph disk remove"],
     ["with x as (select 1) delete from disks", "readonly"],
     ["select * from nosuch", "no such table"],

@@ -8,7 +8,24 @@ import { microceph, TestIo } from "./run-in-process.ts";
 const help = async (line: string): Promise<string> => (await microceph("/nonexistent", line)).stdout;
 
 test("groups the commands by task", async () => {
-  expect(await help("--help")).toMatch(/\nSet up the cluster:\n {2}init .*\nProvide storage:\n.* {2}pool /s);
+  expect(await help("help --all")).toMatch(
+    /\nSet up the cluster:\n {2}init .*\nProvide storage:\n.* {2}pool /s,
+  );
+});
+
+test.each(["--help", "help"])("`%s` lists a dozen commands, and says how to see the others", async (line) => {
+  const text = await help(line);
+  expect(text.match(/^ {2}(?!microceph)[a-z]+ /gm)).toHaveLength(12);
+  expect(text).toContain("microceph help --all");
+});
+
+test("suggests a command that the short help does not list", async () => {
+  expect((await microceph("/nonexistent", "replicaton")).stderr).toContain("Did you mean replication?");
+});
+
+test("lists no former spelling", async () => {
+  expect(await help("user --help")).not.toContain("passwd");
+  expect(await help("disk remove --help")).not.toContain("--bypass-safety-checks");
 });
 
 test("lists a command that belongs to no section, after the others", () => {

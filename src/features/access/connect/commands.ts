@@ -111,9 +111,7 @@ export const commands: CliCommand[] = [
   command(
     "connect list",
     "List the clients, their storage, and how many of the current monitor addresses each client knows",
-  )
-    .alias("ls")
-    .list(({ client, print }) => print(client.connectedClients(), clientTable)),
+  ).list(({ client, print }) => print(client.connectedClients(), clientTable)),
 
   command("connect remove", "Revoke a client's key and print the commands that undo its setup; data is kept")
     .argument("<name>")

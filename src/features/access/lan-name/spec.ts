@@ -29,7 +29,7 @@ export interface LanName extends NameSpec {
   readonly requested: string;
   /** The label that it has, which differs from the requested one after a conflict. */
   readonly label: string;
-  /** True once the operator has run `name set` or `name disable`. */
+  /** True once the operator has run `name set` or `disable name`. */
   readonly isConfigured: boolean;
 }
 

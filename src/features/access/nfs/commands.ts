@@ -48,9 +48,9 @@ export const commands: CliCommand[] = [
       if (!isServed) tell({ fs, path }, uncheckedText);
     }),
 
-  command("nfs export list", "List the NFS exports")
-    .alias("ls")
-    .list(({ client, print }) => print(client.exports(), exportTable)),
+  command("nfs export list", "List the NFS exports").list(({ client, print }) =>
+    print(client.exports(), exportTable),
+  ),
 
   command("nfs export remove", "Remove an NFS export; the files are kept")
     .argument("<pseudo-path>", "path of the export, as clients mount it")

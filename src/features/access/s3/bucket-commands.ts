@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "commander";
 import { type CliCommand, command } from "../../../cli/command.ts";
+import { confirmOption, requireConfirmation } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { bytes as bytesText } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -54,13 +55,17 @@ export const bucketCommands: CliCommand[] = [
 
   command("s3 bucket remove", "Remove a bucket")
     .argument("<name>", nameHelp)
-    .option("--purge-data", "also delete all objects in the bucket, and their earlier versions")
-    .run(({ client, printResult }, bucket, { purgeData }) =>
-      printResult(
-        client.removeS3Bucket({ bucket, purge_data: purgeData }),
+    .option("--delete-objects", "also delete all objects in the bucket, and their earlier versions")
+    .option(confirmOption, "agree to delete all its objects")
+    .formerFlag("--purge-data", { deleteObjects: true, yesIReallyMeanIt: true })
+    .run(({ client, printResult }, bucket, { deleteObjects, yesIReallyMeanIt }) => {
+      if (deleteObjects)
+        requireConfirmation(yesIReallyMeanIt, `this deletes all objects in the bucket ${bucket} permanently`);
+      return printResult(
+        client.removeS3Bucket({ bucket, purge_data: deleteObjects }),
         () => `Removed bucket ${bucket}.\n`,
-      ),
-    ),
+      );
+    }),
 ];
 
 function parseQuota(text: string): number | "none" {

@@ -1,4 +1,5 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
+import { confirmOption, requireConfirmation } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { bucketCommands } from "./bucket-commands.ts";
@@ -14,9 +15,10 @@ export const commands: CliCommand[] = [
   command("s3 user", "Manage S3 users and their keys"),
 
   command(
-    "s3 user create",
+    "s3 user add",
     "Create a user with an access key, and print the settings for awscli, s3cmd, rclone, restic and swift",
   )
+    .formerly("s3 user create")
     .argument("<name>", "user name; for a user of a tenant, write 'TENANT$USER' in single quotes")
     .option("--display-name <text>", "display name (default: the user name)")
     .option("--swift", "also create a Swift key")
@@ -42,9 +44,13 @@ export const commands: CliCommand[] = [
 
   command("s3 user remove", "Remove a user")
     .argument("<name>", "user name")
-    .option("--purge-data", "also delete the user's buckets and all their objects")
-    .run(async ({ client, printResult }, name, options) => {
-      const request = { user: name, purge_data: options.purgeData };
+    .option("--delete-objects", "also delete the user's buckets and all their objects")
+    .option(confirmOption, "agree to delete all the user's objects")
+    .formerFlag("--purge-data", { deleteObjects: true, yesIReallyMeanIt: true })
+    .run(async ({ client, printResult }, name, { deleteObjects, yesIReallyMeanIt }) => {
+      if (deleteObjects)
+        requireConfirmation(yesIReallyMeanIt, `this deletes all buckets and objects of ${name} permanently`);
+      const request = { user: name, purge_data: deleteObjects };
       await printResult(client.removeS3User(request), () => `Removed S3 user ${name}.\n`);
     }),
 

@@ -71,9 +71,9 @@ export const commands: CliCommand[] = [
       await remindOfAdmission(session);
     }),
 
-  command("share list", "List the shares, their usage, and whether they are served")
-    .alias("ls")
-    .list(({ client, print }) => print(client.shares(), shareTable)),
+  command("share list", "List the shares, their usage, and whether they are served").list(
+    ({ client, print }) => print(client.shares(), shareTable),
+  ),
 
   command("share show", "Show a share's settings, and how to connect to it")
     .argument("<name>", "share to show")

@@ -22,7 +22,8 @@ export const commands: CliCommand[] = [
       await print(client.addUser({ name, password }), changedText("Added the user"));
     }),
 
-  command("user passwd", "Change a user's password; existing connections stay open")
+  command("user set-password", "Change a user's password; existing connections stay open")
+    .formerly("user passwd")
     .argument("<name>", "user whose password is changed")
     .option(...passwordOption)
     .run(async ({ client, print, io }, name, { passwordFile }) => {
@@ -30,18 +31,12 @@ export const commands: CliCommand[] = [
       await print(client.setUserPassword({ name, password }), changedText("Changed the password of"));
     }),
 
-  command("user list", "List the users")
-    .alias("ls")
-    .list(({ client, print }) =>
-      print(client.users(), (users) => ({
-        header: ["NAME", "UID", "PASSWORD SET"],
-        rows: users.map(({ name, uid, password_set_at }) => [
-          name,
-          String(uid),
-          password_set_at.slice(0, 10),
-        ]),
-      })),
-    ),
+  command("user list", "List the users").list(({ client, print }) =>
+    print(client.users(), (users) => ({
+      header: ["NAME", "UID", "PASSWORD SET"],
+      rows: users.map(({ name, uid, password_set_at }) => [name, String(uid), password_set_at.slice(0, 10)]),
+    })),
+  ),
 
   command("user remove", "Remove a user from the cluster and from all shares; the user's files are kept")
     .argument("<name>", "user to remove")

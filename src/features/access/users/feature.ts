@@ -22,7 +22,7 @@ export const feature: Feature<typeof userEndpoints> = {
       .map(({ name }) =>
         warning(
           "USER_ID_CONFLICT",
-          `${name} cannot sign in, because another user was added at the same moment and got the same user ID; run \`microceph user passwd ${name}\``,
+          `${name} cannot sign in, because another user was added at the same moment and got the same user ID; run \`microceph user set-password ${name}\``,
         ),
       );
   },

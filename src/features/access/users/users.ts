@@ -28,7 +28,7 @@ export async function addUser(credentials: Credentials, deps: UserDeps): Promise
   const { name } = credentials;
   if (accountsIn(deps.cluster).some((one) => one.name === name)) {
     throw new MicrocephError("NAME_TAKEN", `the user ${name} already exists`, {
-      hint: `To change the password, run \`microceph user passwd ${name}\`.`,
+      hint: `To change the password, run \`microceph user set-password ${name}\`.`,
       data: { name },
     });
   }

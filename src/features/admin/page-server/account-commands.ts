@@ -10,19 +10,17 @@ const pemLine = /^(?:-----[A-Z ]+-----|[A-Za-z0-9+/=]+)$/;
 export const accountCommands: CliCommand[] = [
   command("account", "Manage the accounts that sign in to the web page"),
 
-  command("account list", "List the accounts")
-    .alias("ls")
-    .list(({ client, print }) =>
-      print(client.accounts(), (accounts) => ({
-        header: ["NAME", "ROLE", "TWO-STEP", "PASSWORD SET"],
-        rows: accounts.map(({ name, role, two_step, password_set_at }) => [
-          name,
-          role,
-          two_step ? "on" : "off",
-          password_set_at.slice(0, 10),
-        ]),
-      })),
-    ),
+  command("account list", "List the accounts").list(({ client, print }) =>
+    print(client.accounts(), (accounts) => ({
+      header: ["NAME", "ROLE", "TWO-STEP", "PASSWORD SET"],
+      rows: accounts.map(({ name, role, two_step, password_set_at }) => [
+        name,
+        role,
+        two_step ? "on" : "off",
+        password_set_at.slice(0, 10),
+      ]),
+    })),
+  ),
 
   command("account add", "Add an account for the web page")
     .argument("<name>", "account name: up to 20 letters (a to z), digits, '.', '_' and '-'")
@@ -41,7 +39,11 @@ export const accountCommands: CliCommand[] = [
       );
     }),
 
-  command("account reset", "Set an account's password, turn its two-step sign-in off, and end its sessions")
+  command(
+    "account set-password",
+    "Set an account's password, turn its two-step sign-in off, and end its sessions",
+  )
+    .formerly("account reset")
     .argument("<name>", "account to reset")
     .option(...passwordOption)
     .run(async ({ client, print, io }, name, { passwordFile }) => {

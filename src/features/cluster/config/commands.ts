@@ -145,10 +145,11 @@ export const commands: CliCommand[] = [
     .option("--wait [bool]", "accepted for compatibility with MicroCeph. The change applies at once")
     .option("--all-hosts", "also reset the values that were set for individual members, as MicroCeph does")
     .conflicts("target")
-    .option("--yes-i-really-mean-it", "confirm the reset")
+    .option("--yes", "confirm the reset")
+    .formerFlag("--yes-i-really-mean-it", { yes: true })
     .run(async (session, key, options) => {
-      if (!options.yesIReallyMeanIt) {
-        throw new MicrocephError("USAGE", "To reset a client option, add --yes-i-really-mean-it.");
+      if (!options.yes) {
+        throw new MicrocephError("USAGE", "To reset a client option, add --yes.");
       }
       const client = session.client.withoutTarget();
       for (const row of options.allHosts ? await client.clientConfig() : []) {

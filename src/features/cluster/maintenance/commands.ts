@@ -24,7 +24,9 @@ export const commands: CliCommand[] = [
     )
     .preset("--stop-osds [bool]", "stop the host's OSDs", truth, false)
     .option("--check-only", "run only the safety checks")
+    // MicroCeph's flag does not run the checks at all, whereas --force runs them and shows their results.
     .option("--ignore-check", "skip the safety checks")
+    .unlisted()
     .run((session, node, options) =>
       run(session, {
         node,
@@ -43,8 +45,15 @@ export const commands: CliCommand[] = [
     .argument("<node>", nodeHelp)
     .option("--dry-run", "show the steps without executing them")
     .option("--check-only", "run only the safety checks")
-    .option("--ignore-check", "skip the safety checks")
-    .run((session, node, options) => run(session, { node, status: "non-maintenance", ...flags(options) })),
+    .option("--force", "skip the safety checks")
+    .formerFlag("--ignore-check", { force: true })
+    .run((session, node, options) =>
+      run(session, {
+        node,
+        status: "non-maintenance",
+        ...flags({ ...options, ignoreCheck: options.force ?? false }),
+      }),
+    ),
 ];
 
 function flags({ dryRun = false, checkOnly = false, ignoreCheck = false }) {

@@ -12,13 +12,13 @@ interface RemoveOptions {
   readonly cancel?: true;
   readonly revoke?: true;
   readonly disconnectClients?: true;
-  readonly confirmFailureDomainDowngrade?: true;
+  readonly yes?: true;
   readonly prohibitCrushScaledown?: true;
 }
 
 /** As `disk remove` has them. */
 const downgradeOption = [
-  "--confirm-failure-domain-downgrade",
+  "--yes",
   "allow replicas to share a host if too few hosts remain, and accept that the cluster survives fewer failures",
 ] as const;
 const scaledownOption = [
@@ -42,6 +42,7 @@ export const removalCommands = [
     .option("--dry-run", "show the steps without executing them")
     .option("--cancel", "cancel a removal in progress; roles that have already moved are not moved back")
     .option(...downgradeOption)
+    .formerFlag("--confirm-failure-domain-downgrade", { yes: true })
     .option(...scaledownOption)
     .run(async (session, node, options) => {
       if (options.cancel) return cancel(session, node, options);
@@ -51,6 +52,7 @@ export const removalCommands = [
   command("cluster leave", "Move this node's data and roles to other members, then leave the cluster")
     .option("--dry-run", "show the steps without executing them")
     .option(...downgradeOption)
+    .formerFlag("--confirm-failure-domain-downgrade", { yes: true })
     .option(...scaledownOption)
     .run(async (session, options) => remove(session, (await session.client.mesh()).self.id, options)),
 ];
@@ -69,7 +71,7 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   const request = {
     ...{ node, dead: options.dead, force: options.force, revoke: options.revoke },
     disconnect_clients: options.disconnectClients,
-    confirm_crush_downgrade: options.confirmFailureDomainDowngrade,
+    confirm_crush_downgrade: options.yes,
     prohibit_crush_scaledown: options.prohibitCrushScaledown,
   };
   const plan = await session.client.planRemoval(request);

@@ -29,7 +29,7 @@ export const sqlTables: Readonly<Record<string, SqlTable>> = {
   },
   core_token_records: {
     columns: ["id", "name", "expiry_date"],
-    changedBy: "microceph cluster token revoke NAME",
+    changedBy: "microceph cluster token remove NAME",
     rows: async (client) =>
       numbered(
         (await client.tokens())

@@ -53,7 +53,8 @@ export const tokenCommands = [
     print(client.tokens(), tokenTable),
   ),
 
-  command("cluster token revoke", "Revoke an unused token")
+  command("cluster token remove", "Remove an unused token, so that no node can join with it")
+    .formerly("cluster token revoke")
     .argument("<name>", "node name that the token was created for")
     .run(({ client, print }, name) => print(client.revokeToken({ name }), () => "")),
 ];

@@ -15,10 +15,8 @@ export const commands: CliCommand[] = [
       "/var/snap/microceph",
     )
     .option("--back", "move the daemon back to the MicroCeph snap; possible until `cluster take-over`")
-    .option(
-      "--bypass-safety-checks",
-      "stop the daemon even if that blocks the clients' reads and writes during the move",
-    )
+    .option("--force", "stop the daemon even if that blocks the clients' reads and writes during the move")
+    .formerFlag("--bypass-safety-checks", { force: true })
     .run(async ({ client, print, printResult }, daemon, options) => {
       const from = resolve(options.from);
       if (daemon === undefined) {
@@ -32,7 +30,7 @@ export const commands: CliCommand[] = [
           ]),
         }));
       }
-      const request = { from, daemon, back: options.back, bypass_safety_checks: options.bypassSafetyChecks };
+      const request = { from, daemon, back: options.back, bypass_safety_checks: options.force };
       await printResult<{ daemon: string; next: string | null }>(client.moveIn(request), (done) =>
         done.next === null
           ? `${done.daemon} now runs on this member.\n`

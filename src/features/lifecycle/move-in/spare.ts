@@ -8,7 +8,7 @@ import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
 
 const needed = (why: string): MicrocephError =>
-  refusal(`${why}; --bypass-safety-checks moves the daemon anyway, and clients are blocked meanwhile`);
+  refusal(`${why}; --force moves the daemon anyway, and clients are blocked meanwhile`);
 
 /**
  * Wait until no other daemon moves on any member, and Ceph serves all data without this one. Only a move that stops a

@@ -8,7 +8,8 @@ export const commands: CliCommand[] = [
     .option("--cluster-network <cidr>", "subnet for replication traffic between OSDs")
     .option("--availability-zone <zone>", "availability zone of that member")
     .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
-    .option("--force", "has no effect; an interrupted bootstrap resumes automatically")
+    // MicroCeph needs this flag to resume a bootstrap, which resumes automatically here.
+    .formerFlag("--force")
     .run(async ({ client, printResult }, options) => {
       const job = await client.bootstrapCeph({
         mon_ip: options.monIp,

@@ -47,12 +47,13 @@ export const commands: CliCommand[] = [
     .option("--all", "restart every daemon, even those that already run the installed version")
     .option("--force", "continue even if data is degraded or becomes unavailable")
     .option(
-      "--yes",
+      "--replace-client-keys",
       "also replace client keys of the older type (aes); you must then give each client its new key. Keys that are in use or marked with `client keep-older` are not replaced",
     )
+    .formerFlag("--yes", { replaceClientKeys: true })
     .option(...disconnectOption)
     .option("--dry-run", "run the checks and show the restarts, without restarting anything")
-    .run(async (session, { all, force, yes, disconnectClients, dryRun }) => {
+    .run(async (session, { all, force, replaceClientKeys, disconnectClients, dryRun }) => {
       if (dryRun) {
         const plan = await session.client.planUpgrade({ all: `${all ?? false}` });
         await session.print(plan, planText);
@@ -60,7 +61,7 @@ export const commands: CliCommand[] = [
         if (refused) throw new MicrocephError("UPGRADE_BLOCKED", refused);
         return;
       }
-      const request = { all, force, shut_out: yes, disconnect_clients: disconnectClients };
+      const request = { all, force, shut_out: replaceClientKeys, disconnect_clients: disconnectClients };
       return follow(session, session.client.upgrade(request), replyText);
     }),
 

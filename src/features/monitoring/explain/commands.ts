@@ -31,15 +31,13 @@ export const commands: CliCommand[] = [
       print(client.history({ of: name, limit: options.limit }), historyTable),
     ),
 
-  // The second is its first name.
-  ...["explain", "mesh explain"].map((path) =>
-    command(path, "Explain the state and placement of a member, daemon, pool or service")
-      .argument(
-        "<name>",
-        "what to explain: a member, a daemon (such as osd.3 or mon.n1), a pool, a CRUSH rule, or an item that `microceph plan` lists (such as mon or rgw)",
-      )
-      .run(({ client, print }, subject) => print(client.explain({ subject }), explanationText)),
-  ),
+  command("explain", "Explain the state and placement of a member, daemon, pool or service")
+    .formerly("mesh explain")
+    .argument(
+      "<name>",
+      "what to explain: a member, a daemon (such as osd.3 or mon.n1), a pool, a CRUSH rule, or an item that `microceph plan` lists (such as mon or rgw)",
+    )
+    .run(({ client, print }, subject) => print(client.explain({ subject }), explanationText)),
 ];
 
 function explanationText({ reasons }: Explanation): string {

@@ -34,9 +34,9 @@ export const commands: CliCommand[] = [
     print(client.addBackupTarget({ name, url, ...(await askCredentials(io, options, true)) }), addedText),
   ),
 
-  command("backup target list", "List the backup targets and their last results")
-    .alias("ls")
-    .list(({ client, print }) => print(client.backupTargets(), targetTable)),
+  command("backup target list", "List the backup targets and their last results").list(({ client, print }) =>
+    print(client.backupTargets(), targetTable),
+  ),
 
   command(
     "backup target remove",
@@ -61,9 +61,10 @@ export const commands: CliCommand[] = [
     }),
 
   command(
-    "backup plan",
-    "Show or change the schedule, retention and contents of the backups in a backup target",
+    "backup target set",
+    "Change the schedule, retention and contents of the backups in a backup target",
   )
+    .formerly("backup plan")
     .argument("[name]", targetHelp)
     .option("--every <duration>", "time between backups, such as 6h or 1d, or 'off'", secondsOrOff)
     .option("--at <time>", "local time of day at which a backup starts, such as 02:00")
@@ -92,6 +93,13 @@ export const commands: CliCommand[] = [
       await session.print(session.client.setBackupPlan({ name, ...change }), planText);
     }),
 
+  command("backup target show", "Show the schedule, retention and contents of the backups in a backup target")
+    .argument("[name]", targetHelp)
+    .run(async (session, given) =>
+      // A request without changes returns the current plan.
+      session.print(session.client.setBackupPlan({ name: await chosenTarget(session, given) }), planText),
+    ),
+
   command("backup run", "Back up now, or show the progress of the backup that is running")
     .argument("[name]", targetHelp)
     .run(async (session, given) =>
@@ -102,7 +110,6 @@ export const commands: CliCommand[] = [
     ),
 
   command("backup list", "List the backups in a backup target, or what one backup contains")
-    .alias("ls")
     .argument("[name]", targetHelp)
     .option("--backup <id>", "show what this backup contains")
     .list(async (session, given, { backup: id }) => {

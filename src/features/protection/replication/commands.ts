@@ -52,7 +52,6 @@ export const commands: CliCommand[] = [
     "remote list",
     "List the remote sites: those that you imported, and those for which you created a token",
   )
-    .alias("ls")
     .option(...jsonOption)
     .list(async ({ client, print, printLine, tell }, { json }) => {
       const rows = await client.remotes();
@@ -86,9 +85,13 @@ export const commands: CliCommand[] = [
 
   imageCommand("disable rbd", "Stop mirroring a pool or one image")
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .option("--force", "agree that the other site will delete its copies of the images")
+    .option(confirmOption, "agree that the other site will delete its copies of the images")
+    .formerFlag("--force", { yesIReallyMeanIt: true })
     .run(async ({ client, print }, resource, options) => {
-      const reply = await client.disableReplication({ ...resourceOf(resource), confirmed: options.force });
+      const reply = await client.disableReplication({
+        ...resourceOf(resource),
+        confirmed: options.yesIReallyMeanIt,
+      });
       await print(reply, () => `${resource} is no longer mirrored.\n`);
     }),
 

@@ -270,7 +270,7 @@ export const disableReplication: Handler<"disableReplication"> = async (
       throw new MicrocephError("NOT_FOUND", `${spec} is not mirrored`);
     if (!confirmed)
       throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the remote copy of ${spec} would be deleted`, {
-        hint: "To accept this, run the command again with --force.",
+        hint: "To accept this, run the command again with --yes-i-really-mean-it.",
       });
     await rbd.run("mirror", "image", "disable", spec, "--force");
     return { pool };
@@ -289,7 +289,7 @@ export const disableReplication: Handler<"disableReplication"> = async (
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",
       `${mode}the copies of ${report.images.map(specOf).join(", ")} at ${report.remotes.join(", ")} would be deleted, unless they were promoted there`,
-      { hint: "To accept this, run the command again with --force." },
+      { hint: "To accept this, run the command again with --yes-i-really-mean-it." },
     );
   }
   for (const one of report.mode === "image" ? report.images : []) {

@@ -21,7 +21,6 @@ export const commands: CliCommand[] = [
     ),
 
   command("snapshot list", "List the snapshots of a share, file system or image, newest first")
-    .alias("ls")
     .argument("<target>", targetHelp)
     .run(({ client, print, paint }, target) =>
       print(client.snapshots({ target }), (list) => snapshotsText(list, paint)),
@@ -110,9 +109,9 @@ export const commands: CliCommand[] = [
       print(client.setSnapshotPolicy({ target, keep, confirmed }), policyText),
     ),
 
-  command("snapshot policy list", "List the policies, and whether their schedules work")
-    .alias("ls")
-    .list(({ client, print }) => print(client.snapshotPolicies(), policyTable)),
+  command("snapshot policy list", "List the policies, and whether their schedules work").list(
+    ({ client, print }) => print(client.snapshotPolicies(), policyTable),
+  ),
 
   command(
     "snapshot policy remove",

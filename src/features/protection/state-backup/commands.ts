@@ -15,7 +15,7 @@ const passphraseOption = [
 export const commands: CliCommand[] = [
   command(
     "cluster backup",
-    "Back up the cluster's state and keys, but not its data, to an encrypted file; run it on a voter",
+    "Save the cluster's keys and settings to an encrypted file; run it on a voter. It saves no data: `microceph backup run` does that",
   )
     .argument("<file>", "backup file to create")
     .option(...passphraseOption)
@@ -95,7 +95,7 @@ function firstLine(text: string): string {
 }
 
 function writtenText({ path, bytes, name, ceph_records: records }: BackupReply): string {
-  const line = `Backed up cluster ${name} to ${path} (${bytes} bytes). Store the file and its passphrase in two different places outside this cluster.\n`;
+  const line = `Backed up cluster ${name} to ${path} (${bytes} bytes). Store the file and its passphrase in two different places outside this cluster.\nThis file holds keys and settings, but none of your data. To back up shares, images and buckets, add a backup target and run: microceph backup run\n`;
   return records
     ? line
     : `${line}The Ceph monitors did not respond, so the backup does NOT contain user keys, Ceph settings or disk encryption keys.\n`;

@@ -33,7 +33,7 @@ export function hostPlaceFindings(view: SpaceView, members: readonly ZonedMember
       return `the host moves to its zone within a minute unless the data movement needs your consent; to give that consent, run: microceph cluster zone set ${name} ${member.zone} --yes`;
     }
     return domain === undefined
-      ? `to use the disks without a zone, run: microceph cluster zone unset ${name} --yes`
+      ? `to use the disks without a zone, run: microceph cluster zone reset ${name} --yes`
       : zoneRemedy(member, members);
   };
   const stray = strayHostsOf(view).map((host): Finding => {

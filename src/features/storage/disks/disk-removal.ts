@@ -20,7 +20,7 @@ const removalRequest = z.object({ osd: z.int().min(0), bypass: z.boolean(), ...s
 
 export function leaverOf(osd: number): Leavers {
   const how =
-    "add a disk first; --bypass-safety-checks removes the OSD anyway, and data that has no other replica is lost";
+    "add a disk first; --force --yes-i-really-mean-it removes the OSD anyway, and data that has no other replica is lost";
   return { osds: [osd], name: `osd.${osd}`, how };
 }
 

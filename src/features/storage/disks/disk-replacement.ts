@@ -208,7 +208,7 @@ export async function checkLeaving(
   if (!bypass && !entry.up && (await isCompleteWithout(osd, ceph, call)) === false) {
     throw new MicrocephError(
       "OSD_NEEDED",
-      `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --bypass-safety-checks to accept the loss of data that has no other replica`,
+      `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --force --yes-i-really-mean-it to accept the loss of data that has no other replica`,
       { data: { osd } },
     );
   }

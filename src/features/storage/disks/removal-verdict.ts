@@ -94,7 +94,7 @@ export async function judgeRemoval(
     ? null
     : new MicrocephError("DOWNGRADE_UNCONFIRMED", `without ${name}, ${summarize(losses)}`, {
         data: { osds: [...osds] },
-        hint: "Add a replacement first. To accept the loss, run the command again with --confirm-failure-domain-downgrade.",
+        hint: "Add a replacement first. To accept the lower protection, run the command again with --yes.",
       });
   const offline = leavers.loss === "ignored" ? null : offlineFileSystem(name, roles);
   return { ...drain, losses, refusal: offline ?? drain.refusal ?? unconfirmedLoss };
@@ -244,10 +244,10 @@ function unconfirmed(
   left: number,
   note: string,
 ): MicrocephError {
-  const first = "microceph cluster failure-domain set host --confirm-failure-domain-downgrade";
+  const first = "microceph cluster failure-domain set host --force";
   const instead = level === "rack" ? `; to spread replicas over hosts instead, first run: ${first}` : "";
   const risk =
-    " With --confirm-failure-domain-downgrade, several replicas can be stored on one host. The failure of that host can then stop I/O or lose data.";
+    " With --yes, several replicas can be stored on one host. The failure of that host can then stop I/O or lose data.";
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this ${level}-level failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,

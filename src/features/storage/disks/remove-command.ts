@@ -1,4 +1,5 @@
 import { command } from "../../../cli/command.ts";
+import { confirmOption, requireConfirmation } from "../../../cli/option-values.ts";
 import { outlookText } from "../../../cli/render/outlook.ts";
 import { line, warningLines } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
@@ -11,14 +12,20 @@ const dryRunOption = [
   "run the checks and show the effect on each pool, without changing anything",
 ] as const;
 
+const lossOption = [confirmOption, "with --force, agree to lose the data that has no other replica"] as const;
+
 export const removeCommands = [
   command("disk remove", "Remove an OSD: move its data to other OSDs, then erase its disk")
     .argument("<osd>", "the OSD, as osd.N or N; it can be on any node, even an offline one", osdNumber)
-    .option("--bypass-safety-checks", "remove the OSD immediately; data that has no other replica is lost")
+    .option("--force", "skip the safety checks, and remove the OSD without moving its data first")
+    .option(...lossOption)
+    .formerFlag("--bypass-safety-checks", { force: true, yesIReallyMeanIt: true })
     .option(
-      "--confirm-failure-domain-downgrade",
+      "--yes",
       "allow replicas to share a host if too few hosts would have OSDs, and accept that the cluster survives fewer failures",
     )
+    .conflicts("prohibitCrushScaledown")
+    .formerFlag("--confirm-failure-domain-downgrade", { yes: true })
     .conflicts("prohibitCrushScaledown")
     .option(
       "--prohibit-crush-scaledown",
@@ -47,8 +54,8 @@ export const removeCommands = [
       }
       const request = {
         osdid: osd,
-        bypass_safety_checks: options.bypassSafetyChecks,
-        confirm_crush_downgrade: options.confirmFailureDomainDowngrade,
+        bypass_safety_checks: confirmedForce(osd, options),
+        confirm_crush_downgrade: options.yes,
         prohibit_crush_scaledown: options.prohibitCrushScaledown,
       };
       if (options.dryRun) return printPlan(session, await session.client.planDiskRemoval(request), "removed");
@@ -84,11 +91,14 @@ export const removeCommands = [
       "--without-db",
       "keep the DB and the WAL on the new disk, although the old OSD had them on another device",
     )
-    .option("--bypass-safety-checks", "replace the disk immediately; data that has no other replica is lost")
+    .option("--force", "skip the safety checks, and replace the disk immediately")
+    .option(...lossOption)
+    .formerFlag("--bypass-safety-checks", { force: true, yesIReallyMeanIt: true })
     .option(
-      "--confirm-no-redundancy",
+      "--yes",
       "accept that some pools have no redundancy until Ceph has copied the data to the new disk; this affects pools with two replicas or one parity shard, and a move to another node that lowers the protection",
     )
+    .formerFlag("--confirm-no-redundancy", { yes: true })
     .option(...dryRunOption)
     .option("--target <node>", "node that has the new disk (default: the OSD's node)")
     .run(async (session, osd, path, options) => {
@@ -101,8 +111,8 @@ export const removeCommands = [
         encrypt: options.encrypt,
         without_encryption: options.withoutEncryption,
         without_db: options.withoutDb,
-        bypass_safety_checks: options.bypassSafetyChecks,
-        confirm_no_redundancy: options.confirmNoRedundancy,
+        bypass_safety_checks: confirmedForce(osd, options),
+        confirm_no_redundancy: options.yes,
       };
       if (options.dryRun) return printPlan(session, await client.planDiskReplacement(request), "replaced");
       const { result } = await session.finish(await client.replaceDisk(request), client);
@@ -115,6 +125,20 @@ export const removeCommands = [
       );
     }),
 ];
+
+/** Throws DATA_LOSS_UNCONFIRMED. A dry run needs no confirmation. */
+function confirmedForce(
+  osd: number,
+  { force, dryRun, yesIReallyMeanIt }: Partial<Record<"force" | "dryRun" | "yesIReallyMeanIt", true>>,
+): true | undefined {
+  if (force && !dryRun) {
+    requireConfirmation(
+      yesIReallyMeanIt,
+      `with --force, the data that only osd.${osd} holds is lost; add --dry-run to see the effect on each pool`,
+    );
+  }
+  return force;
+}
 
 /** A dry run ends with the error that the real command would end with. */
 async function printPlan(session: Session, plan: DiskPlan, verb: "removed" | "replaced"): Promise<void> {

@@ -101,7 +101,7 @@ export async function judgeReplacement(
 
   const objections = [...obstacles, ...(confirmNoRedundancy ? [] : losses)];
   if (move !== undefined && objections.length > 0 && !bypass) {
-    const override = obstacles.length === 0 ? ", or accept the loss with --confirm-no-redundancy" : "";
+    const override = obstacles.length === 0 ? ", or accept the lower protection with --yes" : "";
     const message = `osd.${osd} cannot move to ${move.name ?? move.host}: ${summarize(objections)}. Install the new disk in the host of osd.${osd}${override}`;
     return verdict(new MicrocephError("OSD_NEEDED", message, { data: { osd } }));
   }
@@ -120,7 +120,7 @@ export async function judgeReplacement(
       ? [`${blocked.join(", ")} would stop serving I/O`, ""]
       : [
           `${exposedPools.join(", ")} would have no redundancy, so one more failure would lose data`,
-          ", or accept the risk with --confirm-no-redundancy",
+          ", or accept the risk with --yes",
         ];
   const advice = `Add the new disk with \`microceph disk add\` and then run \`microceph disk remove ${osd}\`, which moves the data first${override}`;
   return verdict(

@@ -8,10 +8,7 @@ export function spareConsent(request: {
 }): SpareConsent {
   const { confirm_crush_downgrade, prohibit_crush_scaledown } = request;
   if (confirm_crush_downgrade && prohibit_crush_scaledown) {
-    throw new MicrocephError(
-      "USAGE",
-      "--confirm-failure-domain-downgrade and --prohibit-crush-scaledown cannot be used together",
-    );
+    throw new MicrocephError("USAGE", "--yes and --prohibit-crush-scaledown cannot be used together");
   }
   return { confirmDowngrade: confirm_crush_downgrade, prohibitScaledown: prohibit_crush_scaledown };
 }

@@ -43,11 +43,12 @@ export const commands: CliCommand[] = [
     )
     .option("--yes", "accept the data movement, regardless of its size")
     .option(
-      "--confirm-failure-domain-downgrade",
-      "accept that several replicas of the same data can then be stored in one host or rack",
+      "--force",
+      "set a narrower failure domain, although several replicas of the same data can then be stored in one host or rack",
     )
+    .formerFlag("--confirm-failure-domain-downgrade", { force: true })
     .option(...dryRunOption)
-    .run(({ client, printResult }, level, { yes, dryRun, confirmFailureDomainDowngrade: confirmDowngrade }) =>
+    .run(({ client, printResult }, level, { yes, dryRun, force: confirmDowngrade }) =>
       printResult(
         client.setFailureDomain({ level, consent: yes, confirmDowngrade, dryRun }),
         (clean: FailureDomainReport) =>
@@ -74,7 +75,8 @@ export const commands: CliCommand[] = [
       printResult(client.setZone({ node, zone, consent: yes, dryRun }), dryRun ? zonePlanText : zoneText),
     ),
 
-  command("cluster zone unset", "Remove a member from its zone")
+  command("cluster zone reset", "Remove a member from its zone")
+    .formerly("cluster zone unset")
     .argument("<node>", nodeHelp)
     .option(
       "--yes",
@@ -149,7 +151,7 @@ function underWayText({ next }: FailureDomainReport): string {
 /** What `set` would refuse without it. */
 function confirmationText({ next }: FailureDomainReport): string {
   if (next === null || levels.indexOf(next.to) >= levels.indexOf(next.from)) return "";
-  return "Needed          --confirm-failure-domain-downgrade: replicas could then share a host or rack\n";
+  return "Needed          --force: replicas could then share a host or rack\n";
 }
 
 function movedText({ bytes, copies }: ZoneReply["moved"], verb: "would" | "will" = "would"): string {

@@ -106,6 +106,7 @@ async function setDomain(
     throw new MicrocephError(
       "DOWNGRADE_UNCONFIRMED",
       `${level} is a narrower failure domain than ${planned.current}: copies would no longer be on different ${planned.current}s`,
+      { hint: "To accept this, run the command again with --force. Nothing was changed." },
     );
   }
   // With `auto`, the leader waits until the change is possible.
@@ -236,7 +237,7 @@ async function zoneMoves(
   const isInRack = tree.osds.some(({ host, rack }) => host === handle && isOurRack(rack ?? ""));
   if (zone === null && needsRacks && isInRack) {
     const message = `the zone of ${name} cannot be removed: replicas are spread over racks, so every host with disks needs a zone`;
-    const hint = `Nothing was changed. Choose another zone with \`microceph cluster zone set ${shellWord(name)} ZONE\`, or first run: microceph cluster failure-domain set host --confirm-failure-domain-downgrade`;
+    const hint = `Nothing was changed. Choose another zone with \`microceph cluster zone set ${shellWord(name)} ZONE\`, or first run: microceph cluster failure-domain set host --force`;
     throw new MicrocephError("OSD_NEEDED", message, { hint });
   }
   const { needed } = await readMetadataServers(commandsOf(cluster), maps, call);

@@ -11,9 +11,9 @@ import type { FileSystemRow } from "./contract.ts";
 export const commands: CliCommand[] = [
   command("fs", "Manage shared file systems (CephFS)"),
 
-  command("fs list", "List the file systems and their metadata servers")
-    .alias("ls")
-    .list(({ client, print }) => print(client.fileSystems(), fileSystemTable)),
+  command("fs list", "List the file systems and their metadata servers").list(({ client, print }) =>
+    print(client.fileSystems(), fileSystemTable),
+  ),
 
   command("fs create", "Create a file system with its data and metadata pools")
     .argument("<name>", "file system name: letters, digits, '.', '_' and '-'")

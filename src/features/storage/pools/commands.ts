@@ -14,9 +14,7 @@ import { deviceClasses } from "./storage-values.ts";
 export const commands: CliCommand[] = [
   command("pool", "Manage pools and their number of replicas"),
 
-  command("pool list", "List the pools")
-    .alias("ls")
-    .list(({ client, print }) => print(client.pools(), poolTable)),
+  command("pool list", "List the pools").list(({ client, print }) => print(client.pools(), poolTable)),
 
   command("pool create", "Create a replicated or erasure-coded pool")
     .argument("<name>", "pool name: letters, digits, '.', '_' and '-'")

@@ -33,7 +33,7 @@ export async function addAccount(
   const { accounts } = replica.state;
   if (accounts.some((one) => one.name === name)) {
     throw new MicrocephError("NAME_TAKEN", `the account ${name} already exists`, {
-      hint: `To give it a new password, run \`microceph account reset ${name}\`.`,
+      hint: `To give it a new password, run \`microceph account set-password ${name}\`.`,
     });
   }
   if (accounts.length >= maxAccounts) {

@@ -163,7 +163,7 @@ describe("the plan of a removal", () => {
     const { refused } = await plan({ confirmDowngrade: true });
     expect([refused?.code, refused?.message]).toEqual([
       "DOWNGRADE_UNCONFIRMED",
-      expect.stringContaining("failure-domain set host --confirm-failure-domain-downgrade"),
+      expect.stringContaining("failure-domain set host --force"),
     ]);
     expect((await plan({ prohibitScaledown: true })).refused).toBeNull();
   });
