@@ -5,7 +5,7 @@ import type { LinkState } from "./link-state.ts";
 
 /** What a member remembers of its addresses, so that it can distinguish an outage from a change of address. */
 export const addressHistory = z.object({
-  /** Its addresses in Ceph's networks, as they were last seen. */
+  /** The member's addresses in Ceph's networks, as they were last seen. */
   addresses: z.array(
     z.object({
       name: z.string(),
@@ -15,7 +15,7 @@ export const addressHistory = z.object({
       standby: z.boolean(),
     }),
   ),
-  /** The subnets that it has had in addition to the public network, the most recent last. */
+  /** The subnets other than the public network in which the member has had an address, the most recent last. */
   otherSubnets: z.array(z.string()),
 });
 export type AddressHistory = z.infer<typeof addressHistory>;
@@ -24,7 +24,7 @@ type Remembered = AddressHistory["addresses"][number];
 export interface AddressFacts {
   /** The addresses that the kernel lists now. The list omits interfaces without carrier. */
   readonly live: readonly InterfaceFact[];
-  /** CIDR, comma list. */
+  /** A CIDR, or a comma-separated list of CIDRs. */
   readonly publicNetwork: string;
   readonly clusterNetwork: string | null;
   readonly linkState: (name: string) => LinkState;
@@ -40,8 +40,9 @@ const maxAddresses = 128;
 const maxSubnets = 256;
 
 /**
- * Adds to the live addresses those that an outage has taken away, and marks the subnets that are new to this host.
- * Reading the kernel's addresses is not enough: NetworkManager and systemd-networkd remove an address with its carrier.
+ * Adds the addresses that an outage has removed to the live addresses, and marks the subnets that are new to
+ * this host. The kernel's list is not enough: NetworkManager and systemd-networkd remove an address when its
+ * interface loses the carrier.
  */
 export function reviseAddresses(before: AddressHistory | null, facts: AddressFacts): RevisedAddresses {
   const { live, publicNetwork, clusterNetwork } = facts;
@@ -74,7 +75,7 @@ export function reviseAddresses(before: AddressHistory | null, facts: AddressFac
   return { history: { addresses, otherSubnets }, interfaces: [...interrupted, ...marked] };
 }
 
-/** The subnets to which Ceph may move without a request. The default route's subnet comes first. */
+/** The subnets to which Ceph may move automatically. The default route's subnet comes first. */
 export function newSubnets(interfaces: readonly InterfaceFact[]): string[] {
   const found = interfaces
     .filter(({ newLan }) => newLan)
@@ -99,7 +100,7 @@ function isReplaced(
       name === missing.name && subnetOf(cidr)?.family === family && usableSubnet(cidr) !== undefined,
   );
   if (isReaddressed) return true;
-  // Every interface is off early in a boot, so the address is forgotten only if another one can take its place.
+  // Every interface is off early in a boot, so the address is forgotten only if another address can replace it.
   if (linkState(missing.name) === "off") return others.length > 0;
   // A cable was moved to another card, or Ethernet takes over from Wi-Fi.
   return others.some(

@@ -10,7 +10,7 @@ import type { NodeContext } from "./node-context.ts";
 import { commandsOf, runtimeOf } from "./runtime-of.ts";
 import { withoutSecret } from "./secret-options.ts";
 
-/** One request, with what its handler needs to answer it. */
+/** One API request, with the context that its handler needs. */
 export class Call implements RequestContext {
   readonly daemon: NodeContext;
   readonly deadlineMs: number;
@@ -22,33 +22,33 @@ export class Call implements RequestContext {
     this.signal = signal;
   }
 
-  /** What runs on a member. Throws NOT_INITIALIZED on any other node. */
+  /** The components that run on a member. Throws NOT_INITIALIZED if this node is not a member. */
   get cluster(): MemberContext {
     return runtimeOf(this.daemon);
   }
 
-  /** Throws NOT_INITIALIZED while this node knows no Ceph. */
+  /** Throws NOT_INITIALIZED until this node has received Ceph's configuration. */
   get ceph(): CephCommands {
     return commandsOf(this.cluster);
   }
 
-  /** Begin a job of this node. Throws NOT_INITIALIZED where it takes a member and this node is none. */
+  /** Starts a job on this node. Throws NOT_INITIALIZED if the job needs a member and this node is not a member. */
   readonly start = <Input>(job: JobKind<Input>, request: Input): Job =>
     publicJob(this.#jobsFor(job).start(job.kind, request as Json));
 
-  /** The job that runs and was asked for the same, else a new one. */
+  /** Returns the running job that has the same request, or starts a new job if there is none. */
   readonly join = <Input>(job: JobKind<Input>, request: Input): Job =>
     publicJob(this.#jobsFor(job).join(job.kind, request as Json));
 
   #jobsFor({ needs }: JobKind<never>): Jobs {
-    // The caller may have been told meanwhile that its request failed.
+    // The request may have been aborted, in which case the caller has already received an error.
     this.signal.throwIfAborted();
     if (needs !== "node") runtimeOf(this.daemon);
     return this.daemon.jobs;
   }
 }
 
-/** Handlers of some endpoints of the contract. Throw a MicrocephError for a coded refusal. */
+/** The handlers of a set of endpoints. A handler throws a MicrocephError to refuse a request with an error code. */
 export type HandlersOf<Endpoints> = {
   readonly [Name in keyof Endpoints]: (
     input: InputOf<Endpoints[Name]>,
@@ -56,7 +56,7 @@ export type HandlersOf<Endpoints> = {
   ) => ReplyOf<Endpoints[Name]> | Promise<ReplyOf<Endpoints[Name]>>;
 };
 
-/** A job as callers see it: without what it was asked for, which may be secret, and without its memory. */
+/** A job as the API returns it: without its request, which may contain secrets, and without its stored progress. */
 export function publicJob(job: JobRecord): Job {
   const { id, kind, state, progress, step, result, error, createdAt, updatedAt } = job;
   return { id, kind, state, progress, step, result: withoutSecret(result), error, createdAt, updatedAt };

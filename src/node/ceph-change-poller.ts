@@ -4,17 +4,17 @@ import { messageOf } from "../errors/microceph-error.ts";
 import { Poller } from "./poller.ts";
 
 export interface CephChangePollerDeps {
-  /** Socket of this node's monitor; null while it has none. */
+  /** The admin socket of this node's monitor; null if this node has no monitor. */
   readonly monSocket: () => string | null;
   readonly ask: typeof askAdminSocket;
-  /** Something that Ceph's maps tell has changed. */
+  /** Called when Ceph's maps or counters have changed. */
   readonly onChange: () => void;
 }
 
-/** Milliseconds between two looks; each takes this node's monitor a fraction of a millisecond. */
+/** The poll interval. Each poll costs this node's monitor a fraction of a millisecond. */
 const periodMs = 1_000;
 
-/** What the leader of the monitors counts; numbers that grow by themselves are left out. */
+/** The counters of the leading monitor. Counters that grow continuously are omitted. */
 const clusterSchema = z.object({
   cluster: z.object({
     num_mon: z.int(),
@@ -38,14 +38,15 @@ const monitorSchema = z.object({
 });
 
 /**
- * Ceph offers no event that costs less than a client of its own (`ceph -w`: 43 MB), so this is the one thing
- * that is polled: the admin socket of this node's monitor, which leads to a real look only when it differs.
+ * Detects changes in Ceph by polling the admin socket of this node's monitor. The full status is read only when
+ * the answer differs from the previous answer. Ceph's only event source is a dedicated client (`ceph -w`),
+ * which would cost 43 MB.
  */
 export class CephChangePoller extends Poller {
   protected readonly everyMs = periodMs;
   readonly #deps: CephChangePollerDeps;
   #last: string | null = null;
-  /** The monitor follows another one, and counts nothing. */
+  /** True if the monitor is a peon. Only the leading monitor has the cluster's counters. */
   #isPeon = false;
 
   constructor(deps: CephChangePollerDeps) {
@@ -78,7 +79,7 @@ export class CephChangePoller extends Poller {
   }
 }
 
-/** While data moves its numbers change all the time; that it moves is what matters. */
+/** The object and group counts change constantly while data moves, so they are reduced to flags. */
 function fingerprintOf(counts: z.infer<typeof clusterSchema>["cluster"]): string {
   const { num_pg, num_pg_active_clean, num_object_degraded, num_object_unfound, ...maps } = counts;
   return JSON.stringify({

@@ -3,7 +3,10 @@ import type { CephStatus } from "../ceph/command/commands.ts";
 import { olderKeyChecks } from "../ceph/command/key-health.ts";
 import { withWarning } from "./shown-health.ts";
 
-/** Nothing is known to be well that cannot be asked. */
+/**
+ * The health to report while the monitors do not answer. It is HEALTH_ERR, because an unknown state must not
+ * look healthy.
+ */
 export function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
   const summary = `Ceph's monitors do not answer this node; the last known health was ${last.status}`;
   return {
@@ -13,13 +16,19 @@ export function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
   };
 }
 
-/** Ceph misses no monitor in the first minute of its leader's run (mon_down_uptime_grace), as after a power cut. */
+/**
+ * Adds the check MON_DOWN. Ceph omits it during the first minute after its leading monitor starts
+ * (mon_down_uptime_grace), for example after a power cut.
+ */
 export function withMonitorDown(health: CephHealth): CephHealth {
   const { total, inQuorum } = health.monitors;
   return withWarning(health, "MON_DOWN", `${total - inQuorum}/${total} mons down`);
 }
 
-/** For two minutes new monitors do not miss a manager, and nobody else looks at OSDs and placement groups. */
+/**
+ * Turns HEALTH_OK into a warning if no manager is active. New monitors do not report a missing manager for two
+ * minutes, and only a manager checks the OSDs and placement groups.
+ */
 function checkedHealth({ health, mgr }: CephStatus): CephStatus["health"] {
   if (health.status !== "HEALTH_OK" || mgr.available) return health;
   const message = "no manager is active yet: the state of the data is not known";
@@ -34,7 +43,7 @@ export function healthOf(status: CephStatus, now: number): CephHealth {
   return {
     status: health.status,
     checks: health.checks
-      // For whom older keys are accepted is a condition of ours.
+      // The checks about older key types are omitted, because our own health conditions report those keys.
       .filter(({ code, muted }) => !muted && !olderKeyChecks.test(code))
       .map(({ code, severity, message }) => ({ code, severity, summary: message })),
     asOf: new Date(now).toISOString(),

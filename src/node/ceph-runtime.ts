@@ -11,8 +11,9 @@ import { type CephInstallation, chooseRuntime, type RuntimeFacts } from "../vers
 import { cephVersionIn, type ProgramVersions, recentVersions } from "./program-versions.ts";
 
 /**
- * Selects the runtime from which this node starts Ceph, and persists the choice as the symbolic link `runtime` in the
- * state directory. The package's `ceph`, `rbd` and other tools follow that link.
+ * Selects the runtime (a directory of Ceph's binaries) from which this node starts Ceph, and persists the
+ * choice as the symbolic link `runtime` in the state directory. The package's `ceph`, `rbd` and other tools
+ * follow that link.
  */
 export class CephRuntime {
   readonly #stateDir: string;
@@ -39,7 +40,7 @@ export class CephRuntime {
     return this.#versions;
   }
 
-  /** Ask Ceph and etcd for their versions, which finds them if they were installed after the daemon started. */
+  /** Reads the versions of Ceph and etcd. This also detects binaries that were installed after the daemon started. */
   async readVersions(): Promise<void> {
     this.#versions = await this.#recentVersions();
   }

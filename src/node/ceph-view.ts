@@ -20,74 +20,74 @@ import type { CephSnapshot } from "./events/ceph-events.ts";
 import { countDomains } from "./pg-limit.ts";
 
 export interface CephPollResult {
-  /** What events follow from. */
+  /** The state from which Ceph's events are derived. */
   readonly snapshot: CephSnapshot;
-  /** Of the monitors' and the OSD map. */
+  /** The epochs of the monitor map and the OSD map. */
   readonly epochs: CephStatus["epochs"];
 }
 
 export interface CephViewDeps {
   readonly ceph: () => CephCommands | null;
   readonly now: () => number;
-  /** Milliseconds of a clock that nobody sets. */
+  /** A monotonic clock, in milliseconds. */
   readonly steadyNow: () => number;
   readonly log: Logger;
-  /** Whether the members have agreed that the host of this monitor is not there. */
+  /** Whether the members have agreed that the host of this monitor has failed. */
   readonly isLost: (monitor: string) => boolean;
   /** Called when Ceph's health or its numbers of daemons changed. */
   readonly onChange: () => void;
-  /** Called after each look; null: not answered. */
+  /** Called after each poll, with null if Ceph did not answer. */
   readonly onPoll: (poll: CephPollResult | null) => void;
 }
 
 /**
- * Milliseconds between two looks when nothing says that there is something to see: for what no event tells of
- * (used bytes, the clocks of the monitors), and while Ceph does not answer, has no manager, or has just changed: its
- * health follows its maps by some seconds.
+ * The poll intervals when nothing triggers a refresh. `calm` catches changes that cause no event, such as used
+ * bytes and clock skew between monitors. `unsure` applies while Ceph does not answer, has no manager, or has
+ * just changed, because Ceph's health lags a few seconds behind its maps.
  */
 const periodMs = { calm: policyDelayMs("calmCephPoll"), unsure: 3_000 };
-/** Milliseconds between two looks at least: while a cluster is built, there is something to see all the time. */
+/** The minimum time between two polls. While a cluster is being set up, refreshes are triggered constantly. */
 const gapMs = 250;
 const callMs = 15_000;
-/** Milliseconds after which a question that is not answered yet says something itself: an election ends sooner. */
+/** Ceph counts as not answering once a request has been pending for this long. A monitor election takes less time. */
 const silentAfterMs = 3_000;
 
 /**
- * What Ceph last said of itself, kept fresh in the background, so that every read is answered at once and
- * with its age, also while Ceph has no quorum.
+ * Caches Ceph's status and refreshes it in the background. Every read is therefore answered at once, together
+ * with the age of the data, even while Ceph has no quorum.
  */
 export class CephView {
   readonly #deps: CephViewDeps;
   #health: CephHealth | null = null;
-  /** Monitors in quorum, by their own last word. */
+  /** The monitors in quorum, according to the last status. */
   #quorum: readonly string[] = [];
   #pools: readonly Pool[] = [];
   #tree: OsdTree | null = null;
   #rules: readonly CrushRule[] = [];
   #sharing: readonly SharedHosts[] = [];
-  /** Whether each pool has disks in as many places as must have what is written. */
+  /** Whether every pool has live OSDs in at least `min_size` failure domains, so that it accepts writes. */
   #takesData = true;
   #olderKeys: OlderKeyHealth | null = null;
-  /** Epoch of the map that pools and tree are of; null: not known. */
+  /** The epoch of the OSD map from which the pools and the tree were read; null if unknown. */
   #mapEpoch: number | null = null;
   #stamp = "";
   #groupStates: readonly string[] = [];
   #defaultSize = 3;
   #answersNow = false;
-  /** The last look found something else than the one before it. */
+  /** Whether the result of the last poll differed from the result before it. */
   #hasChanged = false;
-  /** Ceph has the check MON_DOWN, muted or not. */
+  /** Whether Ceph raises the check MON_DOWN, muted or not. */
   #missesMonitor = false;
   #timer: NodeJS.Timeout | undefined;
   #polling: Promise<void> | null = null;
   #again = false;
   #polls = 0;
-  /** When the question was put that is not answered yet. */
+  /** When the pending request was sent; null if no request is pending. */
   #requestedAt: number | null = null;
-  /** When the last look ended. */
+  /** When the last poll ended. */
   #polledAt = Number.NEGATIVE_INFINITY;
   #misses = 0;
-  /** Who waits for the end of which look. */
+  /** The callers of `renewed`, each with the number of the poll that it waits for. */
   readonly #waiting = new Set<{ readonly poll: number; readonly resolve: () => void }>();
   #nextPoll = Promise.withResolvers<void>();
   #stop = new AbortController();
@@ -107,39 +107,39 @@ export class CephView {
     await this.#polling;
   }
 
-  /** What Ceph last said, and when; while it does not answer, that this is so. */
+  /** The last health that Ceph reported, with its time. While Ceph does not answer, the result says so. */
   get health(): CephHealth | null {
     const last = this.#health;
     if (last === null || this.silent) return last && silentHealth(last);
-    // Monitors that are left notice seconds later than the members that others are gone.
+    // The members detect a failed host a few seconds before the remaining monitors do.
     const inQuorum = this.#quorum.filter((name) => !this.#deps.isLost(name)).length;
     if (inQuorum * 2 <= last.monitors.total) return silentHealth(last);
     const counted = { ...last, monitors: { ...last.monitors, inQuorum } };
     return inQuorum >= last.monitors.total || this.#missesMonitor ? counted : withMonitorDown(counted);
   }
 
-  /** Names of the monitors in quorum, as they last said. */
+  /** The names of the monitors in quorum, according to the last status. */
   get quorum(): readonly string[] {
     return this.#quorum;
   }
 
-  /** Ceph did not answer the last question, or takes too long over the one that it was asked. */
+  /** True if the last request to Ceph failed, or if the current request has been pending for too long. */
   get silent(): boolean {
     const since = this.#requestedAt;
     return !this.#answersNow || (since !== null && this.#deps.steadyNow() - since >= silentAfterMs);
   }
 
-  /** By number, as Ceph last said; null while nobody can tell. */
+  /** The OSDs by ID, according to the last status; null while Ceph does not answer. */
   get osds(): CephSnapshot["osds"] | null {
     return this.#tree === null || this.silent ? null : osdsOf(this.#tree);
   }
 
-  /** OSDs in whose place others are primary, as Ceph last said. */
+  /** The OSDs whose primary affinity was changed temporarily because of a broken link. */
   get bypassed(): readonly OsdId[] {
     return this.#tree?.osds.flatMap(({ id, isBypassed }) => (isBypassed ? [id] : [])) ?? [];
   }
 
-  /** Pools whose copies may lie on one host, although others have disks, too. */
+  /** The pools that may store several replicas on one host, although other hosts have disks too. */
   get sharing(): readonly SharedHosts[] {
     return this.#sharing;
   }
@@ -159,32 +159,38 @@ export class CephView {
     return this.#mapEpoch;
   }
 
-  /** Changes when the OSD or MDS map, the states of the placement groups or Ceph's health checks change. */
+  /**
+   * A fingerprint that changes with the OSD map, the MDS map, the states of the placement groups and Ceph's
+   * health checks.
+   */
   get stamp(): string {
     return this.#stamp;
   }
 
-  /** The states that placement groups had at the last look, such as `active+clean`. */
+  /** The states that placement groups had at the last poll, such as `active+clean`. */
   get groupStates(): readonly string[] {
     return this.#groupStates;
   }
 
-  /** How often Ceph was asked since the start. */
+  /** The number of polls since the start. */
   get polls(): number {
     return this.#polls;
   }
 
-  /** How many askings in a row were not answered. */
+  /** The number of consecutive polls that Ceph did not answer. */
   get misses(): number {
     return this.#misses;
   }
 
-  /** Whether the last asking was answered. */
+  /** Whether Ceph answered the last poll. */
   get answers(): boolean {
     return this.#answersNow;
   }
 
-  /** As many OSDs are up as the largest pool, or else the default, has copies, and every pool takes data. */
+  /**
+   * True if every pool accepts writes, and as many OSDs are up as the largest pool size. Without pools, the
+   * default size counts.
+   */
   get storageReady(): boolean {
     const desired =
       this.#pools.length === 0 ? this.#defaultSize : Math.max(...this.#pools.map(({ size }) => size));
@@ -192,15 +198,15 @@ export class CephView {
   }
 
   /**
-   * Look now, or very soon after the last look. What is under way may have begun before what is to be seen, so then
-   * once more.
+   * Polls as soon as the minimum gap allows. A running poll may have begun before the change, so it is followed
+   * by another poll.
    */
   refresh(): void {
     if (this.#polling === null) this.#pollIn(this.#polledAt + this.#gapMs() - this.#deps.steadyNow());
     else this.#again = true;
   }
 
-  /** Look, and wait until a look that began after this call has ended, or for so long. */
+  /** Triggers a poll, and waits until a poll that began after this call has ended, or until `withinMs` has passed. */
   async renewed(withinMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const waiting = { poll: this.#polls + 1, resolve };
@@ -212,12 +218,12 @@ export class CephView {
     this.#waiting.delete(waiting);
   }
 
-  /** Resolves when the next look has ended, whenever that is. */
+  /** Resolves when the next poll has ended. It does not trigger a poll. */
   nextPoll(): Promise<void> {
     return this.#nextPoll.promise;
   }
 
-  /** No pause before the first look, nor before one that somebody waits for. */
+  /** The first poll, and a poll that a caller waits for, start without a gap. */
   #gapMs(): number {
     return this.#polls === 0 || [...this.#waiting].some(({ poll }) => poll > this.#polls) ? 0 : gapMs;
   }
@@ -261,7 +267,7 @@ export class CephView {
     try {
       const call = { deadlineMs: callMs, signal: this.#stop.signal };
       const status = await ceph.status(call);
-      // A monitor that has lost the others answers by itself, with what it last knew.
+      // A monitor without a quorum can still answer, with its last known state.
       if (status.quorum.length === 0)
         throw new MicrocephError("CEPH_UNREACHABLE", "the monitors have no quorum");
       const tree = await this.#treeOf(ceph, status, call);
@@ -280,7 +286,7 @@ export class CephView {
       this.#deps.onPoll({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
     } catch (error) {
       this.#answersNow = false;
-      // Monitors that come back can have been made anew, with other maps of the same epochs.
+      // The monitors may be rebuilt during the outage, and then have different maps with the same epochs.
       this.#mapEpoch = null;
       this.#misses += 1;
       if (!this.#stop.signal.aborted) this.#deps.onPoll(null);
@@ -294,7 +300,7 @@ export class CephView {
     if (differs) this.#deps.onChange();
   }
 
-  /** What is worth telling of when it changes. */
+  /** A fingerprint of the state whose changes are reported through `onChange`. */
   #fingerprint(): string {
     const { health } = this;
     return JSON.stringify([
@@ -303,7 +309,7 @@ export class CephView {
     ]);
   }
 
-  /** Pools and tree follow from the OSD map: what is known of one epoch is not asked for again. */
+  /** The pools and the tree are part of the OSD map, so they are read only once for each epoch. */
   async #treeOf(ceph: CephCommands, { epochs }: CephStatus, call: CallOptions): Promise<OsdTree> {
     if (this.#tree !== null && epochs.osds !== null && epochs.osds === this.#mapEpoch) return this.#tree;
     this.#mapEpoch = null;

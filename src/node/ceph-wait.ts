@@ -4,13 +4,17 @@ import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { HasClocks } from "./member/member-roles.ts";
 
-/** Milliseconds that a job waits for Ceph's monitors before it has done anything: longer than hosts take to start. */
+/**
+ * How long a job that has not changed anything yet waits for Ceph's monitors. This is longer than a host takes
+ * to boot.
+ */
 export const cephWaitTimeoutMs = 300_000;
 const help = "to see which nodes are offline, run: microceph mesh status";
 
 /**
- * For a job that needs Ceph. What was begun is completed however long Ceph stays away; before that the job says what
- * helps, and does not wait without end. Throws CEPH_UNREACHABLE.
+ * Makes a job wait until Ceph's monitors answer, and reports what the operator can check. A job that has stored
+ * progress waits without limit, so that it completes. Any other job throws CEPH_UNREACHABLE after
+ * `cephWaitTimeoutMs`.
  */
 export async function untilCephAnswers(
   cluster: HasClocks & Pick<MemberContext, "whenCephAnswers">,
@@ -29,7 +33,7 @@ export async function untilCephAnswers(
   await cluster.whenCephAnswers(onWait, signal);
 }
 
-/** For a new cluster: says what keeps its first monitor from starting. Throws CEPH_UNREACHABLE. */
+/** Waits for the first monitor of a new cluster, and reports why it has not started. Throws CEPH_UNREACHABLE. */
 export async function untilFirstMonitor(
   cluster: HasClocks & Pick<MemberContext, "voter" | "whenCephAnswers">,
   { report, signal }: Pick<JobTools, "report" | "signal">,
@@ -50,7 +54,7 @@ export async function untilFirstMonitor(
   return cluster.whenCephAnswers(onWait, signal);
 }
 
-/** Whether so much time has passed since the first look. */
+/** Returns a function that is true once `ms` milliseconds have passed since its first call. */
 function after({ deps }: HasClocks, ms: number): () => boolean {
   let since: number | undefined;
   return () => {

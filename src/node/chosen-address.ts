@@ -4,7 +4,7 @@ import type { LocalStore } from "../state/store/local-store.ts";
 
 const key = "chosen-address";
 
-/** Remember `--microceph-ip`; undefined forgets it. */
+/** Stores the address given with `--microceph-ip`. Undefined deletes the stored address. */
 export function chooseAddress(store: Pick<LocalStore, "put" | "delete">, address: string | undefined): void {
   if (address === undefined) store.delete(key);
   else store.put(key, canonicalAddress(address));
@@ -14,7 +14,7 @@ export function chosenAddress(store: Pick<LocalStore, "get">): unknown {
   return store.get(key);
 }
 
-/** The same interfaces, the chosen address marked as long as the host has it. */
+/** Returns the interfaces with the chosen address marked, if the host still has that address. */
 export function markChosen(
   store: Pick<LocalStore, "get">,
   interfaces: readonly InterfaceFact[],

@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
 
-/** What the process does for its daemon. */
+/** The services that the process (`main.ts`) provides to its daemon. */
 export interface DaemonHost<Daemon> {
   readonly log: Logger;
-  /** Stops the daemon, and starts another one in its place. */
+  /** Stops the daemon, and starts a new daemon in the same process. */
   readonly onReset: () => Promise<Daemon>;
-  /** Does the same with a new process, unless a job is running. */
+  /** Restarts the whole process, unless a job is running. */
   readonly restartIfIdle: (reason: string) => void;
 }

@@ -50,8 +50,8 @@ import type { StaticPeers } from "./static-peers.ts";
 const prestartTimeoutMs = 60_000;
 
 /**
- * The composition root, which creates the parts, gives them their dependencies and connects their events. Whatever Ceph
- * needs is started first, from the local disk, before anything that uses the network.
+ * The composition root, which creates the components, gives them their dependencies and connects their events.
+ * Ceph is started first, from the local disk, before anything that uses the network.
  */
 export class Daemon implements NodeContext {
   readonly kinds = kindsOf(features);
@@ -230,8 +230,9 @@ export class Daemon implements NodeContext {
     duplicates.start();
     if (mayRun) return this.#run(parts);
 
-    // Two clones that boot together must announce themselves to meet. Other nodes only listen, which is faster:
-    // a duplicate's announcement has the same name as this node's, and is hidden until the conflict is settled.
+    // Two clones that boot together must announce themselves to find each other. Other nodes only listen, which
+    // is faster: a duplicate's announcement has the same mDNS name as this node's, and is hidden until the name
+    // conflict is settled.
     if (duplicates.own.moved) this.#announce();
     await duplicates.whenCheckedOrSlow();
     if (this.#stopped.signal.aborted) return;
@@ -240,7 +241,7 @@ export class Daemon implements NodeContext {
       return this.#run(parts);
     };
     if (duplicates.mayRun) return resume();
-    // The API explains why this machine does not run as the member.
+    // The API opens anyway, so that it can explain why this machine does not run as the member.
     await this.#openApi();
     health.start();
     void duplicates.whenRunning().then(() => {

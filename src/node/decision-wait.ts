@@ -2,14 +2,17 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { JobTools } from "./jobs.ts";
 import type { NodeContext } from "./node-context.ts";
 
-/** Milliseconds without a majority after which a job ends: by then the one that is left of two voters has gone on. */
+/**
+ * A job fails after this long without a quorum. By then, the survivor of two voters would have taken over (see
+ * `member/survivor.ts`).
+ */
 export const quorumWaitTimeoutMs = 120_000;
 const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";
 const help = "if the unreachable voters are permanently lost, run: microceph cluster recover --dry-run";
 
 /**
- * For a job that waits for what is decided on a request in the document: it says so when nothing can be decided, and does
- * not wait for that without end. The request stays.
+ * Lets a job wait for the leader's decision on a request in the document. Without a quorum, it reports the
+ * missing quorum and eventually fails the job. The request stays in the document.
  */
 export class DecisionWait {
   readonly #daemon: Pick<NodeContext, "cluster" | "events">;
@@ -18,7 +21,7 @@ export class DecisionWait {
   #since: number | null = null;
   #progress = 0;
 
-  /** @param what names what goes on by itself later, as the subject of a sentence */
+  /** @param what the operation that continues when the quorum is back, phrased as the subject of a sentence */
   constructor(
     daemon: Pick<NodeContext, "cluster" | "events">,
     tools: Pick<JobTools, "signal" | "report">,
@@ -29,13 +32,16 @@ export class DecisionWait {
     this.#what = what;
   }
 
-  /** As that of the job, while decisions can be made. */
+  /** Passes progress on to the job's `report`, except while there is no quorum. */
   readonly report = (progress: number, step: string): void => {
     this.#progress = progress;
     if (!this.#isLost) this.#tools.report(progress, step);
   };
 
-  /** Until something happens that is worth a look. Throws NO_QUORUM. */
+  /**
+   * Waits for the next event, or for one second at most. Throws NO_QUORUM once the quorum has been lost for too
+   * long.
+   */
   async next(): Promise<void> {
     const now = this.#daemon.cluster?.deps.steadyNow() ?? 0;
     this.#since = this.#isLost ? (this.#since ?? now) : null;

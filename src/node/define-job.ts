@@ -9,7 +9,7 @@ import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 import { commandsOf, runtimeOf } from "./runtime-of.ts";
 
-/** What a job works with, by what it needs. */
+/** The context that a job receives, for each value of `needs`. */
 interface Work {
   readonly node: JobTools & { readonly daemon: NodeContext };
   readonly member: Work["node"] & { readonly cluster: MemberContext };
@@ -20,26 +20,29 @@ export type MemberWork = Work["member"];
 export type CephWork = Work["ceph"];
 
 interface Definition<Request extends z.ZodType, Needs extends keyof Work> {
-  /** Under this name it is on disk, and callers see it. */
+  /** The name under which the job is stored and shown in the API. */
   readonly kind: string;
-  /** What it is asked for, as it is kept: what earlier releases have begun is read by it, too. */
+  /** The schema of the stored request. It must also accept the requests of jobs that earlier releases started. */
   readonly request: Request;
-  /** `node`: it runs on any. `member`: only on a member. `ceph`: there, once the monitors answer, also after a crash. */
+  /**
+   * `node`: the job runs on any node. `member`: it runs only on a member. `ceph`: it runs on a member, and
+   * first waits for the monitors, also when it resumes after a crash.
+   */
   readonly needs: Needs;
-  /** It asks `isCancelled` wherever it may stop. */
+  /** Set if the job checks `isCancelled` at every point where it can stop safely. */
   readonly cancellable?: true;
-  /** Runs again from the start after a crash, with its memory; what it returns is the job's result. */
+  /** Runs the job and returns its result. After a crash it runs again from the start, with its stored `memory`. */
   readonly run: (request: Shape<Request>, work: Work[Needs]) => Promise<unknown>;
 }
 
-/** One kind of job; `Input` is what a caller has to say. Only a `Call` begins one. */
+/** One kind of job, which is started through `Call`. `Input` is the type of its request. */
 export interface JobKind<Input> {
   readonly kind: string;
   readonly cancellable: boolean;
   readonly needs: keyof Work;
-  /** Never there: by its type `Call` knows what the job takes. */
+  /** Never set. It only carries the request's type, so that `Call` can check its callers. */
   readonly takes?: (request: Input) => void;
-  /** Carry one out, from where its memory says. */
+  /** Runs a job of this kind, continuing from its stored `memory`. */
   run(daemon: NodeContext, request: Json, tools: JobTools): Promise<Json>;
 }
 
@@ -59,7 +62,7 @@ export function defineJob<Request extends z.ZodType, Needs extends keyof Work>(
           cause: error,
         });
       }
-      // Taken up again after a crash, this node's parts may be starting still.
+      // If the job is resuming after a crash, this node's components may still be starting.
       await daemon.settled();
       const work = await workFor(needs, daemon, tools);
       return (await definition.run(data as DeepReadonly<z.output<Request>>, work as Work[Needs])) as Json;

@@ -7,14 +7,17 @@ import { resolveNode } from "./resolve-node.ts";
 
 type DiscoveredNode = ReturnType<typeof currentAdmissionPlan>["pending"][number];
 
-/** Nodes in the lobbies of this cluster, denied ones included. */
+/** The nodes in the members' lobbies, including denied nodes. */
 export function discoveredNodes(
   cluster: Parameters<typeof currentAdmissionPlan>[0],
 ): readonly DiscoveredNode[] {
   return currentAdmissionPlan(cluster).pending;
 }
 
-/** The node in sight that an operator names; a member needs no approval, and can no longer be refused. */
+/**
+ * Resolves an operator's argument to a discovered node. Throws ALREADY_INITIALIZED for a member, which can no
+ * longer be approved or denied.
+ */
 export function candidate(cluster: Parameters<typeof currentAdmissionPlan>[0], text: string): DiscoveredNode {
   try {
     return resolveNode(text, discoveredNodes(cluster));
@@ -31,7 +34,7 @@ export function candidate(cluster: Parameters<typeof currentAdmissionPlan>[0], t
   }
 }
 
-/** Before there is a cluster, the nodes in the own lobby are what there is to see. */
+/** The pending nodes before a cluster exists: the nodes in this node's lobby that belong to no cluster. */
 export function lobbyPending(daemon: NodeContext): PendingNode[] {
   const status = daemon.membership.status();
   return status.neighbours

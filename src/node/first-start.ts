@@ -10,7 +10,7 @@ export interface StartStore {
   put(key: string, value: Json): void;
 }
 
-/** The kernel's id of this boot (random(4)); empty where there is none. */
+/** The kernel's ID of this boot (random(4)); empty if it cannot be read. */
 export function bootId(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
@@ -20,8 +20,8 @@ export function bootId(): string {
 }
 
 /**
- * When the daemon was first started since this boot, in milliseconds since the epoch: from here the window
- * for claims counts, so that a restart of the daemon does not open it again and a reboot does.
+ * When the daemon first started in this boot, in milliseconds since the epoch. The join window counts from that
+ * time, so a reboot opens the window again and a restart of the daemon does not.
  */
 export function firstStart(store: StartStore, boot: string, now: number): number {
   const before = recordSchema.safeParse(store.get(key));

@@ -4,8 +4,9 @@ import { join } from "node:path";
 const systemDirectory = "/sys/class/net";
 
 /**
- * Whether an interface is a bridge with nothing but containers or virtual machines of this host behind it, such as those
- * of Docker, libvirt and LXD. Their addresses are the same on every host that has them, and lead nowhere else.
+ * Whether an interface is a bridge that connects only this host's containers or virtual machines, as the
+ * bridges of Docker, libvirt and LXD do. Such a bridge has the same address on many hosts, and does not lead to
+ * other hosts.
  */
 export function isHostOnlyBridge(name: string, directory = systemDirectory): boolean {
   const home = join(directory, name);
@@ -13,14 +14,14 @@ export function isHostOnlyBridge(name: string, directory = systemDirectory): boo
   try {
     return readdirSync(join(home, "brif")).every((port) => !leadsOut(join(directory, port)));
   } catch {
-    // Without a list of its ports it may lead anywhere.
+    // If the ports cannot be listed, the bridge may lead to other hosts.
     return false;
   }
 }
 
 /**
- * Whether a port of a bridge is more than one end of a virtual cable (veth, tap): a device, something on top of another
- * interface, or of a kind that the kernel names (vlan, bond, vxlan …).
+ * Whether a bridge port can lead to other hosts, unlike a veth or tap interface. That holds for a physical
+ * device, an interface stacked on another interface, and any interface with a DEVTYPE (vlan, bond, vxlan …).
  */
 function leadsOut(port: string): boolean {
   if (existsSync(join(port, "device"))) return true;

@@ -4,8 +4,8 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import { storeError } from "../state/store/store-errors.ts";
 
 /**
- * One daemon per state directory. The lock is SQLite's exclusive file lock: the kernel drops it when the
- * process ends in whatever way, so nothing stale can stay behind.
+ * Ensures that only one daemon uses a state directory. It uses SQLite's exclusive file lock, which the kernel
+ * releases however the process ends, so the lock is never stale.
  */
 export class InstanceLock {
   readonly #database: DatabaseSync;
@@ -14,7 +14,7 @@ export class InstanceLock {
     this.#database = database;
   }
 
-  /** Throws DAEMON_RUNNING when another daemon holds the directory, DISK_FULL, PERMISSION_DENIED. */
+  /** Throws DAEMON_RUNNING if another daemon holds the lock. Also throws DISK_FULL and PERMISSION_DENIED. */
   static take(stateDir: string): InstanceLock {
     const path = join(stateDir, "daemon.lock");
     let database: DatabaseSync | undefined;

@@ -48,7 +48,10 @@ function isRoutable(cidr: string): boolean {
   return subnet !== undefined && canCarryCluster(subnet);
 }
 
-/** Milliseconds for which what was read holds: many ask in one turn, and each reading is some system calls. */
+/**
+ * How long the list of interfaces is cached. Many callers read it in one turn of the event loop, and each read
+ * takes several system calls.
+ */
 const freshMs = 100;
 
 /**
@@ -90,7 +93,7 @@ export function reachableAddresses(interfaces: readonly InterfaceFact[]): string
     .map(({ address }) => address);
 }
 
-/** Throws USAGE. */
+/** Throws USAGE unless the address is assigned to this node. */
 export function assertOwnAddress(interfaces: readonly InterfaceFact[], address: string): void {
   const own = reachableAddresses(interfaces);
   if (own.includes(canonicalAddress(address))) return;
@@ -100,19 +103,25 @@ export function assertOwnAddress(interfaces: readonly InterfaceFact[], address: 
   );
 }
 
-/** The same addresses, those in these networks (CIDR, comma list) first: there other members are reached. */
+/**
+ * Sorts the addresses so that those in `networks` (comma-separated CIDRs) come first, because members reach
+ * each other there.
+ */
 export function nearestFirst(addresses: readonly string[], networks: string | null): string[] {
   const isNear = (address: string): boolean => networks !== null && addressIn([address], networks) !== null;
   return [...addresses.filter(isNear), ...addresses.filter((address) => !isNear(address))];
 }
 
-/** Own addresses as members are told them. Lists show the first: the chosen one, even outside of Ceph's networks. */
+/**
+ * This node's addresses in the order in which it publishes them. Lists of members show only the first address,
+ * so the operator's chosen address comes first, even if it is outside Ceph's networks.
+ */
 export function publishedAddresses(interfaces: readonly InterfaceFact[], networks: string | null): string[] {
   const chosen = interfaces.flatMap(({ address, chosen }) => (chosen ? address : []));
   return [...new Set([...chosen, ...nearestFirst(reachableAddresses(interfaces), networks)])];
 }
 
-/** The first address that lies in one of these networks (CIDR, comma list); null when none does. */
+/** The first address that is in one of the networks (comma-separated CIDRs); null if there is none. */
 export function addressIn(addresses: readonly string[], networks: string): string | null {
   for (const text of networks.split(",")) {
     const subnet = subnetOf(text.trim());

@@ -7,27 +7,27 @@ import type { Json } from "../ids/json.ts";
 /** One long operation of this node: recorded at each step, resumed after a crash. */
 export interface JobRecord extends Job {
   readonly request: Json;
-  /** Kind-specific durable memory of the runner: chosen ids, finished parts. */
+  /** The job's durable progress, such as chosen IDs and finished steps. Its format depends on the kind of job. */
   readonly memory: Json;
   readonly result: Json;
 }
 
 export interface JobTools {
-  /** The job's own. */
+  /** The ID of this job. */
   readonly id: string;
   readonly signal: AbortSignal;
   readonly memory: Json;
-  /** Record durable memory before acting on it. */
+  /** Stores the job's progress durably. Call it before acting on that progress. */
   remember(memory: Json): void;
   report(progress: number, step: string): void;
-  /** Whether somebody cancelled it. A job that can be cancelled asks wherever it may stop. */
+  /** Whether the job was cancelled. A cancellable job checks this at every point where it can stop safely. */
   readonly isCancelled?: () => boolean;
 }
 
-/** Carries out one kind of job; runs again from the start after a crash, with its memory. */
+/** Runs one kind of job. After a crash it runs again from the start, with the stored `memory`. */
 export type JobRunner = (request: Json, tools: JobTools) => Promise<Json>;
 
-/** What jobs need of the local store. */
+/** The part of the local store that jobs use. */
 export interface JobStore {
   get(key: string): Json | undefined;
   put(key: string, value: Json): void;
@@ -38,7 +38,7 @@ export interface JobStore {
 export interface JobsDeps {
   readonly store: JobStore;
   readonly runners: Readonly<Record<string, JobRunner>>;
-  /** Kinds whose runners heed `isCancelled`. */
+  /** The kinds of jobs whose runners check `isCancelled`. */
   readonly cancellable?: readonly string[];
   readonly now: () => number;
   readonly log: Logger;
@@ -53,7 +53,7 @@ const maxFinishedJobs = 100;
 export class Jobs {
   readonly #deps: JobsDeps;
   readonly #running = new Map<string, { readonly done: Promise<void>; readonly stop: AbortController }>();
-  /** What this run of the daemon alone knows: how far a job is, and ends that could not be written. */
+  /** Job states that exist only in memory: progress reports, and final states that could not be written to disk. */
   readonly #latest = new Map<string, JobRecord>();
   #stopped = false;
 
@@ -61,7 +61,7 @@ export class Jobs {
     this.#deps = deps;
   }
 
-  /** Take up every job that an earlier run of the daemon left unfinished. */
+  /** Resumes every job that an earlier run of the daemon left unfinished. */
   resume(): void {
     for (const job of this.list()) if (job.state === "running") this.#launch(job);
   }
@@ -87,7 +87,10 @@ export class Jobs {
     return job;
   }
 
-  /** The one that runs and was asked for the same, else a new one: whoever lost the first answer asks again. */
+  /**
+   * Returns the running job with the same request, or starts a new job. A caller that lost the first reply can
+   * thus safely retry.
+   */
   join(kind: string, request: Json): JobRecord {
     const serialized = JSON.stringify(request);
     const same = this.list().find(
@@ -96,7 +99,10 @@ export class Jobs {
     return same ?? this.start(kind, request);
   }
 
-  /** Ask a job to stop where that is safe, also after a crash. One that has ended stays as it is. Throws NOT_CANCELLABLE. */
+  /**
+   * Requests that a job stop at its next safe point. The request survives a crash, and has no effect on a
+   * finished job. Throws NOT_CANCELLABLE.
+   */
   cancel({ id, kind, state }: JobRecord): void {
     if (state !== "running") return;
     if (!this.#deps.cancellable?.includes(kind)) {
@@ -120,7 +126,7 @@ export class Jobs {
       .sort((a, b) => Number(a.createdAt > b.createdAt) - Number(a.createdAt < b.createdAt));
   }
 
-  /** The job when it ended, or as it is after the time. */
+  /** Waits until the job ends or the timeout expires, and returns the job's state at that time. */
   async wait(id: string, timeoutMs: number): Promise<JobRecord | undefined> {
     const running = this.#running.get(id);
     if (running) {
@@ -142,7 +148,7 @@ export class Jobs {
     const stop = new AbortController();
     const done = this.#run(job, stop.signal).finally(() => this.#running.delete(job.id));
     this.#running.set(job.id, { done, stop });
-    // Begun while the daemon stops: for the next run.
+    // A job that is started while the daemon stops is left for the daemon's next run.
     if (this.#stopped) stop.abort();
   }
 
@@ -166,9 +172,10 @@ export class Jobs {
         memory: job.memory,
         isCancelled: () => this.#deps.store.get(cancelPrefix + job.id) === true,
         remember: (memory) => update({ memory }),
-        // Nothing is resumed from it: it is not worth a write that waits for the disk.
+        // Progress reports stay in memory. No job resumes from them, so they are not worth a synchronous write.
         report: (progress, step) => {
-          // Jobs look again at each event: two that told the same again and again would wake each other for ever.
+          // Each report is an event that wakes all waiting jobs, so two jobs that repeated their reports would
+          // wake each other forever.
           if (current.progress === progress && current.step === step) return;
           change({ progress, step });
           this.#latest.set(job.id, current);
@@ -177,7 +184,7 @@ export class Jobs {
       });
       update({ state: "success", progress: 100, step: "done", result });
     } catch (error) {
-      // A stopping daemon leaves the job as it is: the next run takes it up.
+      // When the daemon stops, the job stays `running` on disk, and the next run resumes it.
       if (this.#stopped) {
         this.#latest.delete(job.id);
         return;
@@ -188,7 +195,7 @@ export class Jobs {
       try {
         update({ state: "failure", step: "failed", error: { code, message: messageOf(error), ...hint } });
       } catch (unsaved) {
-        // What is on disk stays as it was: the next run of the daemon takes the job up.
+        // The job is still `running` on disk, so the daemon's next run resumes it.
         this.#deps.log.error(
           { job: job.id, error: messageOf(unsaved) },
           "could not store the state of a job",

@@ -2,7 +2,7 @@ import type { LogLevel } from "../api/contract/log-level.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 
-/** MicroCeph's names with its numbers, and what the log itself calls them. */
+/** MicroCeph's log levels, indexed by their numbers, each with the corresponding level of our logger. */
 const levels = [
   { name: "panic", log: "fatal" },
   { name: "fatal", log: "fatal" },
@@ -28,7 +28,7 @@ export function getLogLevel({ log }: Pick<Deps, "log">): LogLevel {
   };
 }
 
-/** From now on, also after the daemon's next start. Throws USAGE. */
+/** Sets the log level, and stores it for later starts of the daemon. Throws USAGE. */
 export function setLogLevel({ log, store }: Deps, requested: string | number): LogLevel {
   const found = levels.findIndex(
     ({ name }, number) => name === requested || String(number) === String(requested),
@@ -46,7 +46,7 @@ export function setLogLevel({ log, store }: Deps, requested: string | number): L
   return { level: found };
 }
 
-/** What an operator set before this start wins over the daemon's own options. */
+/** Applies the stored log level, which takes precedence over the daemon's command line. */
 export function restoreLogLevel({ log, store }: Deps): void {
   const level = levels[Number(store.get(storeKey) ?? Number.NaN)];
   if (level !== undefined) log.level = level.log;

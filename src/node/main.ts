@@ -52,7 +52,7 @@ async function main(): Promise<void> {
   await makeStateDir(settings.stateDir);
   let daemon = new Daemon(settings, { log, onReset, restartIfIdle });
 
-  /** A node that was reset is another one: nothing of the former is left in memory either. */
+  /** A reset gives the node a new identity, so a new `Daemon` is created and no old state remains in memory. */
   async function onReset(): Promise<Daemon> {
     await daemon.stop().catch(fail);
     daemon = new Daemon(settings, { log, onReset, restartIfIdle });
@@ -60,7 +60,7 @@ async function main(): Promise<void> {
     return daemon;
   }
 
-  /** The new process keeps this one's ID, so that a restart needs no service manager. */
+  /** `execve` keeps the process ID, so the restart needs no service manager. */
   function restartIfIdle(reason: string): void {
     if (daemon.jobs.list().some(({ state }) => state === "running")) return;
     log.info(`restarting ${reason}`);
@@ -81,7 +81,8 @@ async function main(): Promise<void> {
   };
   process.on("SIGTERM", stop);
   process.on("SIGINT", stop);
-  // A fault in one of many concurrent tasks must be loud, and a restart is always safe: crash-only.
+  // A fault in a background task must not go unnoticed. Exiting is always safe, because the daemon is designed
+  // to recover from a crash at any point.
   process.on("unhandledRejection", (error) => {
     log.fatal(
       { error: messageOf(error), stack: error instanceof Error ? error.stack : undefined },

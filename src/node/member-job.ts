@@ -21,7 +21,10 @@ const envelope = z.object({
   metadata: z.json().nullable().default(null),
 });
 
-/** Ask a member's API, this one's too. Throws what it refuses with, PEER_UNREACHABLE, DEADLINE_EXCEEDED. */
+/**
+ * Sends an API request to a member, which may be this node. Throws the member's error, PEER_UNREACHABLE or
+ * DEADLINE_EXCEEDED.
+ */
 export async function askMember(
   cluster: CallsMembers,
   peer: PeerId,
@@ -37,7 +40,7 @@ export async function askMember(
   return answer.metadata;
 }
 
-/** GET of a member. Throws as `askMember`. */
+/** Sends a GET request to a member. Throws the same errors as `askMember`. */
 export function readFrom(cluster: CallsMembers, peer: PeerId, path: string, context: RequestContext) {
   return askMember(cluster, peer, { method: "GET", path, body: null }, context);
 }
@@ -46,9 +49,9 @@ const requestMs = 10_000;
 const waitSeconds = 20;
 
 /**
- * Have a member, this one too, begin a job by POST to `start`, and wait for its end. Throws what the member refused it
- * with, PROGRAM_FAILED with its words when it failed, DEADLINE_EXCEEDED, PEER_UNREACHABLE. `onStep` receives the step of
- * a job that is still running, and may end the wait by throwing.
+ * Starts a job on a member, which may be this node, with a POST to the path `start`, and waits until the job
+ * ends. Throws the member's refusal, PROGRAM_FAILED with the job's message if the job fails, DEADLINE_EXCEEDED
+ * or PEER_UNREACHABLE. `onStep` receives the step of the running job, and may end the wait by throwing.
  */
 export async function runJobOn(
   cluster: CallsMembers,

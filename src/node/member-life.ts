@@ -17,10 +17,10 @@ import { markReset } from "./node-reset.ts";
 import type { DaemonSettings } from "./settings.ts";
 
 const handleKey = "handle";
-/** Milliseconds that a monitor waits at most for what the other members know, before it starts. */
+/** The longest time that the start of the monitor waits for the other members' journals. */
 const journalWaitMs = 5_000;
 
-/** Remember the handle that this node founds a cluster with, instead of one after its name. */
+/** Stores the handle with which this node creates a cluster, instead of a handle derived from its name. */
 export function storeHandle(store: Pick<LocalStore, "put">, handle: Handle): void {
   store.put(handleKey, handle);
 }
@@ -30,7 +30,7 @@ interface LifeDeps {
   readonly log: Logger;
   readonly node: NodeContext;
   readonly cephNode: (handle: Handle) => CephNode;
-  /** What a member has of the daemon beside the node's context. */
+  /** The dependencies of a member that the node's context does not provide. */
   readonly cluster: () => Pick<
     ClusterDeps,
     | "discoveredPeers"
@@ -46,7 +46,7 @@ interface LifeDeps {
   readonly announce: () => void;
 }
 
-/** What runs while this node is a member: one transition after the other. */
+/** Starts and stops the components that run while this node is a member. Membership transitions run one at a time. */
 export class MemberLife {
   readonly #deps: LifeDeps;
   #cluster: ClusterRuntime | null = null;
@@ -58,17 +58,17 @@ export class MemberLife {
     this.#deps = deps;
   }
 
-  /** Null while this node is no member. */
+  /** Null unless this node is a member. */
   get cluster(): ClusterRuntime | null {
     return this.#cluster;
   }
 
-  /** Resolves when the transitions that have begun are made. */
+  /** Resolves when the transitions that have begun are complete. */
   async settled(): Promise<void> {
     await this.#changing;
   }
 
-  /** No further transition begins. */
+  /** Prevents any further transition from starting. */
   close(): void {
     this.#stopped = true;
   }
@@ -130,7 +130,10 @@ export class MemberLife {
     });
   }
 
-  /** What a removed node has of its cluster goes: daemons, keys, the voter's data with the cluster's own key. */
+  /**
+   * Removes the cluster's remains from a removed node: its daemons, its keys, and the etcd data, which contains
+   * the cluster's key.
+   */
   async retire(): Promise<void> {
     const { lifecycle } = this.#deps.node.membership;
     if (lifecycle.state !== "removed") return;
@@ -140,7 +143,7 @@ export class MemberLife {
       await rm(directory, { recursive: true, force: true });
   }
 
-  /** Leave nothing of the cluster, so that the next start is that of a fresh node. */
+  /** Removes the cluster's state, so that this node next starts as a fresh node. */
   reset(): Promise<void> {
     return this.#change(async () => {
       const { node, settings, cephNode } = this.#deps;
@@ -157,8 +160,9 @@ export class MemberLife {
   }
 
   /**
-   * Whether the monitor may start, once the other members have told what they know, or after some seconds: a cluster
-   * may have gone on without it by a recovery, and two such monitors would be a majority for each other.
+   * Whether this node's monitor may start. It first waits a few seconds at most for the other members'
+   * journals, because a recovery may have dropped this monitor from the cluster. Two dropped monitors could
+   * otherwise form a separate quorum.
    */
   async mayMonitorJoin(): Promise<boolean> {
     const { node } = this.#deps;
@@ -183,7 +187,7 @@ export class MemberLife {
         { error: messageOf(error), ...coded },
         "could not start the cluster services of this member",
       );
-      // A restart begins again from what is on disk.
+      // After the restart, the daemon continues from the state on disk.
       process.exit(isMicrocephError(error) ? error.exitCode : 1);
     });
     return this.#changing;
@@ -207,7 +211,7 @@ export class MemberLife {
       {
         ...{ store, membership, events, log, ...this.#deps.cluster() },
         cephNode: cephNode(handle),
-        // They change when the node switches to another Ceph runtime.
+        // This is a getter, because the versions change when the node switches to another Ceph runtime.
         get versions() {
           return node.versions;
         },

@@ -15,7 +15,7 @@ export function waitingFor(
   return [problem, awaited].filter((text) => text !== null).join("; meanwhile ") || null;
 }
 
-/** What this node knows of the mesh now; nobody is asked. */
+/** The mesh status, built from local state without any request. */
 export function meshStatusOf(daemon: NodeContext): MeshStatus {
   const membership = daemon.membership.status();
   const { cluster } = daemon;

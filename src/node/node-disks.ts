@@ -7,16 +7,19 @@ import { messageOf } from "../errors/microceph-error.ts";
 import { sharedLook } from "../process/shared-look.ts";
 
 export interface NodeDisksDeps {
-  /** Who of this node's OSDs has which device. */
+  /** The devices that this node's OSDs own. */
   readonly owners: () => Promise<readonly DeviceOwner[]>;
-  /** Something of what is published changed: every member concludes from that what was plugged in or pulled out. */
+  /**
+   * Called when the list of disks has changed and must be published. Every member derives its disk events from
+   * that list.
+   */
   readonly onChange: () => void;
-  /** A device or a name of one came or went. */
+  /** Called when a device or one of its names has appeared or disappeared. */
   readonly onDevices: () => void;
   readonly log: Logger;
 }
 
-/** The disks of this node as they were last seen; a disk that is plugged in or pulled out is noticed by itself. */
+/** Caches the list of this node's disks, and updates it when a disk is plugged in or removed. */
 export class NodeDisks {
   readonly #deps: NodeDisksDeps;
   readonly #watch: DiskWatch;
@@ -57,7 +60,7 @@ export class NodeDisks {
     await this.#scanning;
   }
 
-  /** Look again; a look that begins after this call is what is returned. */
+  /** Scans the disks. Resolves when a scan that began after this call has ended. */
   async refresh(): Promise<void> {
     this.#scanning = this.#sharedScan();
     await this.#scanning;

@@ -36,10 +36,10 @@ import { served } from "./served.ts";
 import { shownHealth } from "./shown-health.ts";
 import { StaticPeers } from "./static-peers.ts";
 
-/** Events that are kept for those who ask for them later; some hundred bytes each. */
+/** The number of events that are stored for replay. Each takes a few hundred bytes. */
 const maxStoredEvents = 10_000;
 
-/** What every node has, a member or not. */
+/** The components that every node runs, whether or not it is a member. */
 export interface NodeParts {
   readonly store: LocalStore;
   readonly health: HealthWatch;
@@ -57,9 +57,9 @@ export interface NodeParts {
 }
 
 interface PartHooks {
-  /** Resolves when the API answers; never where it cannot be opened. */
+  /** Resolves when the API is listening. It never resolves if the API cannot be opened. */
   readonly started: () => Promise<void>;
-  /** Figures in Prometheus' text format. */
+  /** The metrics in Prometheus' text format. */
   readonly metrics: () => string;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly membership: MembershipHooks;
@@ -67,7 +67,7 @@ interface PartHooks {
   readonly restart: () => void;
 }
 
-/** Make the parts of a node from what its disk has. Of `node` they use nothing before they are all there. */
+/** Creates a node's components from its state directory. The components do not use `node` until all of them exist. */
 export async function openParts(
   node: NodeContext,
   features: readonly AnyFeature[],
@@ -178,7 +178,8 @@ export async function openParts(
     {
       socketPath: join(settings.stateDir, "control.socket"),
       version: productVersion,
-      // Also with `--run-as root`, because a manager that was started earlier still uses it.
+      // The manager's socket is also opened with `--run-as root`, because a manager that was started earlier
+      // still uses it.
       ...(settings.snap === undefined && {
         restricted: { path: paths.managerSocket, group: daemonUser, routes: managerRoutes },
       }),

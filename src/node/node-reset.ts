@@ -12,17 +12,17 @@ import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
 
-/** Left by the daemon that decided on the reset, until everything is gone. */
+/** This file exists from the decision to reset until all state has been deleted. */
 const markerFile = "reset.json";
 const marker = z.object({
   at: z.string().regex(/^[0-9TZ:.-]{1,40}$/),
-  /** Its cluster is there still. */
+  /** True if the node's former cluster still exists, so the join window must stay closed. */
   shut: z.boolean().default(false),
 });
-/** While it is there no cluster may claim this fresh node. */
+/** While this file exists, no cluster may claim this fresh node. */
 const shutFile = "window-shut";
 
-/** Throws RESET_REFUSED while this node is of use to a cluster, or has OSDs that nobody said are to be kept. */
+/** Throws RESET_REFUSED if a cluster still needs this node, or if the node has OSDs and `keepDisks` is not set. */
 export async function checkReset(
   daemon: NodeContext,
   { keepDisks }: { readonly keepDisks: boolean },
@@ -61,7 +61,7 @@ export async function checkReset(
   }
 }
 
-/** From here on the reset is completed at the next start, whatever happens. */
+/** Records the reset. From then on, the next start completes it, even after a crash. */
 export async function markReset(
   stateDir: string,
   { now, shut }: { readonly now: number; readonly shut: boolean },
@@ -70,7 +70,10 @@ export async function markReset(
   await writeFileAtomic(join(stateDir, markerFile), text);
 }
 
-/** Whether `mesh join` is waited for since a reset: the cluster that removed this node would take it back at once. */
+/**
+ * Whether the join window stays closed after a reset, until `mesh join`. The cluster that removed this node
+ * would otherwise admit it again at once.
+ */
 export async function isShut(stateDir: string): Promise<boolean> {
   return exists(join(stateDir, shutFile));
 }
@@ -80,9 +83,10 @@ export async function openWindow(stateDir: string): Promise<void> {
 }
 
 /**
- * Complete a reset that was decided on, before anything of the node is read: its identity and all that it knew go.
- * Directories of OSDs are set aside, with the files of loop OSDs in them; devices are not touched. Idempotent.
- * @returns whether there was one
+ * Completes a recorded reset, before any of the node's state is read. It deletes the node's identity and all
+ * cluster state. The OSDs' directories, including the files of loop OSDs, are set aside, and no device is
+ * touched. Idempotent.
+ * @returns whether a reset was pending
  */
 export async function finishReset(stateDir: string): Promise<boolean> {
   const path = join(stateDir, markerFile);
@@ -99,7 +103,8 @@ export async function finishReset(stateDir: string): Promise<boolean> {
   }
   const etcd = join(stateDir, "etcd");
   const { conf, data, run, gatewayRun, supervisors, rebuild } = paths;
-  // The folder itself stays, with what the snap says of its version: it is mounted at /etc/ceph and in other snaps.
+  // The directory itself is kept, because it is mounted at /etc/ceph and in other snaps. So is metadata.yaml,
+  // which holds the snap's version.
   const configs = (await readdir(conf).catch(() => []))
     .filter((name) => name !== "metadata.yaml")
     .map((name) => join(conf, name));

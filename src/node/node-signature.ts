@@ -3,13 +3,13 @@ import { peerIdFromString } from "@libp2p/peer-id";
 import type { PeerId } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 
-// RFC 8410: the fixed DER that stands before a raw Ed25519 key in PKCS #8 and SPKI.
+// The fixed DER prefixes of a raw Ed25519 key in PKCS #8 and SPKI (RFC 8410).
 const pkcs8Prefix = Buffer.from("302e020100300506032b657004220420", "hex");
 const spkiPrefix = Buffer.from("302a300506032b6570032100", "hex");
 
 /** Signs with the node's Ed25519 key. */
 export function nodeSigner(identity: NodeIdentity): (bytes: Uint8Array) => Uint8Array {
-  // libp2p keeps seed and public key together; PKCS #8 wants the seed.
+  // libp2p stores the seed followed by the public key. PKCS #8 needs only the seed.
   const seed = Buffer.from(identity.privateKey.raw).subarray(0, 32);
   const key = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, seed]), format: "der", type: "pkcs8" });
   return (bytes) => sign(null, bytes, key);

@@ -3,18 +3,18 @@ import type { ConfiguredDisk } from "../api/contract/disks.ts";
 type ReportedState = Pick<ConfiguredDisk, "state" | "reason">;
 
 export interface OsdFacts {
-  /** What its host last said of it. */
+  /** The state that the OSD's host last published. */
   readonly reported: ReportedState;
   readonly host: string;
-  /** Whether the host's daemon answers: else what it said may be long ago. */
+  /** Whether the host's microcephd answers. If it does not, the published state may be outdated. */
   readonly alive: boolean;
-  /** It is to be removed. */
+  /** Whether the OSD's removal has been requested. */
   readonly leaving: boolean;
-  /** What Ceph says of it now; undefined: it knows no such OSD; null: Ceph does not answer. */
+  /** The OSD's state in Ceph. Undefined if Ceph has no such OSD, and null if Ceph does not answer. */
   readonly seen: { readonly up: boolean; readonly in: boolean } | undefined | null;
 }
 
-/** Whether an OSD serves, by all that is known: its host's word counts for as long as nobody knows better. */
+/** The state of an OSD. The host's published state applies unless Ceph has better information. */
 export function osdState(facts: OsdFacts): ReportedState {
   const state = serving(facts);
   const serves = state.state === undefined || state.state === "running" || state.state === "out";
@@ -24,16 +24,16 @@ export function osdState(facts: OsdFacts): ReportedState {
 }
 
 function serving({ reported, host, alive, seen }: OsdFacts): ReportedState {
-  // Ceph notices a moment later that one has ended.
+  // The host notices an exited OSD before Ceph does.
   if (alive && reported.state !== undefined && reported.state !== "running") return reported;
   const absent = `${host} does not answer`;
-  // What Ceph has not heard of yet is being made.
+  // An OSD that Ceph does not know yet is still being created.
   if (seen === null || seen === undefined) return alive ? reported : { state: "unknown", reason: absent };
   const isOut = seen.in ? [] : ["Ceph has marked it out and places no data on it"];
   if (!seen.up) {
     return { state: "down", reason: [alive ? "Ceph cannot reach it" : absent, ...isOut].join("; ") };
   }
   if (!seen.in) return { state: "out", reason: isOut.join() };
-  // Without our daemon its OSDs go on, and what it last said of them is old.
+  // OSDs keep running without microcephd, so the state that an offline host published is outdated.
   return alive ? { ...reported, state: "running" } : { state: "running" };
 }

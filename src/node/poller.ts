@@ -1,11 +1,11 @@
-/** Looks at what no event tells of: at intervals, and one look at a time. */
+/** Polls at a fixed interval for changes that cause no event. Polls never overlap. */
 export abstract class Poller {
   protected abstract readonly everyMs: number;
   #timer: NodeJS.Timeout | undefined;
   #polling: Promise<void> | null = null;
   #stop = new AbortController();
 
-  /** One look; the signal aborts at the stop. Must not reject. */
+  /** Runs one poll. The signal aborts when the poller stops. This must not reject. */
   protected abstract poll(signal: AbortSignal): Promise<void>;
 
   start(): void {
@@ -19,7 +19,7 @@ export abstract class Poller {
     await this.#polling;
   }
 
-  /** The look that is under way, else a new one. */
+  /** Starts a poll, or returns the poll that is already running. */
   pollNow(): Promise<void> {
     this.#polling ??= this.poll(this.#stop.signal).finally(() => {
       this.#polling = null;

@@ -9,7 +9,7 @@ export interface ProgramVersions {
 
 const deadlineMs = 10_000;
 
-/** What it answers to `--version`; empty when it is not installed. */
+/** The output of the binary's `--version`; empty if the binary is not installed. */
 async function versionOutput(program: Program, runtime?: string): Promise<string> {
   const options = { deadlineMs, ...(runtime !== undefined && { env: { PATH: `${runtime}/bin` } }) };
   return (await runProgram(program, ["--version"], options).catch(() => null))?.stdout ?? "";
@@ -24,7 +24,7 @@ export function cephVersionIn(runtime: string): Promise<string> {
   return versionOf("ceph-mon", runtime);
 }
 
-/** As it says itself; empty when it is not installed. */
+/** The version that etcd reports; empty if etcd is not installed. */
 export function etcdVersion(): Promise<string> {
   return versionOf("etcd");
 }
@@ -34,16 +34,19 @@ export async function cephBuild(runtime?: string): Promise<string> {
   return (await versionOutput("ceph-mon", runtime)).split("\n")[0]?.trim() ?? "";
 }
 
-/** Versions of the installed programs, as they say themselves. */
+/** The versions that the installed binaries report. */
 export async function programVersions(): Promise<ProgramVersions> {
   const [ceph, etcd] = await Promise.all([versionOf("ceph-mon"), etcdVersion()]);
   return { ceph, etcd };
 }
 
-/** Milliseconds for which an answer holds: a node that joins or starts as a member asks again within moments. */
+/**
+ * How long the versions are cached. A node that joins a cluster or starts as a member reads them twice within
+ * moments.
+ */
 const freshMs = 10_000;
 
-/** `programVersions`, not asked again so soon where both are installed. */
+/** Returns a cached form of `programVersions`. The cache applies only if both Ceph and etcd are installed. */
 export function recentVersions(steadyNow: () => number): () => Promise<ProgramVersions> {
   let last: { readonly at: number; readonly asked: Promise<ProgramVersions> } | undefined;
   return async () => {

@@ -3,8 +3,8 @@ import { isUnanswered } from "../ceph/command/arguments.ts";
 import { isMicrocephError, type MicrocephError } from "../errors/microceph-error.ts";
 
 /**
- * What a check says against it, for a plan to tell; null: nothing. Throws what is no refusal, as when Ceph does not
- * answer.
+ * Runs a check and returns its refusal for a dry run to report; null if the check passes. Other errors, such as
+ * a timeout of Ceph, are thrown.
  */
 export async function refusalOf(check: () => Promise<unknown>): Promise<NonNullable<Refusal> | null> {
   try {

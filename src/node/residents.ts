@@ -2,11 +2,11 @@ import type { AnyFeature } from "./feature.ts";
 import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 
-/** The residents of all features. */
+/** The long-running components (`Resident`) of all features. */
 export class Residents {
   #all: readonly Resident[] = [];
 
-  /** On a member they follow the document. */
+  /** On a member, the residents reconcile whenever the document changes. */
   readonly reconcilers: ReconcilerFactory = () => [
     {
       triggers: ["document"],
@@ -15,7 +15,7 @@ export class Residents {
     },
   ];
 
-  /** Once the node has its parts. */
+  /** Creates the residents. Call this once the node's components exist. */
   make(node: NodeContext, features: readonly AnyFeature[]): void {
     this.#all = features.flatMap(({ resident = [] }) => resident).map((Kind) => new Kind(node));
   }

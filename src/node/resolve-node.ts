@@ -6,19 +6,19 @@ export interface Nameable {
   readonly id: PeerId;
   readonly name: string;
   readonly handle?: string | null;
-  /** Of a member: whether it is alive. */
+  /** Whether the node is alive. Set only for members. */
   readonly alive?: boolean;
 }
 
-/** Fewest characters of a PeerId that count as a prefix; the fixed start of every Ed25519 PeerId is not counted. */
+/** The minimum length of a PeerId prefix, not counting the start that all Ed25519 PeerIds share. */
 const shortestPrefix = 6;
 const commonStart = "12D3KooW";
 
 /**
- * The node that an operator means: a name or handle, in letters of any case, if unique, else a PeerId or a prefix of six or more
- * characters (with or without the start that all PeerIds share). A node that was installed anew takes over the
- * name of its former self: of several members that are called so it is the only one that is alive, or, where
- * the dead are spoken of, the only one that is not.
+ * Resolves an operator's argument to a node. The argument is a unique name or handle in any letter case, a
+ * PeerId, or a PeerId prefix of at least six characters, with or without the start that all PeerIds share. A
+ * reinstalled node has the same name as its former identity. Among members with the same name, the only live
+ * member is chosen, or the only offline member if `spokenOf` is "dead".
  */
 export function resolveNode<T extends Nameable>(
   text: string,
@@ -26,7 +26,7 @@ export function resolveNode<T extends Nameable>(
   spokenOf: "alive" | "dead" = "alive",
 ): T {
   const exact = nodes.filter((node) => node.name === text || node.handle === text || node.id === text);
-  // As in DNS, letters of either case are the same; a name that is written as it is wins.
+  // Names are case-insensitive, as in DNS, but an exact match takes precedence.
   const lower = text.toLowerCase();
   const named =
     exact.length > 0

@@ -8,7 +8,7 @@ import type { MemberContext } from "./member/member-context.ts";
 import type { KnowsCephAccess, RunsCephCommands, WaitsForEvents } from "./member/member-roles.ts";
 import type { NodeContext } from "./node-context.ts";
 
-/** What runs on a member. Throws NOT_INITIALIZED on any other node. */
+/** The components that run on a member. Throws NOT_INITIALIZED if this node is not a member. */
 export function runtimeOf(daemon: NodeContext): MemberContext {
   if (daemon.cluster !== null) return daemon.cluster;
   assertStarted(daemon);
@@ -22,10 +22,13 @@ export function assertStarted({ duplicates }: NodeContext): void {
   throw new MicrocephError(duplicates.stage === "blocked" ? "DUPLICATE_NODE" : "NOT_READY", obstacle);
 }
 
-/** Milliseconds that a job gives a member that has just joined until it is told how to reach Ceph. */
+/** How long a job waits for a new member to receive Ceph's configuration. */
 const knownMs = 60_000;
 
-/** A member that has just joined is told of Ceph a moment later. Throws NOT_INITIALIZED when that does not come. */
+/**
+ * Like `commandsOf`, but waits, because a new member receives Ceph's configuration shortly after it joins.
+ * Throws NOT_INITIALIZED after the timeout.
+ */
 export async function commandsOnceKnown(
   cluster: RunsCephCommands & WaitsForEvents,
   { report, signal }: Pick<JobTools, "report" | "signal">,
@@ -39,14 +42,14 @@ export async function commandsOnceKnown(
   return commandsOf(cluster);
 }
 
-/** Throws NOT_INITIALIZED while this node knows no Ceph. */
+/** Throws NOT_INITIALIZED until this node has received Ceph's configuration. */
 export function commandsOf(cluster: RunsCephCommands): CephCommands {
   const { commands } = cluster.deps.cephNode;
   if (commands === null) throw noCeph();
   return commands;
 }
 
-/** Throws NOT_INITIALIZED while this node knows no Ceph. */
+/** Throws NOT_INITIALIZED until this node has received Ceph's configuration. */
 export function accessOf(cluster: KnowsCephAccess): CephAccess {
   const { access } = cluster.deps.cephNode;
   if (access === null) throw noCeph();

@@ -10,7 +10,7 @@ import { runtimeOf } from "./runtime-of.ts";
 
 type AnyHandler = (input: unknown, call: Call) => unknown;
 
-/** What the daemon answers on its socket; nothing of it waits for another node but what says so in the table of routes. */
+/** Builds the handlers of the control socket. A handler waits for another node only if the route table says so. */
 export function served(daemon: NodeContext, features: readonly AnyFeature[], metrics: () => string): Served {
   const bound = features.flatMap(({ handlers }) =>
     Object.entries(handlers as Record<string, AnyHandler>).map(([name, handler]) => {

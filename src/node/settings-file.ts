@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { savedText } from "../files/saved-text.ts";
 
-/** Not `util.parseEnv`: it ends a value at an escaped quote, which systemd takes. */
+/** `util.parseEnv` is not used, because it ends a value at an escaped quote, which systemd accepts. */
 const assignment = /^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=[ \t]*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm;
 
 export interface SettingsFile {
@@ -12,8 +12,9 @@ export interface SettingsFile {
 }
 
 /**
- * Reads a file like /etc/default/microcephd, which may be missing. systemd reads the file too, but it keeps a trailing
- * comment in the value and skips lines after `export` or a byte-order mark, so a node meant to be shut would be open.
+ * Reads a file like /etc/default/microcephd, which may be missing. systemd reads the file too, but it keeps a
+ * trailing comment in the value and skips lines after `export` or a byte-order mark. With systemd's reading, a
+ * join window that was meant to be closed could be open.
  */
 export function readSettingsFile(path: string): SettingsFile {
   let text: string;
@@ -36,7 +37,7 @@ export function readSettingsFile(path: string): SettingsFile {
   return { variables, strayLines: rest.map((line) => line.trim()).filter((line) => /^[^#;]/.test(line)) };
 }
 
-/** The words of a command line; quotes hold blanks together. */
+/** Splits a command line into arguments. Spaces inside quotes do not split. */
 export function splitArguments(line: string): string[] {
   const args = line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
   return args.map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));

@@ -10,18 +10,18 @@ import { parsePeer, type StaticPeer } from "./static-peers.ts";
 export type RunnerKind = "process" | "systemd";
 export type AdmissionMode = "auto" | "approve" | "closed";
 
-/** What microcephd is told on its command line; each has an environment variable of the same meaning. */
+/** The settings of microcephd, from its command line, its settings file and its environment. */
 export interface DaemonSettings {
   readonly stateDir: string;
-  /** Host name shown to people and made into the handle at admission. */
+  /** The node's display name, from which its handle is derived at admission. */
   readonly name: string;
-  /** Admission mode that a cluster founded by this node starts with; undefined: auto for 24 h. */
+  /** The initial admission mode of a cluster that this node creates. Undefined means `auto` for 24 hours. */
   readonly admission: AdmissionMode | undefined;
   /** The setting `format` of a cluster founded by this node. Absent: the cluster uses the newest format. */
   readonly holdFormat?: number;
-  /** Fresh nodes that must see each other before a cluster forms by itself. */
+  /** The number of fresh nodes that must see each other before they form a cluster automatically. */
   readonly expect: number;
-  /** Whether this node's window for claims stays shut. */
+  /** Whether this node's join window stays closed. */
   readonly windowShut: boolean;
   /** A ceph.conf fragment merged over the rendered configuration. */
   readonly extraCephConfig: string | undefined;
@@ -29,18 +29,21 @@ export interface DaemonSettings {
   readonly leaseTtlSeconds: number;
   readonly lobbyPort: number;
   readonly meshPort: number;
-  /** Interfaces for discovery and for the addresses this node tells of; undefined: all but loopback. */
+  /**
+   * The interfaces for discovery and for the addresses that this node publishes. Undefined means all except
+   * loopback.
+   */
   readonly interfaces: readonly string[] | undefined;
   /** Name of a cluster founded by this node. */
   readonly clusterName: string;
   readonly logLevel: string;
-  /** How what runs Ceph's daemons is started: as processes, or as services of systemd. */
+  /** How the supervisors of Ceph's daemons are started: as plain processes, or as systemd services. */
   readonly runner: RunnerKind;
   /** Whether Ceph's daemons run as root even where they could run as unprivileged users. */
   readonly daemonsAsRoot: boolean;
-  /** The snap that this daemon is the service of; undefined outside of one. */
+  /** The name of the snap in which this daemon runs; undefined outside a snap. */
   readonly snap: string | undefined;
-  /** Lobbies to greet by unicast, where no multicast goes. */
+  /** The lobbies to contact by unicast, because multicast does not reach them. */
   readonly peers: readonly StaticPeer[];
   /** Mistakes in the settings file or the environment that a member ignores. Absent if there are none. */
   readonly mistakes?: readonly string[];
@@ -48,7 +51,7 @@ export interface DaemonSettings {
 
 export const defaultStateDir = "/var/lib/microceph";
 
-/** Longest path that leaves room for the sockets below it: sun_path holds 108 bytes (unix(7)). */
+/** The longest path that leaves enough space for the socket names below it. `sun_path` holds 108 bytes (unix(7)). */
 const longestStateDir = 60;
 
 const admissionModes: readonly AdmissionMode[] = ["auto", "approve", "closed"];
@@ -125,13 +128,19 @@ function wholeNumber(
   return value;
 }
 
-/** A name that others see: as long as the messages of the lobby carry, and nothing that steers a terminal. */
+/**
+ * Validates a name that other nodes display. It must fit into lobby messages, and contain no terminal control
+ * characters.
+ */
 function shownName(text: string, flag: string): string {
   if (/^[\x20-\x7e\u00a1-\ud7ff]{1,63}$/u.test(text) && text.trim() !== "") return text;
   throw new MicrocephError("USAGE", `${flag} must be a name of 1 to 63 printable characters`);
 }
 
-/** The host's own name is taken as it is, as far as it can be shown: it is no reason not to start. */
+/**
+ * The host name, with unprintable characters replaced. An unusual host name must not keep the daemon from
+ * starting.
+ */
 function hostName(): string {
   const label = hostname().split(".")[0] ?? "";
   return label.replace(/[^\x21-\x7e]/g, "-").slice(0, 63) || "node";
@@ -177,7 +186,7 @@ export function parseSettings(
       (name) => nameProblem(name, Object.hasOwn(file?.variables ?? {}, name)) ?? [],
     ),
   ];
-  /** Adopts the settings that result from these words and variables, or returns what is wrong with them. */
+  /** Adopts the settings that result from these arguments and variables, or returns what is wrong with them. */
   const attempt = (args: readonly string[], variables: Environment, text: string): string | null => {
     if (typographicQuote.test(text)) return `${text} has typographic quotes; use straight quotes (") or none`;
     try {
@@ -212,7 +221,7 @@ export function parseSettings(
   });
 }
 
-/** Groups words into options, each with its value. */
+/** Groups arguments into options, each with its value. */
 function optionsIn(args: readonly string[]): string[][] {
   const options: string[][] = [];
   for (const word of args) {
@@ -264,9 +273,10 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
     ]),
     daemonsAsRoot:
       oneOf(values["run-as"] ?? "unprivileged", "--run-as", ["unprivileged", "root"]) === "root" ||
-      // A confined snap can neither change its user nor give files away.
+      // A confined snap can neither change its user nor change the owner of a file.
       environment.MICROCEPH_PROGRAMS === "inherit",
-    // A daemon that is started from the shell of another snap has that one's variables.
+    // The snap's name alone proves nothing, because a daemon started from another snap's shell inherits that
+    // snap's variables.
     snap: environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined,
     logLevel: oneOf(
       values["log-level"] ?? environment.MICROCEPH_LOG_LEVEL ?? "info",

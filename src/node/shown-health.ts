@@ -15,7 +15,7 @@ const beforeCeph = new Map([
 /** Incidents of a member that Ceph cannot see, and that may have no condition. */
 const unseenByCeph = new Set(["DISK_FAILING", "SERVICE_DOWN", "VOTERS_STALLED"]);
 
-/** The part of an incident that decides about the health. */
+/** The fields of an incident that affect the reported health. */
 export interface IncidentSummary {
   readonly code: string;
   readonly title: string;
@@ -36,7 +36,7 @@ export function shownHealth(
   return fault === undefined ? health : withWarning(health, fault.code, fault.title);
 }
 
-/** With a check that Ceph has not raised yet. */
+/** Adds a warning that Ceph has not raised yet. */
 export function withWarning(health: CephHealth, code: string, summary: string): CephHealth {
   return {
     ...health,

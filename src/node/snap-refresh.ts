@@ -3,11 +3,14 @@ import { messageOf } from "../errors/microceph-error.ts";
 import type { runProgram } from "../process/run-program.ts";
 import { Poller } from "./poller.ts";
 
-/** snapd looks for refreshes some four times a day; no event tells us of one. */
+/** snapd checks for refreshes about four times a day, and sends the snap no event, so this is polled. */
 const everyMs = 60 * 60_000;
 const deadlineMs = 30_000;
 
-/** The version that snapd has ready for this snap, by `snapctl refresh --pending`; null when there is none. */
+/**
+ * The version that snapd is ready to install, from the output of `snapctl refresh --pending`; null if there is
+ * none.
+ */
 export function pendingVersion(text: string): string | null {
   const value = (key: string): string | undefined =>
     new RegExp(`^${key}: *["']?([^"'\\s]{1,64})["']?$`, "m").exec(text)?.[1];
@@ -17,8 +20,8 @@ export function pendingVersion(text: string): string | null {
 }
 
 /**
- * Whether snapd is about to refresh the snap that this daemon is in. That refreshes are held (`snap refresh --hold`) is
- * not told to a snap: what is ready stays so then, and a person decides.
+ * Polls whether snapd is about to refresh this daemon's snap. A snap cannot see that refreshes are held
+ * (`snap refresh --hold`). A held refresh therefore stays pending until an operator acts.
  */
 export class SnapRefresh extends Poller {
   protected readonly everyMs = everyMs;

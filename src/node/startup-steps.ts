@@ -2,26 +2,29 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 /** The last steps of a daemon's start. */
 export interface StartupSteps {
-  /** Whether it runs and belongs to nobody, now. */
+  /** Whether the daemon is still running and the node belongs to no cluster. */
   readonly isFresh: () => boolean;
   readonly openApi: () => Promise<void>;
-  /** Announce this node, and greet who is in sight. */
+  /** Announces this node, and contacts the nodes that it has discovered. */
   readonly startDiscovery: () => Promise<void>;
   readonly readProgramVersions: () => Promise<void>;
   readonly scanDisks: () => Promise<void>;
-  /** What a member needs at once, and takes long the first time. */
+  /** Preloads what a new member needs immediately and what is slow on first use. */
   readonly warmUp: { readonly ceph: () => void; readonly document: () => void };
 }
 
-/** Milliseconds after its start in which a cluster that is there admits a fresh node; nothing is to hold that up. */
+/**
+ * An existing cluster admits a fresh node within this time after the node's start. The document's warm-up
+ * waits, so that it does not delay the admission.
+ */
 const admittedMs = 2_000;
 
-/** Take them in the order that suits the node. */
+/** Runs the steps in the order that suits a fresh node or a member. */
 export function runStartupSteps(steps: StartupSteps): Promise<void> {
   return steps.isFresh() ? startFresh(steps) : startMember(steps);
 }
 
-/** A member may be handed requests from its first moment: its API comes first. */
+/** A member can receive forwarded requests from its first moment, so its API opens first. */
 async function startMember({
   openApi,
   startDiscovery,
@@ -34,14 +37,17 @@ async function startMember({
   await Promise.all([versionsRead, scanDisks()]);
 }
 
-/** A fresh node must listen to others for a while: it uses that time for all the rest. */
+/**
+ * A fresh node must listen for other nodes for a while, so it starts discovery first and runs the other steps
+ * meanwhile.
+ */
 async function startFresh(steps: StartupSteps): Promise<void> {
   const { isFresh, openApi, startDiscovery, readProgramVersions, scanDisks, warmUp } = steps;
   await startDiscovery();
-  // The first probe leaves when this thread yields, and the time to listen runs already.
+  // Yielding lets the first mDNS probe go out, and the listening period has already begun.
   await nextTurn();
   await Promise.all([readProgramVersions(), openApi(), scanDisks()]);
-  // A program of its own: it has loaded by the time that an admitted node has Ceph's keys.
+  // `ceph` starts in its own process, so it has loaded by the time that an admitted node receives Ceph's keys.
   warmUp.ceph();
   setTimeout(() => isFresh() && warmUp.document(), admittedMs).unref();
 }

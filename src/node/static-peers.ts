@@ -4,14 +4,14 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 
-/** A lobby to greet by unicast, where no multicast goes. */
+/** A lobby to contact by unicast, because multicast does not reach it. */
 export interface StaticPeer {
   readonly address: string;
   readonly port: number;
 }
 
 const key = "static-peers";
-/** Most addresses that are kept: as many lobbies as are greeted at all. */
+/** The maximum number of stored addresses, which is also the number of lobbies that a node contacts at most. */
 export const maxStaticPeers = 256;
 const schema = z
   .array(
@@ -19,7 +19,7 @@ const schema = z
   )
   .max(maxStaticPeers);
 
-/** `ADDRESS`, `ADDRESS:PORT`, `[ADDRESS]:PORT`. Throws USAGE. */
+/** Parses `ADDRESS`, `ADDRESS:PORT` or `[ADDRESS]:PORT`. Throws USAGE. */
 export function parsePeer(text: string, defaultPort: number): StaticPeer {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([0-9.]+))(?::([0-9]{1,5}))?$/.exec(text);
   const address = isIP(text) ? text : (match?.[1] ?? match?.[2] ?? "");
@@ -33,7 +33,7 @@ export function parsePeer(text: string, defaultPort: number): StaticPeer {
   return { address, port };
 }
 
-/** Those of the daemon's command line and those that were added since, which outlive it. */
+/** The peers from the daemon's command line, plus those added at run time, which are stored across restarts. */
 export class StaticPeers {
   readonly #fixed: readonly StaticPeer[];
   readonly #store: LocalStore;
@@ -48,7 +48,7 @@ export class StaticPeers {
     return [...new Map(all.map((peer) => [`${peer.address} ${peer.port}`, peer])).values()];
   }
 
-  /** Idempotent. Throws USAGE when no more are kept. */
+  /** Stores a peer. Idempotent. Throws USAGE if the list is full. */
   add(peer: StaticPeer): void {
     const others = this.#added().filter((one) => !isSame(one, peer));
     if (others.length >= maxStaticPeers) {
@@ -60,7 +60,7 @@ export class StaticPeers {
     this.#store.put(key, [...others, peer] as unknown as Json);
   }
 
-  /** Whether there was one to remove. */
+  /** Removes a stored peer, and returns whether it existed. */
   remove(peer: StaticPeer): boolean {
     const before = this.#added();
     const after = before.filter((one) => !isSame(one, peer));

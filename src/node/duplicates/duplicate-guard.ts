@@ -68,7 +68,7 @@ export class DuplicateGuard {
   #record: MachineRecord;
   #isStored: boolean;
   #stage: KeyHolder["stage"];
-  /** A moved fresh node is checked too, but the check only delays the claims of other nodes. */
+  /** A fresh node whose hardware has changed is checked too, but that check only delays the claims of other nodes. */
   #isChecking: boolean;
   #startedAt = 0;
   #networkSince: number | null = null;
@@ -153,7 +153,7 @@ export class DuplicateGuard {
     return this.#running.promise;
   }
 
-  /** Call it when the lobby is listening, or has failed to. */
+  /** Starts the search. Call this once the lobby is listening, or has failed to open its port. */
   start(): void {
     if (this.#isStopped) return;
     this.#isActive = true;
@@ -180,7 +180,7 @@ export class DuplicateGuard {
     if (this.#isActive) await this.#search.scan(olderThanMs);
   }
 
-  /** Lets this machine run as the member, on an operator's word. Throws if the decision cannot be stored. */
+  /** Lets this machine run as the member, at an operator's request. Throws if that cannot be stored. */
   unblock(): void {
     this.#write({ ...this.#currentRecord(), lastStart: this.#deps.now(), blockedBy: null });
     this.#endCheck("running");

@@ -5,13 +5,13 @@ import type { LobbyAddress } from "./machine-record.ts";
 
 /** Another daemon that has proved that it holds this node's key. */
 export interface Duplicate extends KeyHolder, LobbyAddress {
-  /** It answered its last probe. */
+  /** Whether the duplicate answered its last probe. */
   readonly answers: boolean;
 }
 
 interface Candidate {
   readonly lobby: LobbyAddress;
-  /** The last answer, until it is forgotten. */
+  /** The last answer from this address. It is cleared after `forgetMs` without an answer. */
   holder: KeyHolder | null;
   answeredAt: number;
   probe: Promise<void> | null;

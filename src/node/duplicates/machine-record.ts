@@ -10,7 +10,7 @@ const maxAddresses = 8;
 const lobbySchema = z.object({ address: z.string(), port: z.int() });
 export type LobbyAddress = z.infer<typeof lobbySchema>;
 
-/** Where a node key was last used. A clone inherits the record, and so knows where to look for its original. */
+/** Where a node key was last used. A clone inherits the record, and so knows the addresses of its original. */
 const recordSchema = z.object({
   peer: z.string(),
   hardware: hardwareSchema,

@@ -12,8 +12,9 @@ export interface StartupFacts {
 }
 
 /**
- * An mDNS responder may delay an answer for over a second, and two machines that boot together need a few seconds to settle
- * their names. A moved member is the likeliest clone, so its original gets time to miss several probes under load.
+ * How long a booting node listens for a duplicate. An mDNS responder may delay an answer for over a second, and
+ * two machines that boot together need a few seconds to settle their names. A member on changed hardware is the
+ * likeliest clone, so its original gets time to miss several probes under load.
  */
 const listenMs = { sameHardware: 1_250, movedFreshNode: 4_000, movedMember: 12_000 };
 /** On unchanged hardware a duplicate is unlikely, so a missing network delays Ceph only briefly. */

@@ -1,6 +1,6 @@
 import type { NewEvent } from "./event-log.ts";
 
-/** What Ceph's maps say, as far as events follow from it. */
+/** The part of Ceph's maps from which events are derived. */
 export interface CephSnapshot {
   readonly osds: ReadonlyMap<
     number,
@@ -10,7 +10,7 @@ export interface CephSnapshot {
   readonly quorum: readonly string[];
 }
 
-/** What changed between two looks at Ceph. */
+/** The events for the differences between two polls of Ceph. */
 export function cephEvents(before: CephSnapshot, after: CephSnapshot): NewEvent[] {
   const events: NewEvent[] = [];
   for (const osd of [...new Set([...before.osds.keys(), ...after.osds.keys()])].sort((a, b) => a - b)) {

@@ -11,19 +11,20 @@ import { leaseEvents, type ReportedLease } from "./lease-events.ts";
 
 export interface ClusterEventsDeps {
   readonly events: EventLog;
-  /** Id of the cluster: what was told is remembered for each. */
+  /** The cluster's ID. The cursors are stored separately for each cluster. */
   readonly cluster: string;
   readonly journal: Pick<JournalCopy, "head" | "records" | "entry" | "members" | "tombstones">;
   readonly document: Pick<DocumentStore, "view" | "refetching">;
 }
 
 const pageRecords = 256;
-/** Of a journal that is new here only the latest records are news. */
+/** When this node first receives a journal, only this many of the latest records become events. */
 const newsOfNewJournal = 100;
 
 /**
- * Events that follow from what every member has by itself: each member concludes them from its own copy, so
- * nothing is sent for them, and each comes once. How far that went is kept with the events, over restarts.
+ * Derives events from the state that every member has: the journal, the document, presence, the lease and
+ * Ceph's maps. Each member derives them from its own copy, so they need no messages and each appears once.
+ * Cursors, which are stored with the events, preserve the position across restarts.
  */
 export class ClusterEvents {
   readonly #deps: ClusterEventsDeps;
@@ -38,12 +39,12 @@ export class ClusterEvents {
     this.#deps = deps;
   }
 
-  /** Leases taken by anyone since the daemon started. */
+  /** The number of times that any voter has acquired the lease since this daemon started. */
   get leaseChanges(): number {
     return this.#leaseCount;
   }
 
-  /** After journal and document are open. */
+  /** Call this after the journal and the document have been opened. */
   start(): void {
     this.journalChanged();
     if (!this.#deps.document.refetching) this.#document = this.#deps.document.view();
@@ -55,7 +56,7 @@ export class ClusterEvents {
     const cursor = `journal/${cluster}`;
     for (const [peer, { handle }] of journal.members()) this.#handles.set(peer, handle);
     const known = events.cursor(cursor) ?? Math.max(0, head - newsOfNewJournal);
-    // A journal that was recovered may be shorter than the one before.
+    // After a recovery, the journal may be shorter than the stored cursor.
     let after = Math.min(known, head);
     for (;;) {
       const records = journal.records(after, pageRecords);
@@ -76,7 +77,7 @@ export class ClusterEvents {
 
   documentChanged(): void {
     const { document, events } = this.#deps;
-    // Fetched whole for the first time, nothing in it is news.
+    // The first full fetch of the document produces no events.
     if (document.refetching) return;
     const now = document.view();
     const before = this.#document;
@@ -90,7 +91,7 @@ export class ClusterEvents {
 
   leaseChanged(report: QuorumReport): void {
     const { events, journal, cluster } = this.#deps;
-    // A recovered cluster counts its epochs anew.
+    // Lease epochs start again after a recovery, so each generation has its own cursor.
     const cursor = `lease/${cluster}/${journal.head()?.generation ?? 1}`;
     const told = this.#lease ?? { holder: null, quorum: null };
     const next = leaseEvents({ ...told, epoch: events.cursor(cursor) ?? 0 }, report);
@@ -100,7 +101,7 @@ export class ClusterEvents {
     events.setCursor(cursor, next.told.epoch);
   }
 
-  /** What Ceph's maps say now; null: its monitors do not answer. */
+  /** Receives the result of each poll of Ceph, which is null if the monitors did not answer. */
   cephChanged(snapshot: CephSnapshot | null): void {
     const { events } = this.#deps;
     const answers = snapshot !== null;
@@ -109,7 +110,7 @@ export class ClusterEvents {
     }
     this.#cephAnswers = answers;
     if (snapshot === null) return;
-    // At the first look all is as it was.
+    // The first poll has nothing to compare with, so it produces no events.
     if (this.#ceph !== null) events.emitAll(cephEvents(this.#ceph, snapshot));
     this.#ceph = snapshot;
   }
@@ -118,7 +119,7 @@ export class ClusterEvents {
     this.#deps.events.emit("voter.lost", { peer, handle: this.handleOf(peer) }, { node: peer });
   }
 
-  /** Also of one that was removed meanwhile. */
+  /** The handle of a member, even if that member has been removed since this daemon started. */
   handleOf(peer: PeerId): Handle | null {
     return this.#deps.journal.members().get(peer)?.handle ?? this.#handles.get(peer) ?? null;
   }

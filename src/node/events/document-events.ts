@@ -3,7 +3,7 @@ import { fieldsOf } from "../../ids/json.ts";
 import type { ClusterDocument, NodeFacts } from "../../state/document/cluster-document.ts";
 import type { NewEvent } from "./event-log.ts";
 
-/** What changed from one state of the document to a later one. */
+/** The events for the differences between two states of the document. */
 export function documentEvents(
   before: ClusterDocument,
   after: ClusterDocument,
@@ -59,7 +59,10 @@ function nodeEvents(
   ];
 }
 
-/** Disks without an OSD and those of OSDs, each as the text of what an event says of it. */
+/**
+ * A node's disks, with or without an OSD. Each is the JSON text of its event data, so that the lists can be
+ * compared.
+ */
 function disksOf(facts: NodeFacts | undefined): string[] {
   if (facts === undefined) return [];
   const disks = Array.isArray(facts.disks) ? facts.disks : [];

@@ -11,31 +11,31 @@ export interface EventLogDeps {
   readonly log: Logger;
 }
 
-/** What an event may carry besides. */
+/** Optional properties of an emitted event. */
 export interface EmitOptions {
-  /** The node that noticed it, and when; default: this one, now. */
+  /** The node that observed the event, and the time. The defaults are this node and now. */
   readonly node?: string;
   readonly at?: string;
-  /** This node tells the others of it. */
+  /** True if this node relays the event to the other members. */
   readonly told?: boolean;
 }
 
-/** An event before it has its number. */
+/** An event that has no sequence number yet. */
 export type NewEvent = {
   readonly [T in EventType]: { readonly type: T; readonly data: EventData<T>; readonly node?: string };
 }[EventType];
 
-/** Milliseconds from an event to its being on disk: one transaction for all that come meanwhile. */
+/** The delay before events are written to disk. All events within the delay share one transaction. */
 const flushMs = 100;
-/** Numbers reserved at a time. */
+/** Sequence numbers are reserved on disk in blocks of this size. */
 const block = 1_000;
-/** The newest are answered from memory. */
+/** This many of the newest events are served from memory. */
 const maxInMemory = 512;
 const batchLimit = 2_048;
 
 /**
- * This node's stream of events: numbered, kept over restarts, replayable. Events are hints: nothing depends on
- * seeing them.
+ * This node's event stream. Events are numbered, persist across restarts and can be replayed. They are only
+ * hints: correctness never depends on receiving an event.
  */
 export class EventLog {
   readonly #deps: EventLogDeps;
@@ -70,14 +70,14 @@ export class EventLog {
     this.#recent.push(stored);
     if (this.#recent.length > maxInMemory) this.#recent.shift();
     this.#unwritten.push(stored);
-    // A number is out as soon as a listener has it, so it is reserved before.
+    // A number must be reserved on disk before a listener sees it, so that it is not reused after a crash.
     if (this.#seq > this.#reserved || this.#unwritten.length >= batchLimit) this.flush();
     else this.#flushSoon();
     for (const listener of this.#listeners) {
       try {
         listener(event);
       } catch {
-        // A reader's fault is the reader's: what emits here must go on.
+        // A failing listener must not break the code that emitted the event.
       }
     }
     return event;
@@ -87,7 +87,7 @@ export class EventLog {
     for (const { type, data, node } of events) this.emit(type, data, node === undefined ? {} : { node });
   }
 
-  /** Number of the newest event. */
+  /** The sequence number of the newest event. */
   get head(): number {
     return this.#seq;
   }
@@ -96,12 +96,12 @@ export class EventLog {
     return { emitted: this.#emitted, lost: this.#lost };
   }
 
-  /** How far a source of events has been turned into events, over restarts; undefined when it never was. */
+  /** The stored position up to which a source has been turned into events; undefined if the source is new. */
   cursor(name: string): number | undefined {
     return this.#cursors.get(name);
   }
 
-  /** Goes to disk with the events that it stands for. */
+  /** Sets a cursor. It is written in the same transaction as the events that it covers. */
   setCursor(name: string, value: number): void {
     if (this.#cursors.get(name) === value) return;
     this.#cursors.set(name, value);
@@ -109,7 +109,10 @@ export class EventLog {
     this.#flushSoon();
   }
 
-  /** Kept lines after a number, oldest first; before them what is missing, if anything is. */
+  /**
+   * The stored events after a sequence number, oldest first. `gap` describes the requested events that are not
+   * available.
+   */
   read(after: number, limit: number): { readonly gap: MeshEvent | null; readonly events: KeptEvent[] } {
     if (after > this.#seq) {
       const gap = this.#gap(this.#seq + 1, after, "unknown-number", 0);
@@ -121,19 +124,22 @@ export class EventLog {
     return { gap, events: this.#readStored(after, limit) };
   }
 
-  /** Those after a number that this node tells the others, and the oldest number that is kept. */
+  /**
+   * The events after a sequence number that this node relays to other members, and the oldest number that is
+   * still stored.
+   */
   readRelayed(after: number, limit: number): { readonly oldest: number; readonly events: KeptEvent[] } {
     this.flush();
     return { oldest: this.#oldest(), events: this.#deps.ring.readTold(after, limit) };
   }
 
-  /** Number of the newest event that this node tells the others; 0 when none is kept. */
+  /** The number of the newest event that this node relays to other members; 0 if no such event is stored. */
   newestRelayed(): number {
     this.flush();
     return this.#deps.ring.newestTold() ?? 0;
   }
 
-  /** Resolves at the next event, or after the time; throws CANCELLED when the signal aborts. */
+  /** Resolves at the next event, or after `atMostMs`. Throws CANCELLED when the signal aborts. */
   next(signal: AbortSignal, atMostMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const end = (finish: () => void): void => {
@@ -155,7 +161,7 @@ export class EventLog {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Write what waits. */
+  /** Writes the pending events and cursors to disk. */
   flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
@@ -168,14 +174,14 @@ export class EventLog {
       this.#unwritten = [];
       this.#newCursors.clear();
     } catch (error) {
-      // A full disk: the stream goes on from memory, the oldest unwritten ones are given up.
+      // If the disk is full, the stream continues from memory, and the oldest unwritten events are dropped.
       this.#deps.log.warn({ error: messageOf(error) }, "could not write events to disk");
       const surplus = events.length - maxInMemory;
       if (surplus > 0) this.#lost += events.splice(0, surplus).length;
     }
   }
 
-  /** The store stays open. */
+  /** Flushes the log and records a clean shutdown. The local store stays open. */
   close(): void {
     this.flush();
     clearTimeout(this.#timer);
@@ -205,7 +211,10 @@ export class EventLog {
     return this.#deps.ring.read(after, limit);
   }
 
-  /** Not part of the stream: its number is such that `since` that number goes on after it. */
+  /**
+   * Creates a gap event, which is not stored. Its `seq` is chosen so that a read with `since=seq` continues
+   * after the gap.
+   */
   #gap(from: number, to: number, reason: EventData<"events.gap">["reason"], seq: number): MeshEvent {
     const at = new Date(this.#deps.now()).toISOString();
     return { seq, at, node: this.#deps.self, type: "events.gap", data: { from, to, reason } };

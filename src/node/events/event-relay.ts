@@ -7,8 +7,8 @@ import type { Json } from "../../ids/json.ts";
 import type { EventLog } from "./event-log.ts";
 
 /**
- * Types that only one node can know of: it tells the others. Everything else each member concludes for itself,
- * from journal, document, presence and Ceph's maps.
+ * The event types that only one node can observe, and that it therefore relays to the other members. Each
+ * member derives all other events itself, from the journal, the document, presence and Ceph's maps.
  */
 const relayedTypes = ["job.changed"] as const satisfies readonly EventType[];
 export type RelayedType = (typeof relayedTypes)[number];
@@ -22,7 +22,10 @@ const relayedEvent = z.object({
 });
 type RelayedEvent = z.infer<typeof relayedEvent>;
 
-/** Gossiped: an event with the number of the one before, or how far the sender is. */
+/**
+ * A gossip message: either an event with the number of the previous relayed event, or only the sender's latest
+ * number.
+ */
 const newsSchema = z.union([
   z.looseObject({ v: z.literal(1), event: relayedEvent, previous: sequence }),
   z.looseObject({ v: z.literal(1), head: sequence }),
@@ -30,7 +33,7 @@ const newsSchema = z.union([
 export const pullBody = z.object({ after: sequence.nullable() });
 const pullReply = z.object({
   head: sequence,
-  /** Oldest number that its node keeps. */
+  /** The oldest sequence number that the sender still stores. */
   oldest: sequence,
   events: z.array(relayedEvent).max(1_000),
 });
@@ -38,20 +41,21 @@ const pullReply = z.object({
 export interface EventRelayDeps {
   readonly events: EventLog;
   readonly publish: (body: Json) => Promise<void>;
-  /** Ask that member, see `answer`. */
+  /** Requests missed events from a member, which replies with `answer`. */
   readonly pull: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   readonly log: Logger;
 }
 
 const pullLimit = 256;
-/** Gossip may lose the last message of a burst: its number is said once more after so long, milliseconds. */
+/** Gossip may lose the last message of a burst, so the latest number is published again after this delay. */
 const repeatMs = 3_000;
-/** Longest text of an event that is told, characters: a gossip message is 16 KiB. */
+/** The longest event that is sent by gossip, in characters. A gossip message holds at most 16 KiB. */
 const longestEvent = 8 * 1024;
 
 /**
- * Events that only one node knows of, to the streams of all others: each once, in the order of their origin.
- * Told by gossip with the origin's numbers; what a number shows to be missing is pulled from the origin.
+ * Relays the events that only one node can observe to the streams of all members, each once and in the origin's
+ * order. Events are gossiped with the origin's sequence numbers. When the numbers show a gap, the missing
+ * events are pulled from the origin.
  */
 export class EventRelay {
   readonly #deps: EventRelayDeps;
@@ -82,14 +86,14 @@ export class EventRelay {
     return this.#head;
   }
 
-  /** An event of this node, for every member's stream. */
+  /** Emits an event on this node, and relays it to all other members. */
   publish<T extends RelayedType>(type: T, data: EventData<T>): void {
     const { seq, at } = this.#deps.events.emit(type, data, { told: true });
     const previous = this.#head;
     this.#head = seq;
     this.#counters.told += 1;
     const event = { seq, at, type, data } as unknown as Json;
-    // One that is too long for gossip is pulled by those who hear of its number.
+    // If the event is too long for gossip, only its number is sent, and the other members pull the event.
     const fits = JSON.stringify(event).length <= longestEvent;
     this.#publish(fits ? { v: 1, event, previous } : { v: 1, head: seq });
     clearTimeout(this.#repeat);
@@ -97,7 +101,7 @@ export class EventRelay {
     this.#repeat.unref();
   }
 
-  /** What came by gossip. */
+  /** Handles a gossip message from another member. */
   receive(from: PeerId, body: Json): void {
     const news = newsSchema.safeParse(body);
     if (!news.success) {
@@ -117,12 +121,12 @@ export class EventRelay {
     else this.#accept(from, event);
   }
 
-  /** A member is connected: take what it told meanwhile. */
+  /** Pulls the events that a member published while it was disconnected. */
   onConnect(peer: PeerId): void {
     this.#pull(peer);
   }
 
-  /** What this node answers to `pull`. */
+  /** This node's reply to another member's `pull`. */
   answer(body: Json): Json {
     const { after } = pullBody.parse(body);
     const head = this.#head;
@@ -142,7 +146,7 @@ export class EventRelay {
     this.#pull(from);
   }
 
-  /** One question at a time to each; what is told meanwhile is asked for afterwards. */
+  /** Runs at most one pull for each member. A request that arrives during a pull causes another pull afterwards. */
   #pull(peer: PeerId): void {
     if (this.#pulling.has(peer)) {
       this.#again.add(peer);
@@ -170,7 +174,8 @@ export class EventRelay {
       const after = seen();
       this.#counters.pulls += 1;
       const reply = pullReply.parse(await this.#deps.pull(peer, { after: after ?? null }, signal));
-      // Never heard of before: its past is no news. Lower than asked for: it began anew, without what it had.
+      // The past events of a member that is new to this node are skipped. A head below the cursor means that
+      // the member has lost its event log and started again.
       if (after === undefined)
         return seen() === undefined ? this.#advanceCursor(peer, reply.head) : undefined;
       if (reply.head < after) return this.#advanceCursor(peer, reply.head);
@@ -189,7 +194,7 @@ export class EventRelay {
     const type = relayedTypes.find((one) => one === event.type);
     const data = type === undefined ? undefined : eventData[type].safeParse(event.data);
     if (type === undefined || !data?.success) {
-      // Of a later version, or damaged.
+      // The event is from a later version, or is malformed.
       this.#counters.malformed += 1;
       return;
     }

@@ -3,14 +3,17 @@ import type { EventLog } from "./event-log.ts";
 
 export interface HealthWatchDeps {
   readonly events: EventLog;
-  /** What is the matter now, from what is here. */
+  /** The current health, computed from local state. */
   readonly read: () => EventData<"health.changed">;
 }
 
-/** Milliseconds: of events that come together one conclusion is drawn. */
+/** The delay that combines a burst of events into one check. */
 const settleMs = 250;
 
-/** Tells when what a person should know of has changed. It looks when something happened, or when told to. */
+/**
+ * Emits `health.changed` when Ceph's health or the set of conditions changes. It checks after every other
+ * event, and after `checkSoon`.
+ */
 export class HealthWatch {
   readonly #deps: HealthWatchDeps;
   #last: string;

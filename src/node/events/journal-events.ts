@@ -7,13 +7,13 @@ import type { NewEvent } from "./event-log.ts";
 
 const stateOf = { open: "open", restamp: "open", done: "done", abandoned: "abandoned" } as const;
 
-/** What a record of the journal tells. `entryOf`: the decision that it belongs to. */
+/** The events for one journal record. `entryOf` returns the decision to which a record belongs. */
 export function journalEvents(
   record: JournalRecord,
   entryOf: (record: JournalRecord) => Entry | undefined,
   handleOf: (peer: PeerId) => Handle | null,
 ): NewEvent[] {
-  // That an agent may have it from now on is no news for people.
+  // Handing a decision to an agent is an internal step, so it produces no event.
   if (record.event === "handed") return [];
   const { entry: id, kind, generation, revision, reason, at, by, agent } = record;
   const entry = entryOf(record);
@@ -34,7 +34,7 @@ export function journalEvents(
   return [made, ...followUp(kind, entry, handleOf)];
 }
 
-/** What has come about with the end of a decision. */
+/** The further events that the completion of a decision implies. */
 function followUp(kind: string, { body }: Entry, handleOf: (peer: PeerId) => Handle | null): NewEvent[] {
   const { peer: named, handle } = fieldsOf(body);
   if (typeof named !== "string") return [];

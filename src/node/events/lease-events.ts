@@ -2,19 +2,19 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { QuorumReport } from "../member/quorum-view.ts";
 import type { NewEvent } from "./event-log.ts";
 
-/** What was told already. */
+/** The state of the lease that earlier events have already reported. */
 export interface ReportedLease {
   /** Epoch of the last `lease.taken`. */
   readonly epoch: number;
-  /** Set while that lease was not told to be lost. */
+  /** The leader of the last `lease.taken`; null after `lease.lost`. */
   readonly holder: PeerId | null;
-  /** Null until it was first known. */
+  /** Whether there was a quorum; null before the first report. */
   readonly quorum: boolean | null;
 }
 
 /**
- * What a report tells beyond that. Members that are no voters ask one of several, of which some may be late:
- * an epoch that is lower than one told already is old news.
+ * The events for what is new in a quorum report. A member that is not a voter gets its reports from different
+ * voters, some of which may lag, so an epoch below the last reported epoch is ignored.
  */
 export function leaseEvents(
   told: ReportedLease,
@@ -35,7 +35,7 @@ export function leaseEvents(
     holder = report.holder;
     events.push({ type: "lease.taken", node: holder, data: { holder, epoch } });
   } else if (report.epoch === epoch && report.ok) {
-    // Known from the run before this one.
+    // This epoch has already been reported, possibly before this daemon restarted.
     holder = report.holder;
   }
   return { events, told: { epoch, holder, quorum: report.ok } };

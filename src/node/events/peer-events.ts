@@ -3,7 +3,7 @@ import type { EventLog, NewEvent } from "./event-log.ts";
 
 type DiscoveredPeer = Pick<NeighbourReport, "peer" | "name" | "address" | "state">;
 
-/** Nodes beyond the own cluster that some member sees in its lobby: told when they come and go. */
+/** Emits an event when a node outside the cluster appears in, or disappears from, the lobbies of the members. */
 export class DiscoveredPeers {
   readonly #events: Pick<EventLog, "emitAll">;
   #seen: ReadonlyMap<string, DiscoveredPeer> = new Map();
@@ -12,7 +12,7 @@ export class DiscoveredPeers {
     this.#events = events;
   }
 
-  /** All that are seen now, by whomever. */
+  /** Takes the full list of nodes that any member currently sees. */
   update(peers: Iterable<DiscoveredPeer>): void {
     const now = new Map([...peers].map((one) => [one.peer as string, one]));
     const before = this.#seen;

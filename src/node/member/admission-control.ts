@@ -9,13 +9,13 @@ import { planAdmission } from "../../mesh/membership/admission-plan.ts";
 import { admitKind } from "../../state/journal/members.ts";
 
 export interface AdmissionControlDeps {
-  /** Everything but what this control remembers itself. */
+  /** The facts for the admission plan, except those that `AdmissionControl` tracks itself. */
   readonly facts: () => Omit<AdmissionFacts, "outcomes" | "refusals">;
   readonly steadyNow: () => number;
   readonly writer: Pick<DecisionWriter, "open" | "close">;
   readonly sign: (peer: PeerId, handle: Handle, number: DecisionNumber) => Promise<MemberCertificate>;
   readonly openedNumber: (entry: EntryId) => DecisionNumber;
-  /** Deliver through the member that sees the node: by rpc, or here. */
+  /** Delivers a claim through the member `via`, which sees the node in its lobby and may be this node. */
   readonly claim: (
     via: PeerId,
     peer: PeerId,
@@ -24,35 +24,41 @@ export interface AdmissionControlDeps {
   ) => Promise<ClaimOutcome>;
   readonly admit: (via: PeerId, peer: PeerId) => Promise<void>;
   readonly release: (via: PeerId, peer: PeerId) => Promise<void>;
-  /** Plan again after so many milliseconds. */
+  /** Schedules another planning round after `ms` milliseconds. */
   readonly later: (ms: number) => void;
   readonly log: Logger;
 }
 
-/** Pause before a node that was finding out who is there is claimed again, unless it names one. */
+/**
+ * The default delay before a claim is repeated to a node that is still discovering its neighbours. The node may
+ * name another delay.
+ */
 const laterMs = 300;
 
 /**
- * Carries out the admission plan on the lease holder. All that must survive is in the journal; what this
- * object remembers (answers to claims) only spares repeated questions.
+ * Executes the admission plan on the leader. All durable state is in the journal. This object only caches the
+ * replies to claims, to avoid repeated requests.
  */
 export class AdmissionControl {
   readonly #deps: AdmissionControlDeps;
   readonly #outcomes = new Map<EntryId, ClaimOutcome>();
   readonly #refusals = new Map<PeerId, { readonly code: string; readonly at: number }>();
-  /** Before when, on the steady clock, a node is not claimed again. */
+  /** The earliest time, on the monotonic clock, at which each claim may be repeated. */
   readonly #notBefore = new Map<EntryId, number>();
 
   constructor(deps: AdmissionControlDeps) {
     this.#deps = deps;
   }
 
-  /** The plan as it stands, also for `mesh status` on members that hold no lease. */
+  /** The current admission plan. */
   plan(): AdmissionPlan {
     return planAdmission({ ...this.#deps.facts(), outcomes: this.#outcomes, refusals: this.#refusals });
   }
 
-  /** Do every step of the plan; true when something has changed here, so that the plan may be another now. */
+  /**
+   * Executes every step of the plan. Returns true if a step changed the facts, so that the caller should plan
+   * again.
+   */
   async step(signal: AbortSignal, epoch: number): Promise<boolean> {
     const { steps } = this.plan();
     for (const [entry, at] of this.#notBefore)
@@ -74,7 +80,10 @@ export class AdmissionControl {
     return results.includes(true);
   }
 
-  /** True when the journal, or what is remembered here, has changed: what a node did is seen of it later. */
+  /**
+   * Returns true if the step changed the journal or the cached replies. Changes on the joining node arrive
+   * later, through the lobby reports.
+   */
   async #runStep(step: AdmissionPlan["steps"][number], epoch: number): Promise<boolean> {
     const { writer } = this.#deps;
     switch (step.do) {
@@ -102,7 +111,8 @@ export class AdmissionControl {
         if (outcome.outcome === "refused") {
           this.#refusals.set(step.peer, { code: outcome.code, at: this.#deps.steadyNow() });
         }
-        // The same answer leads to the same plan: a node that was asked again at once would be asked without end.
+        // An unchanged reply leads to the same plan, so planning again at once would repeat the claim in an
+        // endless loop.
         return outcome.outcome !== "unreachable" && outcome.outcome !== before;
       }
       case "close": {
@@ -112,7 +122,8 @@ export class AdmissionControl {
         await writer.close(entry, "done", { result, reason: `${handle} is a member` });
         this.#outcomes.delete(entry);
         if (step.admitVia !== undefined) {
-          // Until it is seen anew it looks like a member that was released, and would be claimed again.
+          // Until its next lobby report, the node looks like a member whose claim was released, and would be
+          // claimed again.
           this.#notBefore.set(entry, this.#deps.steadyNow() + laterMs);
           await this.#deps.admit(step.admitVia, peer);
         }

@@ -24,7 +24,7 @@ import { tokenVerdicts } from "./token-use.ts";
 
 const deliverMs = 8_000;
 
-/** The admissions of a cluster as one of its members sees them; carried out only where the lease is. */
+/** Creates the admission control of a member. Only the leader executes its steps. */
 export function admissionControl(
   runtime: MemberContext,
   { writer, later }: Pick<AdmissionControlDeps, "writer" | "later">,
@@ -80,7 +80,7 @@ export function admissionControl(
   });
 }
 
-/** Everything the admission plan looks at. */
+/** Gathers the facts for the admission plan. */
 export function admissionFacts(
   runtime: KnowsMembers & KnowsServices & HasClocks & Pick<MemberContext, "lobby" | "options">,
 ): Omit<AdmissionFacts, "outcomes" | "refusals"> {
@@ -115,7 +115,7 @@ export function admissionFacts(
       mode: view.admission.mode,
       until: view.admission.until === null ? null : Date.parse(view.admission.until),
     },
-    // What an operator says of a node itself counts more than a token that it has shown.
+    // An operator's verdict on a node overrides a token that the node has presented.
     verdicts: new Map<PeerId, Verdict>([
       ...tokenVerdicts(document, deps.now(), entries),
       ...Object.entries(view.approvals).map(

@@ -5,21 +5,24 @@ import type { Json } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const requestTimeoutMs = 5_000;
-/** Milliseconds for which another holder is waited for; most have the lease within three seconds. */
+/** How long a request waits for a new leader. A new leader usually has the lease within three seconds. */
 const leaderWaitMs = 6_000;
 const pauseMs = 300;
-/** What passes once the next holder has the lease. */
+/** The errors that end once a new leader has the lease. */
 const transientCodes: readonly ErrorCode[] = ["NO_QUORUM", "LEASE_LOST", "NOT_READY", "PEER_UNREACHABLE"];
 
-/** What is decided at once when a member asks for it. */
+/** A request from a member that the leader turns into a decision immediately, without a planner. */
 export interface LeaderRequest {
   readonly method: string;
   readonly body: Json;
-  /** What the holder of the lease does with it. */
+  /** The leader's handler for the request. It is called directly if this node is the leader. */
   readonly take: (runtime: MemberContext, from: PeerId, body: Json) => Promise<void>;
 }
 
-/** Asked again it must change nothing. Throws NO_QUORUM when nobody takes the lease, and what the holder answers. */
+/**
+ * Sends a request to the leader, and retries during a change of leader, so the request must be idempotent.
+ * Throws NO_QUORUM if no leader appears, or the leader's error.
+ */
 export async function askLeader(
   runtime: MemberContext,
   request: LeaderRequest,

@@ -5,20 +5,20 @@ import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
 import type { ReconcilerFactory } from "./reconciler.ts";
 
-/** The last replacement of Ceph's keys that this node has followed. */
+/** The store key for the last replacement of Ceph's keys that this node has applied. */
 const rekeyKey = "ceph/rekey";
 const callMs = 15_000;
-/** Milliseconds without an answer of the monitors after which another member is asked where they are. */
+/** When the monitors have not answered for this long, this node asks a voter for their current addresses. */
 const silentMs = 30_000;
 
 /**
- * A member without Ceph's configuration asks for it once Ceph is there; one whose monitors do not answer for long,
- * whether they are elsewhere by now.
+ * The reconciler that fetches Ceph's access data from a voter. It does so when this member has none, when
+ * Ceph's keys were replaced, and when the monitors have not answered for a long time and may have moved.
  */
 export const fetchAccess: ReconcilerFactory = (member) => {
   const { deps, journal, mesh } = member;
   const { cephNode, store, steadyNow } = deps;
-  /** When the monitors last answered, or it was last asked where they are. */
+  /** When the monitors last answered, or when the access data was last fetched. */
   let silentSince = steadyNow();
   return [
     {
@@ -34,16 +34,17 @@ export const fetchAccess: ReconcilerFactory = (member) => {
         if (cephNode.access !== null && !isSilent) return;
         const isFounded = fsidOf(entries) !== null;
         const voter = member.voters().find((peer) => mesh.connected().includes(peer));
-        // An only voter has the secrets itself, also of a Ceph that it did not bootstrap.
+        // A sole voter reads the secrets from its own etcd, even if it did not bootstrap Ceph itself.
         if (!isFounded || (voter === undefined && (cephNode.access !== null || !member.voter.votes))) return;
         const received = cephAccess.parse(
           voter === undefined
             ? await member.cephAccess(signal)
             : await mesh.request(voter, methods.cephAccess, null, { deadlineMs: callMs, signal }),
         );
-        // The monitors are silent during a move, and the journal still has the old networks.
+        // While the monitors move to new addresses, they do not answer and the journal still has the old networks.
         if (cephNode.access !== null && isRenumbering(journal.entries())) return;
-        // Who was asked may not know of a change yet that is known here, and is followed once.
+        // The local journal takes precedence. The voter may not know of a network change yet, and this node
+        // applies each change only once.
         const { publicNetwork, clusterNetwork } = networksOf(journal.entries()) ?? received;
         const access = { ...received, publicNetwork, clusterNetwork };
         silentSince = steadyNow();

@@ -11,31 +11,40 @@ import {
 } from "../../mesh/identity/certificate.ts";
 
 export interface CertificateRenewalDeps {
-  /** This member's certificate; null while it has none. */
+  /** This member's certificate; null if it has none. */
   readonly own: () => MemberCertificate | null;
-  /** Public key that proves membership now. */
+  /** The cluster's current public key, against which certificates are verified. */
   readonly keyInUse: () => string;
-  /** Voters within reach: each can sign. */
+  /** The reachable voters. Any of them can sign a certificate. */
   readonly voters: () => readonly PeerId[];
   readonly ask: (voter: PeerId, signal: AbortSignal) => Promise<Json>;
   readonly renewed: (certificate: unknown) => void;
-  /** The time of day: the end of a certificate is one that others compare with theirs. */
+  /** The wall clock, because other nodes compare a certificate's expiry with their own wall clocks. */
   readonly now: () => number;
   readonly log: Logger;
 }
 
 const checkIntervalMs = 60_000;
-/** Milliseconds until a member whose certificate has ended asks again: it can claim no node before. */
+/**
+ * The retry interval once the certificate has expired. It is short, because the member cannot claim nodes until
+ * the renewal.
+ */
 const expiredRetryMs = 2_000;
 const replySchema = z.object({ certificate: z.unknown() });
 
-/** Whether a certificate has no end, or ends soon, or was made by a key that others than the voters may have. */
+/**
+ * Whether a certificate has no expiry, has used up half of its lifetime, or was signed by a key that has since
+ * been replaced.
+ */
 export function isRenewalDue(certificate: MemberCertificate, keyInUse: string, now: number): boolean {
   const { until } = certificate;
   return until === undefined || until - now < certificateMs / 2 || signerOf(certificate) !== keyInUse;
 }
 
-/** Keeps this member's certificate good. Without a voter that can do it the former one is shown, and asked about again. */
+/**
+ * Renews this member's certificate in time. While no voter can renew it, the member keeps the old certificate
+ * and retries.
+ */
 export class CertificateRenewal {
   readonly #deps: CertificateRenewalDeps;
   #timer: NodeJS.Timeout | undefined;
@@ -65,7 +74,7 @@ export class CertificateRenewal {
     if (this.#renewing !== null || this.#stop.signal.aborted || certificate === null) return;
     if (!isRenewalDue(certificate, keyInUse(), now())) return;
     const able = voters();
-    // Another one each time: a voter of the release before does not know the question.
+    // Each attempt uses another voter, because a voter of an earlier release does not support the request.
     const voter = able[this.#turn++ % able.length];
     if (voter === undefined) return;
     this.#renewing = this.#renew(voter).finally(() => {

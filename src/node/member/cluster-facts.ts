@@ -19,13 +19,13 @@ export interface FoundBody {
   readonly publicNetwork: string;
   readonly clusterNetwork: string | null;
   readonly acceptors: readonly PeerId[];
-  /** Ceph's daemons speak the second messenger protocol alone. */
+  /** True if Ceph's daemons use only the msgr2 protocol. */
   readonly v2Only: boolean;
   /** The cluster announces its name by default. False for clusters that an earlier version created. */
   readonly announcesName: boolean;
 }
 
-/** The founding, as the journal has it. */
+/** The body of the journal entry that created the cluster; null until that entry has arrived. */
 export function foundingOf(entries: readonly Entry[]): FoundBody | null {
   const body = entries.find((entry) => entry.kind === foundKind)?.body;
   const { founder, name, publicNetwork, clusterNetwork, acceptors, v2Only, announcesName } = fieldsOf(body);
@@ -52,7 +52,7 @@ function replacements(entries: readonly Entry[]): { readonly entry: EntryId; rea
   });
 }
 
-/** The last replacement of the cluster's key: null while it has its first. */
+/** The last replacement of the cluster's key; null if the key has never been replaced. */
 export function keyReplacementOf(
   entries: readonly Entry[],
 ): { readonly entry: EntryId; readonly publicKey: string } | null {
@@ -60,25 +60,25 @@ export function keyReplacementOf(
   return last === undefined ? null : { entry: last.entry, publicKey: last.step.key };
 }
 
-/** Public key that proves membership now: the cluster's first, or what took its place. */
+/** The cluster's current public key: the latest replacement, or the original key if there was none. */
 export function keyInUse({ journal, options }: ReadsJournal & Pick<MemberContext, "options">): string {
   return keyReplacementOf(journal.entries())?.publicKey ?? options.cluster.publicKey;
 }
 
-/** How the cluster's keys followed each other: as much of it as a message of the lobby holds. */
+/** The chain of the cluster's key replacements, limited to the latest steps that fit into a lobby message. */
 export function successionOf(entries: readonly Entry[]): KeyStep[] {
   return replacements(entries)
     .map(({ step }) => step)
     .slice(-maxSuccession);
 }
 
-/** Removed members because of whom the key was, or is being, replaced. */
+/** The removed members for which the cluster's key was replaced, or is being replaced. */
 export function keyReplacedFor(entries: readonly Entry[]): ReadonlySet<PeerId> {
   const made = entries.filter(({ kind, state }) => kind === replaceKeyKind && state !== "abandoned");
   return new Set(made.flatMap(({ body }) => replacedBody.safeParse(body).data?.removed ?? []));
 }
 
-/** Everyone who ever had a vote, and so the cluster's key. */
+/** Every member that has ever been a voter, and so has had the cluster's key. */
 export function everyVoter(entries: readonly Entry[]): ReadonlySet<PeerId> {
   const founder = foundingOf(entries)?.founder;
   const later = entries.flatMap(({ kind, body }) =>
@@ -87,36 +87,39 @@ export function everyVoter(entries: readonly Entry[]): ReadonlySet<PeerId> {
   return new Set([...(founder === undefined ? [] : [founder]), ...later]);
 }
 
-/** The networks that Ceph uses: those of the founding, until they were changed or all monitors were renumbered. */
+/**
+ * The networks that Ceph uses now. A network change or a renumbering of the monitors overrides the networks of
+ * the founding.
+ */
 export function networksOf(
   entries: readonly Entry[],
 ): { readonly publicNetwork: string; readonly clusterNetwork: string | null } | null {
   return changedNetworks(entries) ?? renumberingOf(entries) ?? lateBootstrap(entries) ?? foundingOf(entries);
 }
 
-/** A Ceph that is bootstrapped after the founding may have networks of its own. */
+/** If Ceph was bootstrapped after the cluster was created, the bootstrap may specify different networks. */
 function lateBootstrap(entries: readonly Entry[]): z.infer<typeof bootstrapBody> | undefined {
   return originOf(entries).deferCeph ? bootstrapBody.safeParse(bootstrapOf(entries)?.body).data : undefined;
 }
 
-/** Kind of the first entry after a recovery. */
+/** The kind of the first journal entry after a recovery. */
 export const recoveredKind = "cluster.recovered";
 const recoveredBody = z.object({
-  /** The only voter that was left. */
+  /** The only remaining voter. */
   peer: z.custom<PeerId>(isPeerId),
   generation: z.int(),
   lost: z.array(z.custom<PeerId>(isPeerId)),
 });
 
-/** The last recovery: who was left, and who was declared lost. */
+/** The last recovery, with the remaining voter and the voters that were declared lost. */
 export function recoveryOf(entries: readonly Entry[]): z.infer<typeof recoveredBody> | null {
   const last = entries.findLast(({ kind, state }) => kind === recoveredKind && state === "done");
   return last === undefined ? null : (recoveredBody.safeParse(last.body).data ?? null);
 }
 
 /**
- * Decisions about votes in the order in which they were carried out: one that was open over a recovery has a number
- * after it, although it was opened before.
+ * The decisions about voters, in the order in which they were executed. A decision that was open during a
+ * recovery is renumbered, so it sorts after the recovery although it was opened earlier.
  */
 function voteEntries(entries: readonly Entry[]): Entry[] {
   const about: readonly string[] = [kinds.voter, kinds.voterOut, recoveredKind];
@@ -125,7 +128,7 @@ function voteEntries(entries: readonly Entry[]): Entry[] {
     .sort((a, b) => compareNumbers(a.number, b.number));
 }
 
-/** Members that an operator declared lost in the last recovery, and that have not been given a vote since. */
+/** The members that were declared lost in the last recovery, and that have not become voters again since. */
 export function lostForGood(entries: readonly Entry[]): ReadonlySet<PeerId> {
   const lost = new Set(recoveryOf(entries)?.lost);
   const votes = voteEntries(entries);
@@ -137,7 +140,10 @@ export function lostForGood(entries: readonly Entry[]): ReadonlySet<PeerId> {
   return lost;
 }
 
-/** Of whom no promise is needed any more: it was removed, or it is away and an operator has declared it dead or lost. */
+/**
+ * Whether a member was removed, or is offline and declared dead or lost. No decision waits for such a member's
+ * acknowledgement.
+ */
 export function isGoneForGood(
   peer: PeerId,
   facts: {
@@ -155,14 +161,14 @@ export function isGoneForGood(
 const voterNamed = voterBody.pick({ peer: true });
 
 /**
- * The voters of etcd as the journal has decided them: the founder, and everyone given a vote since and not taken out; after
- * a recovery the one that was left.
+ * The voters according to the journal: the founder, plus the voters that were added, minus those that were
+ * removed. A recovery resets the list to the one remaining voter.
  */
 export function votersOf(entries: readonly Entry[]): PeerId[] {
   const founder = foundingOf(entries)?.founder;
   const voters = new Set<PeerId>(founder === undefined ? [] : [founder]);
   for (const { kind, state, body } of voteEntries(entries)) {
-    // One whose new vote was given up is no longer in etcd, whatever it had before.
+    // If adding a voter was abandoned, that member is no longer in etcd, even if it was a voter before.
     const hasEnded = state === "done" || (state === "abandoned" && kind === kinds.voter);
     const named = hasEnded ? voterNamed.safeParse(body).data : undefined;
     if (named === undefined) continue;
@@ -177,7 +183,10 @@ export function votersOf(entries: readonly Entry[]): PeerId[] {
   return [...voters];
 }
 
-/** Whether the last word on this member's vote is that it is, or is being, taken away, or was not given in the end. */
+/**
+ * Whether the latest decision about this member's voter role removes the role, or is an abandoned attempt to
+ * grant it.
+ */
 export function hasLostVoterRole(entries: readonly Entry[], peer: PeerId): boolean {
   const last = voteEntries(entries).findLast(({ kind, state, body }) => {
     if (kind === recoveredKind) return state === "done";
@@ -188,7 +197,7 @@ export function hasLostVoterRole(entries: readonly Entry[], peer: PeerId): boole
   return last?.kind === kinds.voterOut || last?.state === "abandoned";
 }
 
-/** Everyone who votes, or is being given a vote. */
+/** The voters, and the members that an open decision is making voters. */
 export function votersAndLearners(entries: readonly Entry[]): PeerId[] {
   const invited = entries
     .filter(({ kind, state }) => kind === kinds.voter && state === "open")
@@ -196,7 +205,7 @@ export function votersAndLearners(entries: readonly Entry[]): PeerId[] {
   return [...new Set([...votersOf(entries), ...invited])];
 }
 
-/** Ceph's UUID once its bootstrap is decided and done, or it is adopted. */
+/** Ceph's UUID; null until Ceph has been bootstrapped or adopted. */
 export function fsidOf(entries: readonly Entry[]): Fsid | null {
   const done = entries.find((entry) => entry.kind === kinds.bootstrap && entry.state === "done");
   return done === undefined ? (originOf(entries).adopted?.fsid ?? null) : bootstrapBody.parse(done.body).fsid;

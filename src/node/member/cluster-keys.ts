@@ -22,7 +22,7 @@ type Secrets = Pick<Decider<ClusterKey>, "getSecret" | "ensureSecret">;
 const keyPairSchema = z.object({ publicKey: z.string(), privateKey: z.string() });
 const clusterKeySchema = keyPairSchema.extend({ id: z.string() });
 
-/** Name of the secret that holds the key of one replacement. */
+/** The name of the secret that holds the new key of one key replacement. */
 export const successorSecret = (entry: EntryId): string => `${clusterKeySecret}-after-${entry}`;
 
 /** Whether the parts of a stored signing key belong together. Earlier versions stored keys without a checksum. */
@@ -39,24 +39,24 @@ function verifiedKey(name: string, secret: Json | undefined): Json | undefined {
   return secret;
 }
 
-/** The cluster's own key, which voters keep in etcd, and what took its place. */
+/** A voter's access to the cluster's signing key and to the key that replaced it. Both are stored in etcd. */
 export class ClusterKeys {
   readonly #member: MemberContext;
   readonly #secrets: Secrets;
   readonly #onKey: () => void;
   #first: ClusterKey | null = null;
-  /** What took its place, by the decision that made it. */
+  /** The key that replaced the original key, with the decision that created it. */
   #successor: { readonly entry: EntryId; readonly pair: KeyPair | null } | null = null;
   #reading: Promise<void> | null = null;
 
-  /** `onKey`: it has been read, and decisions can be signed now. */
+  /** `onKey` is called once the key has been read, so that decisions can be signed. */
   constructor(member: MemberContext, secrets: Secrets, onKey: () => void) {
     this.#member = member;
     this.#secrets = secrets;
     this.#onKey = onKey;
   }
 
-  /** Whether it is here; what is missing of it is fetched from etcd meanwhile. */
+  /** Whether the key is in memory. A missing or outdated key is fetched from etcd in the background. */
   isHere(): boolean {
     const { options, journal, deps } = this.#member;
     if (this.#first === null && options.founded !== null) this.#first = options.founded.key;
@@ -71,11 +71,12 @@ export class ClusterKeys {
           this.#reading = null;
         });
     }
-    // A certificate that was signed a moment before it knew of the replacement is renewed by its member.
+    // This does not wait for the new key. A member renews a certificate that was signed with the old key in the
+    // meantime.
     return this.#first !== null;
   }
 
-  /** As `key`, and read from etcd where it is not here yet, or was replaced. */
+  /** Like `key`, but first reads the key from etcd if it is not in memory or was replaced. */
   async read(): Promise<ClusterKey> {
     if (this.#first === null) {
       const secret = await this.#secrets.getSecret(clusterKeySecret);
@@ -90,7 +91,7 @@ export class ClusterKeys {
       const stored = await this.#secrets.getSecret(name);
       const pair =
         stored === undefined ? this.#derive(entry) : keyPairSchema.parse(verifiedKey(name, stored));
-      // Without it decisions are still signed: only proofs of membership are the former ones.
+      // Without the new key, decisions can still be signed. Only certificates then lack the new key's signature.
       if (pair.publicKey !== publicKey && this.#successor?.entry !== entry)
         this.#member.deps.log.error({ entry }, "the cluster's new key is missing from the secret store");
       this.#successor = { entry, pair: pair.publicKey === publicKey ? pair : null };
@@ -98,7 +99,7 @@ export class ClusterKeys {
     return this.key();
   }
 
-  /** Throws NO_QUORUM until it has been read from etcd. */
+  /** The key in memory. Throws NO_QUORUM until the key has been read from etcd. */
   key(): ClusterKey {
     if (this.#first === null)
       throw new MicrocephError("NO_QUORUM", "this node has not received the cluster's key yet");
@@ -106,7 +107,7 @@ export class ClusterKeys {
     return successor === null ? this.#first : { ...this.#first, successor };
   }
 
-  /** The key that takes its place by this decision: made once. */
+  /** Creates and stores the new key of a key replacement. Every call for the same decision returns the same key. */
   async successorBy(entry: EntryId): Promise<KeyPair> {
     const name = successorSecret(entry);
     const secret = await this.#secrets.ensureSecret(name, () => ({ ...this.#derive(entry) }));

@@ -23,7 +23,7 @@ import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 
-/** The member's part of the mesh report, from what is here: nobody is asked. */
+/** The member's part of the mesh status. It is built from local state, without any request. */
 export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | "self"> {
   const { journal, options } = runtime;
   const admission = currentAdmissionPlan(runtime);
@@ -78,7 +78,7 @@ export function leaseStatus(
   const { holder, epoch, ok } = runtime.quorum.report();
   const { lostSince } = runtime.quorum;
   const head = runtime.journal.last();
-  // A member of some seconds does not know the voters yet, a founder has no etcd yet: that is no lost quorum.
+  // A new member does not know the voters yet, and a founder has no etcd yet. Neither case counts as a lost quorum.
   const quorum = runtime.voters().length === 0 || head === null ? "none" : ok ? "ok" : "lost";
   return {
     holder,
@@ -89,7 +89,7 @@ export function leaseStatus(
   };
 }
 
-/** In the order of their handles. */
+/** The status of every member, sorted by handle. */
 export function memberStatuses(
   runtime: KnowsMembers & HasClocks & Pick<MemberContext, "presence">,
 ): MemberStatus[] {
@@ -116,7 +116,7 @@ export function memberStatuses(
   }));
 }
 
-/** Ceph's monitors beside those that are wanted; null while they do not answer. */
+/** The actual and the desired numbers of monitors; null while the monitors do not answer. */
 function monitorsOf(
   { monitors, cephView }: Pick<MemberContext, "cephView" | "monitors">,
   members: readonly { readonly name: string; readonly handle: string }[],
@@ -130,12 +130,12 @@ function monitorsOf(
   return { wanted: counts.wanted, total: counted.total, inQuorum: counted.inQuorum, missing };
 }
 
-/** The nodes in this cluster's lobbies and what is to become of them, denied ones included. */
+/** The admission plan for the nodes in the members' lobbies, including denied nodes. */
 export function currentAdmissionPlan(runtime: Parameters<typeof admissionFacts>[0]): AdmissionPlan {
   return planAdmission({ ...admissionFacts(runtime), outcomes: new Map(), refusals: new Map() });
 }
 
-/** A refused node is not pending: nobody has to decide on it, but it is there. */
+/** A denied node is reported as a conflict and not as pending, because it needs no approval. */
 function denial({ id, name, address }: AdmissionPlan["pending"][number]): { kind: string; detail: string } {
   const detail = `${name} (${id}) at ${address} was denied admission; to admit it, run \`microceph mesh approve ${shellWord(name)}\``;
   return { kind: "denied-node", detail };
@@ -146,7 +146,7 @@ export function admissionOf(runtime: ReadsDocument): Admission {
   return { mode, until };
 }
 
-/** A member as an operator may call it. */
+/** A member with the names by which an operator can refer to it. */
 export interface NamedMember {
   readonly id: PeerId;
   readonly name: string;
@@ -164,7 +164,10 @@ export function namedMembers(runtime: KnowsMembers): NamedMember[] {
   }));
 }
 
-/** Of a member that nothing is known of yet, as after this daemon's start, nobody can say that it has failed. */
+/**
+ * A member whose presence is not known yet, as after this daemon's start, counts as `suspect` and not as
+ * `failed`.
+ */
 export function presenceOf({ self, presence }: KnowsMembers, peer: PeerId): PresenceState {
   return peer === self ? "alive" : (presence.stateOf(peer) ?? "suspect");
 }
@@ -173,12 +176,12 @@ export function isAlive(runtime: KnowsMembers, peer: PeerId): boolean {
   return presenceOf(runtime, peer) === "alive";
 }
 
-/** The names of the members, by the names that Ceph knows them by. */
+/** The members' names, by handle. Ceph knows a member only by its handle. */
 export function namesByHandle(runtime: KnowsMembers): Map<string, string> {
   return new Map(namedMembers(runtime).map(({ handle, name }) => [handle, name]));
 }
 
-/** OSDs of all members, as each says of itself and Ceph of them. */
+/** The OSDs of all members. Each state combines the host's published facts with Ceph's status. */
 export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cephView">): ConfiguredDisk[] {
   const { nodes, labels, removals } = runtime.document.view();
   const hosts = osdHosts(runtime);
@@ -220,8 +223,8 @@ export function osdsOf(runtime: KnowsMembers, peer: PeerId): NodeFacts["osds"] {
 }
 
 /**
- * Who has each OSD, by its uuid. Of two that call one their own, as after its disk was moved to another host, it is
- * that one's which is alive, or which spoke last.
+ * The host of each OSD, by the OSD's UUID. Two members can list the same OSD after its disk was moved. A live
+ * member then takes precedence, and otherwise the member with the newer facts.
  */
 export function osdHosts(runtime: KnowsMembers): Map<string, PeerId> {
   const { nodes } = runtime.document.view();
@@ -231,20 +234,20 @@ export function osdHosts(runtime: KnowsMembers): Map<string, PeerId> {
   return new Map(byRank.flatMap(({ peer, osds }) => osds.map(({ uuid }) => [uuid, peer] as const)));
 }
 
-/** One that cannot be read hides no other. */
+/** Invalid entries are skipped individually, so that they do not hide the other disks. */
 const knownDisks = z
   .array(z.unknown())
   .max(2048)
   .transform((disks) => disks.flatMap((disk) => inventoryDisk.safeParse(disk).data ?? []));
 
-/** The disks of all members, as each last said of itself; of a member of an earlier version none. */
+/** The disks that each member last published. Members of earlier versions publish none. */
 export function inventories(runtime: KnowsMembers): NodeInventory[] {
   const { nodes, labels } = runtime.document.view();
   return Object.entries(nodes)
     .map(([peer, facts]) => {
       const location = labels[peer as PeerId]?.name ?? facts.name;
       const disks = knownDisks.safeParse(facts.disks).data ?? [];
-      // What is empty there, and what is not, nobody knows now.
+      // While a member is offline, it is unknown which of its disks are empty.
       const unknown = { available: false, wipeable: false, reasons: [`${location} does not answer`] };
       return {
         ...{ location, asOf: facts.updatedAt },
@@ -254,7 +257,7 @@ export function inventories(runtime: KnowsMembers): NodeInventory[] {
     .sort((a, b) => (a.location < b.location ? -1 : 1));
 }
 
-/** Words that the member and the cluster share. */
+/** The fingerprint words that both the node and the cluster display, for an operator to compare. */
 export function memberFingerprint(runtime: Pick<MemberContext, "options">, peer: PeerId): string {
   return fingerprintWords(runtime.options.cluster.publicKey, peer);
 }

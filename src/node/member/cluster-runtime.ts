@@ -272,8 +272,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /**
-   * A node has presented a certificate of this cluster in a lobby. The journal decides whether it is a member, and may
-   * be behind.
+   * Reports a node that has presented a certificate of this cluster in a lobby. The journal decides whether the
+   * node is a member, but the local copy may be behind.
    */
   introduce(fellow: Fellow): void {
     this.#links.introduce(fellow);
@@ -292,7 +292,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     return forwardTo(this, peer, request, options);
   }
 
-  /** The access data for Ceph, from etcd's secrets if possible. Members that have none yet request it. */
+  /** The access data for Ceph, from etcd's secrets if possible. Other members request it while they have none. */
   async cephAccess(signal: AbortSignal): Promise<CephAccess | null> {
     const own = await this.voter.access(signal).catch(() => null);
     return own ?? this.deps.cephNode.access;
@@ -344,8 +344,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.relay.onConnect(peer);
     } else {
       this.documentSync.onDisconnect(peer);
-      // The peer is gone or has cut this node off. Its lobby shows which at once, and gives a removed node its
-      // tombstone.
+      // The peer is down, or has disconnected this node. Contacting its lobby now shows which, and gives this
+      // node its tombstone if it was removed.
       this.deps.membership.hurry(peer);
     }
     this.#links.connectionChanged();
@@ -373,7 +373,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /**
-   * Every voter announces a decision. Each member fetches it from a connected voter, so that not all ask the same one.
+   * Every voter announces each decision. A member fetches it from a directly connected voter if it has one,
+   * which spreads the requests over the voters.
    */
   #headReceived(from: PeerId, body: Json): void {
     const linked = new Set(this.mesh.connected());

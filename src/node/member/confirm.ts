@@ -6,7 +6,10 @@ import { methods } from "./member-rpc.ts";
 
 const confirmMs = 5_000;
 
-/** Whether the decision is open under this number: a linearizable read by this node's etcd, or by another voter's. */
+/**
+ * Whether a decision is still open under this number, according to a linearizable read from the etcd of this
+ * node or of another voter.
+ */
 export async function confirmSomewhere(
   member: KnowsMembers & Pick<MemberContext, "mesh" | "presence" | "voter">,
   { id, number }: Pick<Entry, "id" | "number">,
@@ -15,7 +18,8 @@ export async function confirmSomewhere(
   const { self, mesh, voter } = member;
   const body = { entry: id, number: { ...number } };
   let failure: unknown = new MicrocephError("NO_QUORUM", "no voter can be reached to confirm the decision");
-  // The own etcd first; one that is still a learner, or cut off, cannot tell, and then another may.
+  // The local etcd is tried first. It cannot answer if it is still a learner or is cut off, so the other voters
+  // follow.
   const linked = new Set(mesh.connected());
   const unreached = member.presence.unreached();
   const others = member.voters().filter((peer) => mesh.reaches(peer) && !unreached.includes(peer));

@@ -8,11 +8,20 @@ import { StableCause, withoutNumbers } from "../../process/stable-cause.ts";
 
 /** How much longer than its failed attempts a daemon must run before it no longer counts as failing. */
 const probationMs = 10_000;
-/** A daemon that has served and has run for this long starts with a clean record, as it does with its supervisor. */
+/**
+ * Once a daemon has completed its start and has run for this long, it counts as settled and its earlier exits
+ * are forgotten. Its supervisor does the same.
+ */
 const settledMs = 60_000;
-/** The supervisor restarts a settled daemon after a second. Only a longer wait, or a second exit, is a failure. */
+/**
+ * The supervisor restarts a daemon that had been running steadily after one second. Only a longer wait, or a
+ * second exit, counts as a failure.
+ */
 const quickRestartMs = 3_000;
-/** A cause that was seen before replaces the reported cause after this many attempts without the reported one. */
+/**
+ * If the causes alternate, the reported cause changes to an earlier cause only after this many attempts in
+ * which the reported cause did not recur.
+ */
 const attemptsPerCause = 3;
 
 export interface CrashLoopDeps {
@@ -25,10 +34,13 @@ export interface CrashLoopDeps {
 /** A series of exits without a settled run between them. */
 interface Series {
   exits: number;
-  /** The number of runs that served and then ended. For such a daemon, serving does not prove a recovery. */
+  /**
+   * The number of runs that completed their start and then exited. For such a daemon, a completed start does
+   * not prove a recovery.
+   */
   relapses: number;
   longestRunMs: number;
-  /** Whether the present run has served. */
+  /** Whether the current run has completed its start. */
   hasServed: boolean;
   /** Whether the run before the series is known to have been a settled one. */
   readonly wasSettled: boolean;

@@ -33,7 +33,7 @@ export async function readDaemonFacts(
   const failing = typesOf(failingUnits.map(([unit]) => unit));
   const exits = failingUnits.slice(0, mostOfFacts.exits).map(([unit, { reason, lastError = null }]) => {
     const kind = cephNode.kinds.typeOfUnit(unit);
-    // A killed daemon logs nothing, so its last complaint would be an old one.
+    // A killed daemon logs nothing, so the last error in its log would be an old one.
     const error = reason === "killed by signal 9" ? reason : lastError;
     return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
   });

@@ -9,48 +9,59 @@ type Ceph = Pick<CephCommands, "run">;
 
 export interface DetourDeps {
   readonly ceph: () => Ceph | null;
-  /** Those of this node. */
+  /** The OSDs of this node. */
   readonly osds: () => Promise<readonly OsdId[]>;
-  /** Whether Ceph last showed one of them with our affinity: it may have come here with it. */
+  /**
+   * Whether Ceph last showed a temporary primary affinity on one of this node's OSDs. The OSD may have brought
+   * it from another host.
+   */
   readonly isBypassed: () => boolean;
-  /** Members that this node misses while others reach them. */
+  /** The members that this node cannot reach although other members can. */
   readonly unreached: () => readonly PeerId[];
-  /** Whether this is a member that does not answer, and is not known to be down. */
+  /** Whether a member does not answer and is not known to be down. */
   readonly mayBeCutOff: (peer: PeerId) => boolean;
-  /** Whether two other members miss each other. */
+  /** Whether two other members cannot reach each other. */
   readonly isBrokenElsewhere: () => boolean;
-  /** Whether this node's monitor and one that it misses undo each other's elections. */
+  /** Whether this node's monitor and an unreachable monitor keep restarting each other's elections. */
   readonly needsConnectivity: () => Promise<boolean>;
   readonly store: Pick<LocalStore, "get" | "put" | "delete">;
   readonly steadyNow: () => number;
-  /** Look again after so many milliseconds. */
+  /** Schedules another run after `ms` milliseconds. */
   readonly later: (ms: number) => void;
   readonly log: Logger;
 }
 
-/** What this node may have changed in Ceph. Each is stored before the change, and deleted after it is taken back. */
+/**
+ * The store keys for the changes that this node may have made in Ceph. Each key is written before its change,
+ * and deleted after the change is reverted.
+ */
 const keys = {
-  /** The members for which its OSDs are not primary. */
+  /** The unreachable members because of which this node's OSDs are avoided as primaries. */
   missed: "detour/missed",
   /** Set while its OSDs are preferred as primaries, because two other members cannot reach each other. */
   preferred: "detour/preferred",
   elections: "detour/elections",
 };
 /**
- * Milliseconds for which this host's links are whole until its OSDs rely on them: they try every 15 s at least. And all
- * links until the monitors elect again: that must not meet the peering.
+ * How long links must work before a detour ends. `here` applies to this host's links and its OSDs, which retry
+ * a connection at least every 15 s. `anywhere` applies to all links and the election strategy. It is longer, so
+ * that the election does not coincide with the peering.
  */
 const calmMs = { here: 20_000, anywhere: 60_000 };
 const callMs = 10_000;
 
 /**
- * Leads Ceph around a broken link between this host and one that lives. Ceph gives up neither host, so by itself it lets
- * writes wait for as long as that lasts. Both ends do this, each for its own daemons; no copy and no monitor is given up,
- * so it needs no decision, and a false alarm costs a peering.
+ * Routes Ceph's I/O around a broken link between this host and another live host. Ceph marks neither host down,
+ * so without a detour, writes block for as long as the link is broken. Each end handles its own daemons. A
+ * detour removes no replica and no monitor, so it needs no decision, and a false alarm costs only one round of
+ * peering.
  */
 export class Detour {
   readonly #deps: DetourDeps;
-  /** When a link was last seen broken; a start counts as that, because nothing is known of links yet. */
+  /**
+   * When a link was last seen broken. The daemon's start counts too, because the state of the links is unknown
+   * then.
+   */
   readonly #brokenAt: { here: number; anywhere: number };
   #was = { here: false, elsewhere: false };
 
@@ -59,12 +70,13 @@ export class Detour {
     this.#brokenAt = { here: deps.steadyNow(), anywhere: deps.steadyNow() };
   }
 
-  /** Idempotent; one at a time. */
+  /** Starts or ends the detour as needed. Idempotent. Calls must not overlap. */
   async reconcile(signal: AbortSignal): Promise<void> {
     const { store, steadyNow, mayBeCutOff } = this.#deps;
     const unreached = this.#deps.unreached();
     const missed = store.get<PeerId[]>(keys.missed);
-    // Without a witness, or the other end's daemon, nobody can tell of the link: only an answer proves it whole.
+    // Without a third member, or without the peer's microcephd, the link's state is unknown. Only an answer
+    // proves that the link works.
     const here = unreached.length > 0 || (missed?.some(mayBeCutOff) ?? false);
     const [was, is] = [this.#was, { here, elsewhere: this.#deps.isBrokenElsewhere() }];
     this.#was = is;
@@ -72,7 +84,7 @@ export class Detour {
     if (was.here || is.here || was.elsewhere || is.elsewhere) this.#brokenAt.anywhere = steadyNow();
     const ceph = this.#deps.ceph();
     if (ceph === null) return;
-    // The usual way to the monitors may lead over a broken link.
+    // The regular `ceph` process may be connected to a monitor over the broken link.
     const call = { deadlineMs: callMs, signal, urgent: is.here || is.elsewhere };
     if (unreached.length > 0) {
       const all = [...new Set([...(missed ?? []), ...unreached])];

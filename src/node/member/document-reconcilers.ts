@@ -3,9 +3,12 @@ import { formatInForce } from "../../state/journal/format.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";
 
-/** A history of this length takes about 100 MB, which only a new process gives back. */
+/** A history with this many changes takes about 100 MB, which only a restart of the process releases. */
 const changesWorthRestart = 5_000;
-/** The voters take turns by the wall clock, so that they keep their quorum. A restart begins in the first half of a turn. */
+/**
+ * The voters restart in turns of this length, by the wall clock, so that they keep their quorum. A restart
+ * begins only in the first half of a turn.
+ */
 const turnMs = 30_000;
 
 export const documentReconcilers: ReconcilerFactory = (member) => [
@@ -13,7 +16,10 @@ export const documentReconcilers: ReconcilerFactory = (member) => [
   releaseMemory(member),
 ];
 
-/** The leader ends the document's first epoch. The other members follow when they next synchronise. */
+/**
+ * On the leader, converts the document to the versioned format. The other members adopt the result when they
+ * next synchronise.
+ */
 function convertDocument(member: MemberContext): Reconciler {
   return {
     triggers: ["journal", "document"],

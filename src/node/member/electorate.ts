@@ -12,26 +12,32 @@ import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
-/** Kind of the decision which members may vote. */
+/** The kind of the decision that restricts which members may be voters. */
 export const electorateKind = "quorum.electorate";
-/** Name of the setting that asks for it: not one of the document, which every member can write. */
+/**
+ * The name of the setting for that restriction. The setting is not stored in the document, because every member
+ * can write there.
+ */
 export const votersSetting = "voters";
 
 const electorate = z.object({
   peers: z.array(z.custom<PeerId>(isPeerId, "not a PeerId")).max(1000).nullable(),
 });
 
-/** For whom a request of the API is carried out here, where another member has handed it on. */
+/** The member that forwarded the API request that is being handled; unset for a local request. */
 export const relayedFor = new AsyncLocalStorage<PeerId>();
 
-/** Members that may have a vote; null: all. */
+/** The members that may be voters; null if all members may. */
 export function electorateOf(entries: readonly Entry[]): ReadonlySet<PeerId> | null {
   const last = entries.findLast(({ kind, state }) => kind === electorateKind && state !== "abandoned");
   const peers = electorate.safeParse(last?.body).data?.peers ?? null;
   return peers === null ? null : new Set(peers);
 }
 
-/** Throws WISH_CONFLICT for a member that voters keep from voting: it would wait for its monitor for ever. */
+/**
+ * Throws WISH_CONFLICT if one of the members is not allowed to be a voter, because a request for its monitor
+ * would wait forever.
+ */
 export function requireElectable(
   { journal }: ReadsJournal,
   members: readonly { readonly id: PeerId; readonly name: string }[],
@@ -45,14 +51,14 @@ export function requireElectable(
   });
 }
 
-/** All settings of the cluster: those of the document, and who may vote. */
+/** All settings of the cluster: the settings in the document, plus the setting `voters`. */
 export function settingsOf(runtime: KnowsMembers): Record<string, string> {
   const { [votersSetting]: _, ...settings } = runtime.document.view().settings;
   const voters = votersNamed(runtime);
   return voters === undefined ? settings : { ...settings, [votersSetting]: voters };
 }
 
-/** The setting's value: the members that may vote, by the names that the journal gave them; undefined while all may. */
+/** The value of the setting `voters`: the handles of the members that may be voters. Undefined if all members may. */
 export function votersNamed({ journal }: ReadsJournal): string | undefined {
   const peers = electorateOf(journal.entries());
   if (peers === null) return undefined;
@@ -61,8 +67,9 @@ export function votersNamed({ journal }: ReadsJournal): string | undefined {
 }
 
 /**
- * Have it decided that only these members may vote: names between commas, or null for all. Throws SETTING_REFUSED where
- * no voter asks, NOT_FOUND.
+ * Asks the leader to restrict the voter role. `value` is a comma-separated list of handles, or null to allow
+ * all members. Throws SETTING_REFUSED unless the request comes from a voter, and NOT_FOUND for an unknown
+ * member.
  */
 export async function limitVoters(
   runtime: MemberContext,
@@ -70,14 +77,14 @@ export async function limitVoters(
   signal: AbortSignal,
 ): Promise<void> {
   requireVote(runtime, relayedFor.getStore() ?? runtime.self);
-  // What people call a member is in the document.
+  // Only handles are accepted, because names are stored in the document, which every member can write.
   const members = [...runtime.journal.members()].map(([id, { handle }]) => ({ id, name: handle }));
   const peers = value?.split(",").map((name) => resolveNode(name.trim(), members).id) ?? null;
   const body = { peers };
   await askLeader(runtime, { method: methods.electorate, body, take: handleElectorate }, signal);
 }
 
-/** What the holder of the lease does with it. */
+/** The leader's part of `limitVoters`. */
 export async function handleElectorate(
   runtime: KnowsMembers & Pick<MemberContext, "voter">,
   from: PeerId,

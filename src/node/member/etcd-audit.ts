@@ -138,7 +138,8 @@ export class EtcdAudit extends Poller {
     const { journal, options } = this.#member;
     const { etcd, keys } = this.#deps;
     const { damage, isSuccessorLost } = await this.#secrets.check(signal);
-    // A key that replaced a lost key was not signed by it, so the members do not accept the new key's seals.
+    // If the previous key was lost, it could not sign its replacement, so the members do not accept the
+    // replacement's signatures.
     const steps = successionOf(journal.entries());
     this.#isKeyLost =
       isSuccessorLost || steps.slice(1).some(({ before }, index) => before !== steps[index]?.key);
@@ -147,7 +148,8 @@ export class EtcdAudit extends Poller {
     const [lease] = (await etcd.range(leaseKey, { signal })).kvs;
     const cluster = options.cluster.id;
     const records = await auditJournal({ cluster, etcd, copy: journal, signRecord, signal }, isFull);
-    // The copy now has the decision that made the lease holder a voter, unless a record is still refused.
+    // After the audit, the local journal includes the decision that made the lease holder a voter, unless a
+    // damaged record still blocks it.
     const isVoter = (peer: PeerId): boolean =>
       peer === this.#member.self || records.length > 0 || everyVoter(journal.entries()).has(peer);
     if (lease === undefined || isLeaseIntact(lease, isVoter)) return [...damage, ...records];
@@ -160,7 +162,8 @@ export class EtcdAudit extends Poller {
     // A repaired voter is replaced only as a precaution, so two healthy voters must remain meanwhile.
     if (this.#unrepaired.length === 0)
       return others.length >= 2 && others.every((peer) => this.#canLead(peer));
-    // etcd refuses to remove a running member while another is down, and that decision would block all others on votes.
+    // etcd refuses to remove a running member while another member is down, and that open decision would block
+    // all other changes of voters.
     const { presence, lostVoters } = this.#member;
     const isVoting = (peer: PeerId): boolean =>
       presence.stateOf(peer) === "alive" && (!lostVoters.has(peer) || this.#reportsDamage(peer));

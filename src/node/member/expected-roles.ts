@@ -14,7 +14,7 @@ import type { MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
-/** A change of the members that an operator asks for. */
+/** A change of the members that an operator has requested. */
 export interface MemberChange {
   readonly leaving?: PeerId;
   readonly zone?: { readonly peer: PeerId; readonly zone: string | null };
@@ -42,8 +42,8 @@ export async function readMetadataServers(
 }
 
 /**
- * The roles that the leader works towards, without a change of the members and with it. Undefined for an adopted Ceph,
- * whose daemons the leader does not place.
+ * The hosts on which the leader would place monitors and metadata servers, before and after a change of the
+ * members. Undefined for an adopted Ceph, whose daemons the leader does not place.
  */
 export function expectedRoles(
   cluster: KnowsMembers,

@@ -13,19 +13,19 @@ import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 import { hasOtherLiveVoter } from "./other-voter.ts";
 
-/** Kind of the decision that a member leaves whatever it requests itself. */
+/** The kind of the decision that expels a member. The member cannot prevent or cancel its expulsion. */
 export const expelKind = "member.expel";
-/** Kind of the decision that it stays after all. */
+/** The kind of the decision that cancels an expulsion. */
 export const spareKind = "member.spare";
 
 const expulsionSchema = z.object({
   peer: z.custom<PeerId>(isPeerId, "not a PeerId"),
-  /** How it is to leave; null: it stays. */
+  /** How the member leaves; null cancels the expulsion. */
   leaving: z.enum(["moving", "dead"]).nullable(),
 });
 export type Expulsion = z.infer<typeof expulsionSchema>;
 
-/** Who has been expelled, and how it is to leave; also those who are gone by now. */
+/** The expelled members, each with the way it leaves. Members that have already been removed are included. */
 export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leaving> {
   const expelled = new Map<PeerId, Leaving>();
   for (const { kind, state, body } of entries) {
@@ -39,8 +39,9 @@ export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leavi
 }
 
 /**
- * Have the holder of the lease decide it: unlike a request in the document the member itself cannot take it back. False
- * where a holder of the release before does not know of this. Throws NO_QUORUM without a holder, and what it answers.
+ * Asks the leader to record an expulsion, or its cancellation, in the journal. The member could undo a request
+ * in the document, but not a decision. Returns false if the leader runs an earlier release that lacks this
+ * request. Throws NO_QUORUM if there is no leader, or the leader's error.
  */
 export async function requestExpulsion(
   runtime: MemberContext,
@@ -56,7 +57,10 @@ export async function requestExpulsion(
   }
 }
 
-/** What the holder of the lease does with it. Throws MEMBER_LEAVING for one that has no say, LEASE_LOST. */
+/**
+ * The leader's part of `requestExpulsion`. Throws MEMBER_LEAVING if the sender is itself expelled, and
+ * LEASE_LOST.
+ */
 export async function handleExpulsion(
   runtime: ReadsJournal & Pick<MemberContext, "document" | "voter">,
   from: PeerId,
@@ -78,7 +82,8 @@ export async function handleExpulsion(
         ? `the removal of ${member.handle} was cancelled by ${by}`
         : `the removal of ${member.handle} was requested by ${by}`,
   };
-  // Those of all members: it could ask any of them for a token.
+  // The invitations of all members are withdrawn, because the expelled member could have requested a token from
+  // any of them.
   if (before === null) {
     withdrawInvitations(runtime, () => true);
     endAutomaticAdmission(runtime);
@@ -86,7 +91,10 @@ export async function handleExpulsion(
   await runtime.voter.decide(draft);
 }
 
-/** Throws MEMBER_LEAVING for a member that is expelled: nothing that it asks of others is followed. */
+/**
+ * Throws MEMBER_LEAVING if the sender has been expelled. Members refuse all changes that an expelled member
+ * requests.
+ */
 export function requireNotExpelled({ journal }: ReadsJournal, from: PeerId): void {
   if (!expelledBy(journal.entries()).has(from)) return;
   throw new MicrocephError(
@@ -95,10 +103,10 @@ export function requireNotExpelled({ journal }: ReadsJournal, from: PeerId): voi
   );
 }
 
-/** The journal says it all. */
+/** The executor for decisions that take effect by being in the journal, and need no action. */
 export const recordOnlyExecutor: Executor = async ({ reason }) => done(reason);
 
-/** Nobody decides about its own leaving while somebody else can: `resign` gives the lease to others. */
+/** Makes an expelled leader resign if another voter is alive, so that no member manages its own expulsion. */
 export function resignationPlanner(member: KnowsMembers, resign: () => void): Planner {
   return async () => {
     if (expelledBy(member.journal.entries()).has(member.self) && hasOtherLiveVoter(member)) resign();

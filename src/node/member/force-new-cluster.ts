@@ -6,10 +6,10 @@ import { leaseKey } from "../../state/lease/lease-value.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { WritesLog } from "./member-roles.ts";
 
-/** Milliseconds until an etcd that goes on alone answers. */
+/** How long etcd may take to answer after it was restarted as a single-member cluster. */
 const aloneMs = 60_000;
 
-/** Make the data of this voter's etcd a cluster of its own. Idempotent. */
+/** Turns this voter's etcd data into a single-member etcd cluster. Idempotent. */
 export async function forceNewCluster({
   handle,
   options,
@@ -25,7 +25,7 @@ export async function forceNewCluster({
   );
   await etcd.start();
   try {
-    // A linearizable read: its log is whole and it is its own majority.
+    // This linearizable read succeeds once etcd has applied its log and leads the new cluster.
     const client = new EtcdClient({ socketPath: etcd.clientSocket });
     await client.range(leaseKey, { deadlineMs: aloneMs });
     await removeOthers(client, handle, { deadlineMs: aloneMs });

@@ -72,7 +72,7 @@ export function planFormat({ inForce, newest, hold, members, isAdmitting }: Form
   return { next, obstacles: obstacles.filter((text) => text !== false) };
 }
 
-/** The format of a new cluster: the newest one that the hold allows and that all founding nodes support. */
+/** The format of a new cluster: the newest format that `--hold-format` allows and that all founding nodes support. */
 export function foundingFormat(supported: readonly (number | undefined)[], hold: number | undefined): number {
   const limits = [
     ...supported.map((format) => format ?? initialFormat),

@@ -6,12 +6,12 @@ import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, WaitsForEvents } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
-/** Milliseconds that a member without a link is waited for: its daemon may just have been started anew. */
+/** How long a request waits for a connection to the member, whose daemon may just have restarted. */
 const linkMs = 5_000;
 
 /**
- * Hand a request of the API to another member. Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED, or what the
- * other side threw.
+ * Forwards an API request to another member. Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED, or the
+ * other member's error.
  */
 export async function forwardTo(
   member: KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">,
@@ -20,7 +20,7 @@ export async function forwardTo(
   { deadlineMs, signal }: RequestContext,
 ): Promise<ForwardReply> {
   const waitedMs = await linked(member, peer, { deadlineMs, signal });
-  // What may take longer, as the wait for a job, has a longer deadline here too.
+  // The caller's deadline applies, so a long request, such as the wait for a job, also gets a long RPC deadline.
   const rest = { deadlineMs: deadlineMs - waitedMs, signal };
   const reply = await member.mesh.request(peer, methods.forward, { ...request }, rest);
   const { status, body = null } = fieldsOf(reply);
@@ -30,7 +30,10 @@ export async function forwardTo(
   return { status, body };
 }
 
-/** Wait for a link to a member that is there, for at most half of the time; the milliseconds that it took. */
+/**
+ * Waits for a connection to a member that has not failed, for at most half of the deadline. Returns the
+ * milliseconds waited.
+ */
 async function linked(
   { mesh, presence, deps }: KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">,
   peer: PeerId,

@@ -25,14 +25,14 @@ export const clusterKeySecret = "cluster-key";
 /** Name of the secret that holds the keys of `client.admin` and `mon.`. */
 export const cephSecret = "ceph";
 
-/** Where the store keeps what an operator asked of a bootstrap beyond its network. */
+/** The store key for the operator's bootstrap options other than the public network. */
 export const foundingRequestKey = "founding-wish";
 const foundingRequest = z.object({
   monIp: z.string().nullable(),
   clusterNetwork: z.string().nullable(),
   v2Only: z.boolean().default(false),
   origin: cephOrigin.optional(),
-  /** Of a Ceph that is adopted. */
+  /** The keys of an adopted Ceph. */
   secrets: bootstrapPayload.optional(),
 });
 
@@ -40,7 +40,7 @@ const firstMonitor = bootstrapBody
   .pick({ address: true, publicNetwork: true, clusterNetwork: true })
   .extend({ peer: z.custom<PeerId>(isPeerId), v2Only: z.boolean() });
 export type FirstMonitor = z.infer<typeof firstMonitor>;
-/** Which member is to bootstrap a deferred Ceph, and how. */
+/** The document entry that says which member bootstraps a deferred Ceph, and with which options. */
 export const firstMonitorEntry = new EntryKind<FirstMonitor>({
   key: "first-monitor",
   schema: firstMonitor,
@@ -54,8 +54,9 @@ function specOf(runtime: Pick<MemberContext, "deps">): z.infer<typeof foundingRe
 }
 
 /**
- * What a founder does first, each step recorded and so done once: the key goes into etcd, the founding and its
- * own admission into the journal, then Ceph is bootstrapped. Run again after a crash it goes on where it was.
+ * The founder's first steps: it stores the cluster's key in etcd, and records the founding and its own
+ * admission in the journal. `bootstrapPlanner` then bootstraps Ceph. Each step is recorded, so the planner
+ * continues where it stopped after a crash.
  */
 export function genesisPlanner(
   runtime: MemberContext,
@@ -67,7 +68,7 @@ export function genesisPlanner(
   return async (signal, epoch) => {
     if (founded === null) return [];
     if (foundingOf(runtime.journal.entries()) === null) {
-      // First the key: a journal without the key that signs it could never grow.
+      // The key is stored first, because no record could be added to a journal whose signing key is lost.
       const { id, publicKey, privateKey } = key();
       await decider.ensureSecret(clusterKeySecret, () => ({ id, publicKey, privateKey }));
       const { secrets } = specOf(runtime);
@@ -94,7 +95,7 @@ export function genesisPlanner(
       };
       await decider.open(draft, { epoch });
     }
-    // By itself: a crash between the two leaves it open to the next run.
+    // This is a separate step, because a crash may have left the entry open.
     const founding = runtime.journal.openEntries().find(({ kind }) => kind === foundKind);
     if (founding !== undefined) await decider.close(founding.id, "done", { reason: "founded" });
     if (signal.aborted) return [];
@@ -108,15 +109,15 @@ export function genesisPlanner(
       clusterName: cluster.name,
       contacts: contactsOf(runtime),
     });
-    // Ceph's bootstrap and the others' admission wait for it, and may have been planned a moment before.
+    // Ceph's bootstrap and the admission of other nodes wait for this step, and their planners may have just run.
     runtime.wake("admitted");
     return [];
   };
 }
 
 /**
- * What any holder of the lease sees to in a new cluster, should the founder have stopped before it: Ceph is
- * bootstrapped once, and the founder's request for admissions is in the document.
+ * Proposes Ceph's bootstrap, once. Any leader does so, in case the founder stopped first. On the founder, this
+ * planner also writes the initial admission mode to the document.
  */
 export function bootstrapPlanner(runtime: MemberContext): Planner {
   return async () => {
@@ -127,7 +128,10 @@ export function bootstrapPlanner(runtime: MemberContext): Planner {
   };
 }
 
-/** Chooses the new cluster's format. A hold is stored first, so that no switch can follow the founding. */
+/**
+ * Chooses the new cluster's format. The value of `--hold-format` is stored first, so that no format switch can
+ * follow the founding.
+ */
 function firstFormat(
   { deps, document, options }: Pick<MemberContext, "deps" | "document" | "options">,
   acceptors: readonly PeerId[],
@@ -163,7 +167,10 @@ async function admitSelf(
   });
 }
 
-/** A new cluster takes everyone on the link for a day, unless the founder was told otherwise. */
+/**
+ * Sets the initial admission mode. Unless `--admission` says otherwise, a new cluster admits every fresh node
+ * automatically for a day.
+ */
 function openInitialAdmission(runtime: HasClocks & Pick<MemberContext, "document" | "options">): void {
   if (runtime.document.view().admission.specs.length > 0) return;
   const mode = runtime.options.settings.admission ?? "auto";

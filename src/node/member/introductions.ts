@@ -1,30 +1,33 @@
 import type { PeerId } from "../../ids/ids.ts";
 import type { Contact } from "../../mesh/lobby/messages.ts";
 
-/** Most that are remembered: a holder of the cluster's key may knock under any number of names. */
+/** The limit on remembered nodes. Anyone with the cluster's key could present any number of identities. */
 const mostRemembered = 64;
-/** Milliseconds without a majority of the voters after which a member goes by certificates. */
+/** After this long without a majority of the voters, a member accepts peers by their certificates alone. */
 export const strandedMs = 60_000;
 
 /**
- * Who proved itself in a lobby with a certificate. That makes nobody a member: a voter that was removed may still
- * sign certificates. It is where to dial someone whom the journal names, and a reason to pull the journal. Only a
- * member that has been without a majority of its voters for a minute lets them in, as no decision can reach it
- * otherwise: the cluster may have been restored from a backup, or everybody replaced while this node was off. Even then
- * a certificate counts only by the key that this member knows as the one in use.
+ * The nodes that have presented a certificate of this cluster in a lobby. A certificate does not prove
+ * membership, because a removed voter can still sign certificates. Normally it only supplies an address for a
+ * member that the journal lists, and a reason to pull the journal.
+ *
+ * A member that has been without a majority of the voters for a minute is "stranded", and accepts these nodes,
+ * because no decision could reach it otherwise. The cluster may have been restored from a backup, or all
+ * members may have been replaced while this node was off. Even then, the certificate must lead back to the key
+ * that this member knows as current.
  */
 export class Introductions {
   readonly #now: () => number;
   readonly #heard = new Map<PeerId, { readonly contact: Contact; readonly keys: ReadonlySet<string> }>();
   #strandedSince: number | null;
 
-  /** `now`: milliseconds of a clock that nobody sets. */
+  /** `now` is a monotonic clock, in milliseconds. */
   constructor(now: () => number) {
     this.#now = now;
     this.#strandedSince = now();
   }
 
-  /** `keys`: public keys that speak for its certificate. */
+  /** Records a node. `keys` are the public keys that vouch for its certificate. */
   note(contact: Contact, keys: ReadonlySet<string>): void {
     this.#heard.delete(contact.peer);
     this.#heard.set(contact.peer, { contact, keys });
@@ -32,7 +35,10 @@ export class Introductions {
     if (this.#heard.size > mostRemembered && oldest !== undefined) this.#heard.delete(oldest);
   }
 
-  /** Told whenever a link or the voters may have changed: whether a majority of them is within reach. */
+  /**
+   * Records whether a majority of the voters is reachable. Call it whenever a connection or the voters may have
+   * changed.
+   */
   reach(majority: boolean): void {
     if (majority) this.#strandedSince = null;
     else this.#strandedSince ??= this.#now();
@@ -42,7 +48,10 @@ export class Introductions {
     return [...this.#heard.values()].map(({ contact }) => contact);
   }
 
-  /** Those that count as members now; `key`: the public key in use, as far as is known here. */
+  /**
+   * The nodes that are accepted as members now. `key` is the cluster's current public key, as far as this node
+   * knows.
+   */
   members(key: string): Contact[] {
     if (!this.isStranded) return [];
     return [...this.#heard.values()].flatMap(({ contact, keys }) => (keys.has(key) ? [contact] : []));

@@ -3,8 +3,8 @@ import type { MemberContext } from "./member-context.ts";
 import type { ReadsJournal } from "./member-roles.ts";
 
 /**
- * Take back the join tokens and approvals that have admitted nobody yet, where `isVoid` says so of the member that wrote
- * them. A member can compute its tokens again from its own key, and would come back by one under another identity.
+ * Withdraws the unused join tokens and approvals whose author matches `isVoid`. A member can derive its tokens
+ * again from its own key, so a removed member could otherwise use such a token to rejoin under a new identity.
  */
 export function withdrawInvitations(
   member: ReadsJournal & Pick<MemberContext, "document">,

@@ -8,7 +8,7 @@ import { everyVoter, keyReplacedFor } from "./cluster-facts.ts";
 import { expelledBy } from "./expulsions.ts";
 import type { ReadsJournal } from "./member-roles.ts";
 
-/** Members that one decision names at most. */
+/** The maximum number of members that one decision lists. */
 const mostRemoved = 1000;
 
 /**
@@ -21,7 +21,7 @@ export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
     const tombstones = journal.tombstones();
     if (tombstones.size === 0) return [];
     const entries = journal.entries();
-    // One after the other: each key is vouched for by the one before.
+    // Replacements run one at a time, because each new key is signed by the previous key.
     if (entries.some(({ kind, state }) => kind === replaceKeyKind && state === "open")) return [];
     const [voters, replaced] = [everyVoter(entries), keyReplacedFor(entries)];
     const revoked = expelledBy(entries);
@@ -36,8 +36,8 @@ export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
 }
 
 /**
- * `make`: the pair made for this decision, kept with the voters before it returns, the same however often it is asked
- * for. `inUse`: what it takes the place of.
+ * `make` returns the new key pair of a decision. It stores the pair in etcd before it returns, and always
+ * returns the same pair for the same decision. `inUse` returns the key that is being replaced.
  */
 export function keyReplacementExecutor(
   make: (entry: EntryId) => Promise<KeyPair>,

@@ -16,7 +16,7 @@ export type LeaderParts = Pick<
   "etcd" | "voters" | "key" | "callMs" | "later" | "handOver" | "explain"
 >;
 
-/** What the planners and executors of a leader know about the cluster. */
+/** Builds the context that the leader's planners and executors use. */
 export function leaderContext(runtime: MemberContext, parts: LeaderParts): LeaderContext {
   const { deps, journal } = runtime;
   return {
@@ -36,7 +36,8 @@ export function leaderContext(runtime: MemberContext, parts: LeaderParts): Leade
     hasMonitorQuorum: () => (runtime.cephView.health?.monitors.inQuorum ?? 0) > 0,
     mappedMonitors: () => deps.cephNode.access?.monitors.map(({ name }) => name),
     entries: () => journal.entries(),
-    // Planners see Ceph only once the journal has the bootstrap as done, even if this node can already reach it.
+    // Planners see Ceph only once the journal records the bootstrap as done, even if this node can already
+    // reach Ceph.
     ceph: () => (fsidOf(journal.entries()) === null ? null : deps.cephNode.commands),
     cephChanges: () => runtime.cephChanges,
     fileSystems: () => (runtime.cephView.health === null ? null : fileSystemCount(runtime)),

@@ -1,10 +1,14 @@
-// What a member can tell of links from presence and from what the others say of themselves.
+// Derives the state of network links from presence and from the facts that other members publish.
 
 import type { OsdId, PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
-/** One that counts as failed may have lost its daemon alone, or this node its witness: then its OSDs are up. */
+/**
+ * Whether a member that does not answer may still be running behind a broken link. That is possible even if it
+ * counts as failed, as long as its OSDs are up: only its microcephd may have stopped, or no third member could
+ * confirm that it is alive.
+ */
 export function mayBeCutOff(
   { journal, presence, document, cephView }: KnowsMembers & Pick<MemberContext, "cephView">,
   peer: PeerId,
@@ -16,11 +20,11 @@ export function mayBeCutOff(
   return state === "suspect" || osds === null || its.some(({ osd }) => osds.get(osd as OsdId)?.up);
 }
 
-/** Whether two other members miss each other. */
+/** Whether two other members cannot reach each other. */
 export function isBrokenElsewhere({ presence, document, self }: KnowsMembers): boolean {
   return Object.entries(document.view().nodes).some(
     ([peer, { unreached = [] }]) =>
-      // What a member said before it fell silent may be true no longer.
+      // The facts of a member that is no longer alive may be outdated.
       unreached.some((other) => other !== self) && presence.stateOf(peer as PeerId) === "alive",
   );
 }

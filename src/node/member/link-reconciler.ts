@@ -14,20 +14,26 @@ import type { MemberContext } from "./member-context.ts";
 import { ReconcilerRunner } from "./reconciler.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 
-/** Milliseconds until a detour is tried again that Ceph did not take. */
+/** The delay before a detour that Ceph did not accept is tried again. */
 const retryMs = 1_000;
-/** Milliseconds in which two others have made their detour: a map for each of their OSDs. */
+/** The time that two other members need for their detour, which commits one OSD map for each of their OSDs. */
 const detourMs = 20_000;
 
-/** Tells this node's Ceph daemons what the mesh knows sooner: a member is silent, is missed from here alone, is back. */
+/**
+ * Passes on to this node's Ceph daemons what the mesh detects before Ceph does: that a member has stopped
+ * answering, is unreachable only from this node, or is back.
+ */
 export class LinkReconciler {
   readonly #member: MemberContext;
   readonly #detour: ReconcilerRunner;
   readonly #timer = new SoonestTimer(() => this.reconcile());
   readonly #stop = new AbortController();
-  /** Members that fell silent, until they answer; each with what ends the short elections that it led to. */
+  /**
+   * The members that have stopped answering. Each controller ends the shortened monitor elections that were
+   * started for that member.
+   */
   readonly #silent = new Map<PeerId, AbortController>();
-  /** Those that have answered again since connections were last looked at. */
+  /** The members that have come back since the last check for stuck connections. */
   readonly #back = new Set<PeerId>();
   readonly #resetSoon = sharedLook(() => this.#reset());
   readonly #askMonitor = (request: AdminRequest): Promise<Json> => {
@@ -85,7 +91,10 @@ export class LinkReconciler {
     this.#detour.trigger(signal);
   }
 
-  /** Its monitor, if it had one and that is silent, too, is not waited for: an election does no harm. */
+  /**
+   * Makes the monitors elect without the member's monitor, if it has one that does not answer either. A
+   * needless election does no harm.
+   */
   memberSilent(peer: PeerId): void {
     const { journal, presence, handle } = this.#member;
     const { log } = this.#member.deps;
@@ -117,7 +126,7 @@ export class LinkReconciler {
     void this.#resetSoon();
   }
 
-  /** Once for each time that two others come to miss each other. */
+  /** Shortens the Paxos interval once whenever a link between two other members breaks, to speed up their detour. */
   #shortenIntervalForOthers(signal: AbortSignal): void {
     const { journal, handle, deps } = this.#member;
     const was = this.#wasBrokenElsewhere;
@@ -150,8 +159,9 @@ export class LinkReconciler {
   }
 
   /**
-   * Until the strategy is changed, the lower rank of two torn monitors ends its elections early, and the other one
-   * waits: so there are some seconds of quorum.
+   * Whether the monitors need the `connectivity` election strategy. Until the strategy has changed, the
+   * lower-ranked of two conflicting monitors ends its elections early while the other one waits. That gives the
+   * few seconds of quorum that the change needs.
    */
   async #needsConnectivity(): Promise<boolean> {
     const { journal, presence, handle, deps } = this.#member;

@@ -8,14 +8,14 @@ import { Introductions } from "./introductions.ts";
 import type { MemberContext } from "./member-context.ts";
 import { meshMembers } from "./mesh-members.ts";
 
-/** Whom the mesh lets in, and who is linked to whom. */
+/** Decides which peers the mesh accepts, and which members connect to each other directly. */
 export class MemberLinks {
   readonly #member: MemberContext;
   readonly #onMembers: () => void;
   readonly #introductions: Introductions;
   #members: readonly PeerId[] = [];
   #linking = false;
-  /** The facts from which the present links follow. */
+  /** A fingerprint of the facts from which the current links were computed. */
   #linkedFor = "";
 
   constructor(member: MemberContext, onMembers: () => void) {
@@ -24,7 +24,7 @@ export class MemberLinks {
     this.#introductions = new Introductions(member.deps.steadyNow);
   }
 
-  /** This node and all that the mesh lets in. */
+  /** This node and all peers that the mesh accepts. */
   get members(): readonly PeerId[] {
     return this.#members;
   }
@@ -46,7 +46,7 @@ export class MemberLinks {
     if (request !== undefined) journalSync.ask(request);
   }
 
-  /** Let in whom the journal names by now. */
+  /** Updates the accepted peers from the current journal. */
   follow(): void {
     const { self, options, journal, document, mesh, presence } = this.#member;
     this.#introductions.reach(this.#reachesMajority());
@@ -68,19 +68,19 @@ export class MemberLinks {
     this.link();
   }
 
-  /** A connection has come or gone. */
+  /** Called when a connection has opened or closed. */
   connectionChanged(): void {
     const wasStranded = this.#introductions.isStranded;
     this.#introductions.reach(this.#reachesMajority());
-    // Not in the middle of the change of a link, as it may cut others.
+    // The update is deferred until this connection change is complete, because it may close other connections.
     if (wasStranded !== this.#introductions.isStranded) queueMicrotask(() => this.follow());
   }
 
-  /** Links follow from members, voters and who is there; every member concludes the same. */
+  /** Computes the direct links from the members, the voters and presence. Every member reaches the same result. */
   link(): void {
     if (this.#linking) return;
     this.#linking = true;
-    // What presence concludes from it may ask for it again.
+    // The work is deferred, because a new overlay can change presence, which calls this method again.
     queueMicrotask(() => {
       this.#linking = false;
       const { journal, mesh, presence } = this.#member;
@@ -96,7 +96,10 @@ export class MemberLinks {
     });
   }
 
-  /** Whether whatever is decided can be heard of: from most of the voters, or from who admitted this node. */
+  /**
+   * Whether this node can learn of new decisions: it reaches a majority of the voters or, until it knows the
+   * voters, a contact from its admission.
+   */
   #reachesMajority(): boolean {
     const { self, mesh, options } = this.#member;
     const isThere = (peer: PeerId): boolean => peer === self || mesh.reaches(peer);

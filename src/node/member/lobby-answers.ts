@@ -9,7 +9,7 @@ import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 import { honourToken } from "./token-use.ts";
 
-/** What a member answers from in the lobby. */
+/** The member's state that the lobby needs to answer other nodes. */
 export function memberView(runtime: MemberContext): MemberView {
   return {
     clusterName: runtime.options.cluster.name,
@@ -35,7 +35,7 @@ export function memberView(runtime: MemberContext): MemberView {
   };
 }
 
-/** Up to eight members to dial first: this one and those connected with it. */
+/** Up to eight members that a new node should dial first: this member and those connected to it. */
 export function contactsOf(
   runtime: KnowsMembers & Pick<MemberContext, "addressesOf" | "mesh" | "publicNetwork">,
 ): Contact[] {

@@ -5,24 +5,25 @@ import { type NeighbourReport, neighbourReportsSchema } from "../../mesh/members
 
 export interface LobbyExchangeDeps {
   readonly self: PeerId;
-  /** What this node sees in its lobby now. */
+  /** The nodes that this node currently sees in its lobby. */
   readonly own: () => readonly NeighbourReport[];
   readonly publish: (body: Json) => Promise<void>;
-  /** Longest message that can be published, in bytes of its JSON. */
+  /** The maximum size of a published message, in bytes of JSON. */
   readonly maxBytes: number;
   readonly now: () => number;
   readonly onChange: () => void;
 }
 
-/** Milliseconds between two reports when nothing changes, and until a silent member's report is forgotten. */
+/** An unchanged report is repeated every `repeatMs`. A report that is not repeated expires after `forgetMs`. */
 const repeatMs = 5_000;
 const forgetMs = 20_000;
 /** A report of this age should have been repeated, so its gossip has probably been lost. */
 const overdueMs = 7_000;
 
 /**
- * Who sees whom in the lobby, from all members: told by gossip on every change, repeated while somebody is in
- * sight, kept in memory only. A lost report costs only time, because `NewsPoll` also pulls the reports.
+ * Shares between all members which nodes each member sees in its lobby. A report is gossiped on every change,
+ * repeated while it is not empty, and held only in memory. A lost report costs only time, because `NewsPoll`
+ * also pulls the reports.
  */
 export class LobbyExchange {
   readonly #deps: LobbyExchangeDeps;
@@ -46,7 +47,7 @@ export class LobbyExchange {
     clearInterval(this.#timer);
   }
 
-  /** The own lobby changed: tell the others, when what matters to them did. */
+  /** Called when this node's lobby has changed. Publishes a report if the change matters for admission. */
   changed(): void {
     const gist = JSON.stringify(
       this.#deps
@@ -88,7 +89,7 @@ export class LobbyExchange {
     return this.#dropped;
   }
 
-  /** Recent reports of the members that are alive, the own one included. */
+  /** The recent reports of the live members, including this node's report. */
   reports(isAlive: (peer: PeerId) => boolean): ReadonlyMap<PeerId, ReceivedReport> {
     const now = this.#deps.now();
     const reports = new Map<PeerId, ReceivedReport>([
@@ -100,7 +101,10 @@ export class LobbyExchange {
     return reports;
   }
 
-  /** Silence says the same as an empty report, which every member would verify and pass on. */
+  /**
+   * An empty report is not repeated. It means the same as no report, and every member would have to verify and
+   * forward it.
+   */
   #repeat(): void {
     const now = this.#deps.now();
     const expired = [...this.#received].filter(([, { at }]) => now - at > forgetMs);
@@ -117,7 +121,7 @@ export class LobbyExchange {
   }
 }
 
-/** The list begins with what matters most: of a crowd too large for one message the rest is left out. */
+/** The leading entries of a list that fit into one message. The list is sorted by importance. */
 function firstThatFit<T>(list: readonly T[], maxBytes: number): T[] {
   const fitting: T[] = [];
   let bytes = Buffer.byteLength("[]");

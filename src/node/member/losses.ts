@@ -3,22 +3,25 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { PresenceState } from "../../mesh/presence/presence.ts";
 
-/** Names of the settings in the cluster's document: seconds for which one may be away before others take its place. */
+/**
+ * The settings for the grace periods: how many seconds a member may be offline before its monitor or its
+ * services are replaced.
+ */
 export const graceSettings = { monitor: "grace.monitor", service: "grace.service" } as const;
 export type Graced = keyof typeof graceSettings;
 
-/** Seconds. */
+/** The default grace periods, in seconds. */
 export const defaultGrace: Readonly<Record<Graced, number>> = { monitor: 600, service: 600 };
 const shortest = 10;
 const longest = 30 * 86_400;
 
-/** Seconds of a setting; what cannot be read, or makes no sense, counts as not set. */
+/** The grace period in seconds. An invalid or out-of-range setting gives the default. */
 export function graceOf(kind: Graced, text: string | undefined): number {
   const seconds = text !== undefined && /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
   return seconds >= shortest && seconds <= longest ? seconds : defaultGrace[kind];
 }
 
-/** Throws USAGE for a value of a setting of these that could not be followed. */
+/** Throws USAGE for an invalid value of a grace setting. Other settings are ignored. */
 export function checkSetting(name: string, value: string): void {
   const kind = (Object.keys(graceSettings) as Graced[]).find((one) => graceSettings[one] === name);
   if (kind === undefined || graceOf(kind, value) === Number(value)) return;
@@ -29,14 +32,15 @@ export function checkSetting(name: string, value: string): void {
 }
 
 export interface LossesDeps {
-  /** A clock that nobody sets. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
   readonly setting: (name: string) => string | undefined;
 }
 
 /**
- * Who has been away for longer than the grace time, as this node saw it: members, and monitors out of quorum. A
- * daemon that starts counts from its start, so after that nothing is re-placed too soon.
+ * Tracks which members have been offline, and which monitors out of quorum, for longer than the grace period,
+ * as seen from this node. The times count from this daemon's start at the earliest, so a restart never causes
+ * an early replacement.
  */
 export class Losses {
   readonly #deps: LossesDeps;
@@ -47,7 +51,7 @@ export class Losses {
     this.#deps = deps;
   }
 
-  /** Told at each change of members or of who is there. */
+  /** Call this whenever the members or their presence change. */
   noteMembers(members: Iterable<PeerId>, stateOf: (peer: PeerId) => PresenceState | undefined): void {
     const now = this.#deps.now();
     const known = new Set(members);
@@ -55,7 +59,7 @@ export class Losses {
     for (const peer of known) this.#members.note(peer, stateOf(peer) === "alive", now);
   }
 
-  /** Told at each look at Ceph: the monitors that are decided on, and those in quorum. */
+  /** Call this after each poll of Ceph, with the monitors that the journal lists and those in quorum. */
   noteMonitors(decided: ReadonlySet<string>, quorum: readonly string[]): void {
     const now = this.#deps.now();
     this.#monitors.keepOnly(decided);
@@ -66,7 +70,7 @@ export class Losses {
     return this.#isOver(this.#members.awayFor(peer, this.#deps.now()), kind);
   }
 
-  /** Whether it has been there for long enough to take the place of one that is lost. */
+  /** Whether a member has been online for long enough to replace a lost member. */
   isSteady(peer: PeerId): boolean {
     return this.#members.presentFor(peer, this.#deps.now()) >= steadyMs;
   }
@@ -75,7 +79,7 @@ export class Losses {
     return this.#isOver(this.#monitors.awayFor(name, this.#deps.now()), "monitor");
   }
 
-  /** Who is there, as nearly all are at each plan, costs no look into the document. */
+  /** The setting is read only for an offline member, because this runs for every member in each planning round. */
   #isOver(awayMs: number, kind: Graced): boolean {
     return awayMs > 0 && awayMs >= graceOf(kind, this.#deps.setting(graceSettings[kind])) * 1000;
   }

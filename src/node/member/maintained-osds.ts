@@ -3,7 +3,10 @@ import { namedMembers, osdsOf } from "./cluster-report.ts";
 import { isMaintained } from "./maintained.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
-/** The members in maintenance, and their OSDs. Checks count them as off, because they may be switched off at any time. */
+/**
+ * The members in maintenance, and their OSDs. Safety checks treat them as offline, because they may be switched
+ * off at any time.
+ */
 export interface InMaintenance {
   readonly members: readonly { readonly name: string; readonly handle: string }[];
   readonly osds: readonly number[];
@@ -14,7 +17,7 @@ export function inMaintenance(cluster: KnowsMembers): InMaintenance {
   return { members, osds: members.flatMap(({ id }) => osdsOf(cluster, id).map(({ osd }) => osd)) };
 }
 
-/** A further sentence for a refusal; empty if no member is in maintenance. */
+/** A sentence to append to a refusal; empty if no member is in maintenance. */
 export function maintenanceNote({ members }: InMaintenance): string {
   const [first] = members;
   if (first === undefined) return "";

@@ -7,20 +7,20 @@ export interface Settings {
   setSetting(name: string, value: string | null): void;
 }
 
-/** What maintenance has changed for a member, to be put back when it ends. */
+/** What maintenance has changed for a member, so that the changes can be reverted when it ends. */
 const schema = z.object({
-  /** ISO 8601; empty where it cannot be read. */
+  /** When the maintenance began, in ISO 8601; empty if the record is unreadable. */
   at: z.string(),
-  /** Whether it was maintenance that set the noout of the member's host. */
+  /** Whether the maintenance set the `noout` flag on the member's host. */
   noout: z.boolean(),
-  /** OSDs that it stopped. */
+  /** The OSDs that the maintenance stopped. */
   stopped: z.array(z.int()),
   /** The feature that began the maintenance and will end it; absent if an operator began it. */
   owner: z.string().optional(),
 });
 export type Maintained = z.infer<typeof schema>;
 
-/** Name of the setting that remembers it. */
+/** The prefix of the settings that store these records. The member's handle follows it. */
 export const maintenancePrefix = "maintenance.";
 const settingOf = (handle: string): string => maintenancePrefix + handle;
 
@@ -28,7 +28,7 @@ const settingOf = (handle: string): string => maintenancePrefix + handle;
 export function maintainedOf(document: Pick<Settings, "view">, handle: string): Maintained | null {
   const text = document.view().settings[settingOf(handle)];
   if (text === undefined) return null;
-  // It says at least that somebody wanted it; what was changed is not known.
+  // An unreadable record still means that maintenance was requested, although its changes are unknown.
   return schema.safeParse(jsonIn(text)).data ?? { at: "", noout: true, stopped: [] };
 }
 
@@ -40,7 +40,7 @@ export function setMaintained(
   document.setSetting(settingOf(handle), maintained === null ? null : JSON.stringify(maintained));
 }
 
-/** Whether a member is in maintenance: it is away on purpose, and nothing of it is placed elsewhere. */
+/** Whether a member is in maintenance. Such a member may be offline on purpose, so its daemons are not replaced. */
 export function isMaintained(
   { document }: { readonly document: Pick<Settings, "view"> },
   handle: string,

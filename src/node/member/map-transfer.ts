@@ -10,7 +10,7 @@ import { confirmSomewhere } from "./confirm.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const service = "osd-maps";
-/** Milliseconds until the journal here must have the decision; and between two signs of life. */
+/** `decisionWaitMs` is how long this node waits for the rebuild decision to reach its copy of the journal. */
 const decisionWaitMs = 15_000;
 const keepaliveIntervalMs = 10_000;
 
@@ -29,7 +29,10 @@ const replySchema = z.discriminatedUnion("ok", [
   z.object({ ok: z.literal(false), code: z.string().max(64), message: z.string().max(2000) }),
 ]);
 
-/** Have a host's OSDs put what they know into the store: it goes there and comes back. */
+/**
+ * Returns a function that adds the maps from one host's OSDs to a new monitor store. The store is sent to that
+ * host and back.
+ */
 export function mapGatherer(runtime: Pick<MemberContext, "deps" | "mesh" | "self">): GatherMaps {
   return async (peer, entry, store, signal) => {
     if (peer === runtime.self) return contributeMaps(runtime.deps.cephNode, store, signal);
@@ -54,8 +57,9 @@ export function mapGatherer(runtime: Pick<MemberContext, "deps" | "mesh" | "self
 }
 
 /**
- * Serve the member that a decision lets rebuild the monitors: what this node's OSDs know, and their keys, goes to no
- * other. One at a time. @returns stops offering
+ * Offers the maps and keys of this node's OSDs, only to the member that a decision has chosen to rebuild the
+ * monitors. One request is served at a time.
+ * @returns a function that withdraws the offer
  */
 export function offerMaps(runtime: MemberContext): () => void {
   const { mesh, deps } = runtime;
@@ -108,7 +112,10 @@ async function serve(runtime: MemberContext, from: PeerId, stream: Duplex): Prom
   }
 }
 
-/** Throws RECOVERY_REFUSED unless an open decision lets this member ask this node, which a voter confirms. */
+/**
+ * Throws RECOVERY_REFUSED unless a voter confirms an open decision that lets the member `from` collect this
+ * node's maps.
+ */
 async function mayAsk(runtime: MemberContext, from: PeerId, id: EntryId, signal: AbortSignal): Promise<void> {
   const end = performance.now() + decisionWaitMs;
   let entry = runtime.journal.entry(id);

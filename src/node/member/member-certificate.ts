@@ -7,7 +7,7 @@ import {
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 
-/** A voter's word for a member. `now`: milliseconds since the epoch. */
+/** Signs a membership certificate. `now` is in milliseconds since the epoch. */
 export function certificateFor(
   member: MemberFields,
   key: ClusterKey,
@@ -18,7 +18,10 @@ export function certificateFor(
   return signCertificate({ ...member, until: now + certificateMs, ...claims }, key);
 }
 
-/** The key by which a node's own certificate vouches for the journal; null where it does not. */
+/**
+ * The key that, according to this certificate, also signs the journal's records; null if the certificate makes
+ * no such statement.
+ */
 export function witnessOf({ sealsJournal, seal }: MemberCertificate): string | null {
   return sealsJournal === true ? (seal?.key ?? null) : null;
 }

@@ -67,7 +67,7 @@ export interface ClusterDeps {
   readonly now: () => number;
   /** A monotonic clock, for durations and deadlines. */
   readonly steadyNow: () => number;
-  /** Restarts the daemon, unless a job is running. The reason completes the log's "restarting". */
+  /** Restarts the daemon, unless a job is running. It logs "restarting", followed by the reason. */
   readonly restartIfIdle: (reason: string) => void;
   /** What the features store in the document. */
   readonly declarations: Declarations;
@@ -132,7 +132,7 @@ export interface MemberContext {
   whenCephAnswers(onWait: () => void, signal: AbortSignal): Promise<Fsid>;
   /** Forwards an API request to another member. */
   forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply>;
-  /** The access data for Ceph, from etcd's secrets if possible. Members that have none yet request it. */
+  /** The access data for Ceph, from etcd's secrets if possible. Other members request it while they have none. */
   cephAccess(signal: AbortSignal): Promise<CephAccess | null>;
 }
 

@@ -24,7 +24,8 @@ export function enforceFormat(
   const format = formatOf(member);
   member.mesh.requireFormat(format);
   try {
-    // This version must still be able to start, and with it Ceph, even if it is the outdated one.
+    // The stored format is capped at what this version supports, so that an outdated version can still start
+    // itself and Ceph.
     member.deps.store.requireFormat(Math.min(format, newestFormat));
   } catch (error) {
     member.deps.log.warn({ format, error: messageOf(error) }, "could not store the cluster's format yet");

@@ -5,7 +5,7 @@ import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
 import { monitorOutBy } from "./own-monitor.ts";
 
-/** What a member concludes from its journal, its document and who answers. */
+/** The state that a member derives from its journal, its document and presence. */
 export abstract class MemberKnowledge {
   abstract readonly self: PeerId;
   abstract readonly handle: Handle;
@@ -17,7 +17,7 @@ export abstract class MemberKnowledge {
   abstract readonly journalSync: MemberContext["journalSync"];
   abstract readonly cephView: MemberContext["cephView"];
 
-  /** Voters by the journal; before it is here, nobody but a founder itself. */
+  /** The voters according to the journal. Until the journal has arrived, only a founder lists itself. */
   voters(): PeerId[] {
     const voters = votersOf(this.journal.entries());
     return voters.length === 0 && this.options.founded !== null ? [this.self] : voters;
@@ -27,20 +27,20 @@ export abstract class MemberKnowledge {
     return networksOf(this.journal.entries())?.publicNetwork ?? this.options.founded?.publicNetwork ?? null;
   }
 
-  /** Address of a member in the public network; null when it has not said any. */
+  /** A member's address in the public network; null if it has published none. */
   publicAddress(peer: PeerId): string | null {
     const network = this.publicNetwork();
     if (network === null) return null;
     return addressIn(this.addressesOf(peer), network);
   }
 
-  /** All addresses that a member says are its own. */
+  /** All addresses that a member has published. */
   addressesOf(peer: PeerId): readonly string[] {
     if (peer === this.self) return reachableAddresses(this.deps.interfaces());
     return this.document.view().nodes[peer]?.addresses ?? [];
   }
 
-  /** Whether a member does not answer, and not because it is maintained. */
+  /** Whether a member is unreachable for a reason other than maintenance. */
   isGone(peer: PeerId): boolean {
     const handle = this.journal.members().get(peer)?.handle;
     return (
@@ -50,13 +50,13 @@ export abstract class MemberKnowledge {
     );
   }
 
-  /** Whether every other member has told what it knows since this daemon started. */
+  /** Whether every other member has reported the head of its journal since this daemon started. */
   get hasHeardAll(): boolean {
     const others = [...this.journal.members().keys()].filter((peer) => peer !== this.self);
     return others.every((peer) => this.journalSync.hasHeard(peer));
   }
 
-  /** Whether this node's monitor is to join the others, as far as is known here. */
+  /** Whether this node's monitor should join the others, as far as this node knows. */
   get mayHaveMonitor(): boolean {
     return monitorOutBy(this.journal.entries(), this.handle) === null;
   }

@@ -5,10 +5,10 @@ import type { Json } from "../../ids/json.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
 
-/** Nothing to be shown: a reason for the others to look. */
+/** A gossip message that only prompts the other members to refresh their view of Ceph or of the lease. */
 type Hint = "ceph" | "lease";
 
-/** What members tell each other in a word, and nobody keeps. */
+/** The short notices that members gossip to each other and never store: hints, and reports of lost etcd data. */
 export class MemberNews {
   readonly #member: MemberContext;
   /** Each member that has reported a loss, with the decision that had last made it a voter at that time. */
@@ -21,14 +21,15 @@ export class MemberNews {
   }
 
   /**
-   * The voters that have reported the loss of their etcd data. A report expires once the journal shows that the vote
-   * was replaced. Otherwise a lost withdrawal of the report would make the leader replace the new vote too.
+   * The voters that have reported the loss of their etcd data. A report expires once the journal shows that the
+   * voter's etcd was replaced. Otherwise a lost withdrawal of the report would make the leader replace the new
+   * etcd too.
    */
   get lostVoters(): ReadonlySet<PeerId> {
     return new Set([...this.#losses.keys()].filter((peer) => this.#isLost(peer)));
   }
 
-  /** Grows with every change in Ceph's maps that this node hears of. */
+  /** A counter that increases with every change of Ceph's maps that this node learns of. */
   get cephChanges(): number {
     return this.#cephChanges;
   }
@@ -55,7 +56,7 @@ export class MemberNews {
     this.#member.mesh.publish("events", { v: 1, hint: what }).catch(() => undefined);
   }
 
-  /** A hint, or an event of another member. */
+  /** Handles a gossip message that is either a hint or another member's event. */
   eventHeard(from: PeerId, body: Json): void {
     const { cephView, quorum, relay } = this.#member;
     const { hint } = fieldsOf(body);

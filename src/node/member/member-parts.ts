@@ -21,13 +21,16 @@ import { putRecoveryRequest, recoveryRequestOf } from "./recovery.ts";
 import { Survivor } from "./survivor.ts";
 import type { Voter } from "./voter.ts";
 
-/** Milliseconds for an answer of another member: what it knows at once, and what it fetches first. */
+/**
+ * The timeouts for requests to other members: `rpcMs` for an answer from memory, and `pullMs` for an answer
+ * that must be fetched first.
+ */
 export const rpcMs = 2_000;
 export const pullMs = 5_000;
-/** For what brings a copy up to date: it may be asked at any time, and any number of times. */
+/** The options for requests that bring a replica up to date. They are safe to deliver late or more than once. */
 const pull = { deadlineMs: pullMs, mayComeLate: true };
 
-/** The journal as this member has it. */
+/** Creates this member's copy of the journal. */
 export function journalOf({ cluster }: ClusterOptions, { store, membership, log }: ClusterDeps): JournalCopy {
   return new JournalCopy(
     { cluster: cluster.id, clusterKey: cluster.publicKey },
@@ -86,7 +89,7 @@ export function documentOf(member: MemberContext): DocumentStore {
   );
 }
 
-/** `heeded`: members whose changes count. */
+/** `trustedPeers` returns the members whose changes are accepted. */
 export function documentSyncOf(
   { document, mesh, deps }: Pick<MemberContext, "deps" | "document" | "mesh">,
   trustedPeers: () => PeerId[],
@@ -143,7 +146,7 @@ export function monitorWatchOf(member: KnowsMembers & HasClocks): MonitorWatch {
   });
 }
 
-/** What keeps this member's certificate good. */
+/** Creates the component that renews this member's certificate. */
 export function renewalOf(member: MemberContext): CertificateRenewal {
   const { self, mesh, deps } = member;
   const { membership, now, log } = deps;
@@ -164,12 +167,12 @@ export function renewalOf(member: MemberContext): CertificateRenewal {
   });
 }
 
-/** What lets the one that is left of two voters go on. */
+/** Creates the component that lets the survivor of two voters continue alone. */
 export function survivorOf(member: MemberContext, voter: Voter): Survivor {
   const { self, mesh, journal, deps } = member;
   return new Survivor({
     self,
-    // An operator's recovery that is under way comes first.
+    // A recovery that an operator has started takes precedence.
     etcd: async () => (recoveryRequestOf(member) === null ? voter.etcd() : null),
     hasQuorum: () => member.quorum.report().ok,
     members: (): PeerId[] => [...journal.members().keys()],

@@ -37,20 +37,20 @@ import { RollbackWatch } from "./rollback-watch.ts";
 import { slowLinks } from "./slow-links.ts";
 
 const periodMs = 10_000;
-/** Periods between two readings of daemons that are well: the runner and the watch of the disks tell of changes. */
+/** Healthy daemons are read only once in this many periods, because the runner and the disk watch report changes. */
 const daemonsEvery = 6;
-/** Milliseconds between two such readings at least: each of many OSDs that start tells of several changes. */
+/** The minimum time between two reads of the daemons. When many OSDs start, each reports several changes. */
 const factsGapMs = 400;
 const callMs = 15_000;
-/** Milliseconds without a decision after which the cluster counts as built. */
+/** After this long without a decision, the cluster's setup counts as finished. */
 const builtMs = 30_000;
-/** With more of them in the cluster OSDs report as often as they do by themselves. */
+/** In a cluster with more OSDs than this, the OSDs are not prompted for extra reports. */
 const maxFastReportingOsds = 32;
 
 /**
- * What must be so on a member in the end: its facts are in the document, it knows how to reach Ceph, its ceph.conf
- * follows the monitor map, and whatever the daemon's features see to. Looked at on every change; now and then for what
- * changes without a word.
+ * Runs a member's reconcilers. They publish its facts in the document, fetch Ceph's access data, update
+ * ceph.conf from the monitor map, and do whatever the features have registered. They run on every change, and
+ * periodically for changes that cause no event.
  */
 export class MemberReconcilers {
   readonly links: LinkReconciler;
@@ -58,7 +58,10 @@ export class MemberReconcilers {
   readonly #runners: readonly ReconcilerRunner[];
   #timer: NodeJS.Timeout | undefined;
   #isApplying = false;
-  /** Epoch of the monitors' map that ceph.conf has followed; forgotten now and then, as files can change. */
+  /**
+   * The epoch of the monitor map that ceph.conf reflects. It is cleared in every period, in case the file was
+   * changed.
+   */
   #appliedEpoch: number | null = null;
   #monitorsDecided = 0;
   readonly #buildPhase: BuildPhase;
@@ -68,7 +71,7 @@ export class MemberReconcilers {
   readonly #rollback: RollbackWatch;
   #stop = new AbortController();
   #daemons: DaemonFacts | null = null;
-  /** Periods since they were read. */
+  /** The number of periods since the daemons were last read. */
   #daemonsAge = 0;
   #virtualIps: readonly HeldVirtualIp[] = [];
   #memory: MemoryFacts | undefined;
@@ -110,7 +113,7 @@ export class MemberReconcilers {
         const restored = await Promise.all(
           (["mon", "mgr"] as const).map((type) => restoreTimers(paths, type, runtime.handle)),
         );
-        // Whoever waited for an OSD to come up may have been killed.
+        // An OSD still has short timers if microcephd was killed while it waited for that OSD to come up.
         for (const { osd } of await listLocalOsds({ paths })) await restoreTimers(paths, "osd", String(osd));
         await restoreMgrPriority(cephNode.deps, runtime.handle);
         if (restored.includes(true))
@@ -132,7 +135,10 @@ export class MemberReconcilers {
     });
   }
 
-  /** While a small Ceph is built, the OSDs of this node report what became of each OSD map. */
+  /**
+   * While a small cluster is being set up, prompts this node's OSDs to report their placement groups after each
+   * new OSD map.
+   */
   osdMapSeen(epoch: number | null, osds: number): void {
     if (epoch !== null && osds <= maxFastReportingOsds && !this.#buildPhase.isOver)
       this.#reports.mapSeen(epoch);
@@ -158,14 +164,18 @@ export class MemberReconcilers {
 
   reconcile(): void {
     this.#appliedEpoch = null;
-    // Addresses change without a word, and of two tellings at once the older may come last.
+    // The facts are published in every period: addresses change without an event, and an older update may have
+    // overwritten a newer one.
     this.#daemonsAge += 1;
     this.#publishSoon();
     this.links.reconcile();
     for (const one of this.#runners) one.trigger(this.#stop.signal);
   }
 
-  /** Who is missed from here alone has changed: the others are told, and Ceph is led around it. */
+  /**
+   * Called when the set of members that only this node cannot reach has changed. Publishes the set, and updates
+   * Ceph's detour.
+   */
   unreachedChanged(): void {
     void this.settleFacts();
     this.links.reconcile();
@@ -193,12 +203,12 @@ export class MemberReconcilers {
       if (one.reconciler.triggers.includes(change)) one.trigger(this.#stop.signal);
   }
 
-  /** Say in the document what this node is now, within a second. */
+  /** Publishes this node's current facts in the document, within a second. */
   publishFacts(): void {
     void this.#publishThrottled();
   }
 
-  /** As `publishFacts`, and what was gathered is in the document when it resolves: at the end of a job. */
+  /** Like `publishFacts`, but resolves once the facts are in the document. Jobs call this before they end. */
   async settleFacts(): Promise<void> {
     this.#daemonsAge = daemonsEvery;
     await this.#publishSoon();
@@ -224,7 +234,10 @@ export class MemberReconcilers {
     if (isRunning) void this.#publishSoon();
   }
 
-  /** ceph.conf follows the monitor map; one question at a time, and none about an epoch that it has followed. */
+  /**
+   * Updates ceph.conf from the monitor map. It does nothing while an update is running, or if the epoch `seen`
+   * is already applied.
+   */
   applyMonMap(seen: number | null = null): void {
     const { commands } = this.#runtime.deps.cephNode;
     if (commands === null || this.#isApplying || (seen !== null && seen === this.#appliedEpoch)) return;
@@ -261,7 +274,7 @@ export class MemberReconcilers {
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
     // After a restart, the last published budget stays until the first new one is known.
     const published = this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
-    // Each start of a failing monitor makes its target pending for a moment.
+    // Each start of a failing monitor makes its memory target `pending` for a moment, which is not worth publishing.
     const isTransient =
       this.#daemons.facts.failing?.includes("mon") &&
       this.#memory?.daemons.some(({ source }) => source === "pending");

@@ -2,7 +2,10 @@ import { z } from "zod";
 import { entryId, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 
-/** Names of the requests that members ask of each other. */
+/**
+ * The RPC methods between members. The values are wire names: `agent.obey` gives an agent a task, and
+ * `member.judge` requests an expulsion.
+ */
 export const methods = {
   documentSync: "document.sync",
   journalPull: "journal.pull",
@@ -30,7 +33,7 @@ const number = z.object({ generation: z.int().min(0), revision: z.int().min(0) }
 const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
 const json = z.custom<Json>((value) => value !== undefined);
 
-/** Bodies, parsed where they arrive. */
+/** The schemas of the request bodies. The receiver parses each body. */
 export const taskBody = z.object({
   entry: z.string().transform((value) => entryId(value)),
   kind: z.string().max(64),

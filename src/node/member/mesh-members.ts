@@ -6,24 +6,27 @@ import { nearestFirst } from "../interface-facts.ts";
 
 export interface MeshMembersFacts {
   readonly self: PeerId;
-  /** Named by who admitted this node: members for as long as its copy of the journal does not reach that far. */
+  /**
+   * The contacts that this node received with its admission. They count as members until its copy of the
+   * journal includes that admission.
+   */
   readonly contacts: readonly Contact[];
-  /** Proved by certificate alone. */
+  /** The nodes that have presented a certificate in the lobby. */
   readonly introduced: readonly Contact[];
-  /** Those of them for whom that is enough now. */
+  /** The introduced nodes that are accepted by their certificate alone (see `Introductions`). */
   readonly admitted: readonly Contact[];
-  /** By the journal. */
+  /** The members according to the journal. */
   readonly members: Iterable<PeerId>;
   readonly tombstones: Iterable<PeerId>;
-  /** What the members say of themselves. */
+  /** The facts that the members have published. */
   readonly nodes: Readonly<
     Record<PeerId, { readonly addresses: readonly string[]; readonly meshPort: number } | undefined>
   >;
-  /** Where members reach each other (CIDR, comma list); null while this is not known. */
+  /** The public network, as comma-separated CIDRs; null while it is unknown. */
   readonly network: string | null;
 }
 
-/** Whom the mesh lets in and dials, and whom it refuses whatever else speaks for them. */
+/** The peers that the mesh accepts and dials, and the peers that it refuses in any case. */
 export function meshMembers(facts: MeshMembersFacts): {
   readonly members: ReadonlyMap<PeerId, MemberContact>;
   readonly denied: readonly PeerId[];
@@ -33,7 +36,7 @@ export function meshMembers(facts: MeshMembersFacts): {
   const named = new Set(facts.members);
   const add = (peer: PeerId, addresses: readonly string[], port: number | null): void => {
     if (peer === self) return;
-    // A member of an earlier version may name those of a dozen bridges first.
+    // A member of an earlier version may list the addresses of a dozen local bridges first.
     const ordered =
       addresses.length > mostEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
     members.set(peer, { peer, addresses: ordered, port });
@@ -48,7 +51,7 @@ export function meshMembers(facts: MeshMembersFacts): {
     if (published) add(peer, published.addresses, published.meshPort);
     else if (!members.has(peer)) add(peer, [], null);
   }
-  // One that was admitted by certificate before the journal came here with its removal is no member for that.
+  // A tombstone overrides a certificate that was accepted before the removal reached this node's journal.
   const denied = [...facts.tombstones];
   for (const peer of denied) members.delete(peer);
   return { members, denied };

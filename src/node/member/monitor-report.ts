@@ -23,7 +23,7 @@ export async function ownMonitorReport({
   return { epoch, monitors: monitors.map(({ name }) => name), inQuorum: status.quorum.includes(handle) };
 }
 
-/** The same of any member. Throws if the member is unreachable or runs an older version. */
+/** The report of any member's monitor. Throws if the member is unreachable or runs an older version. */
 export async function monitorReportOf(
   member: KnowsMembers & Pick<MemberContext, "deps" | "mesh">,
   peer: PeerId,

@@ -5,22 +5,28 @@ import type { Entry } from "../../state/journal/types.ts";
 
 export interface MonitorWatchDeps {
   readonly entries: () => readonly Entry[];
-  /** Members that do not leave. */
+  /** The number of members that are not leaving. */
   readonly staying: () => number;
-  /** Milliseconds of a clock that nobody sets. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
 
 export interface MonitorCounts {
-  /** For so many members. */
+  /** The desired number of monitors for a cluster of this size. */
   readonly wanted: number;
-  /** Handles of those that are decided on, or being made, and not in quorum; none where there are enough. */
+  /**
+   * The handles of the monitors that are decided or being created, but are not in quorum. Empty if enough
+   * monitors are in quorum.
+   */
   readonly missing: readonly string[];
-  /** Milliseconds for which there have been too few. */
+  /** For how many milliseconds too few monitors have been in quorum. */
   readonly shortMs: number;
 }
 
-/** Monitors that are wanted beside those in quorum. Ceph counts those in its map alone, and calls one of one healthy. */
+/**
+ * Compares the monitors in quorum with the desired number. Ceph only counts the monitors in its map, so it
+ * reports one of one as healthy.
+ */
 export class MonitorWatch {
   readonly #deps: MonitorWatchDeps;
   #quorum: readonly string[] | null = null;
@@ -30,7 +36,7 @@ export class MonitorWatch {
     this.#deps = deps;
   }
 
-  /** Told at each look at Ceph who is in quorum; null: nobody answered. */
+  /** Call this after each poll of Ceph, with the monitors in quorum, or with null if Ceph did not answer. */
   note(quorum: readonly string[] | null): void {
     this.#quorum = quorum;
     if (quorum === null) return;

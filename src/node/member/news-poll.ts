@@ -42,7 +42,8 @@ export class NewsPoll extends Poller {
     const voters = this.#member.voters();
     const peers = new Set([
       ...this.#nextInTurn([...journal.members().keys()].filter(isOther)),
-      // Any voter may be the leader, which replaces a lost vote.
+      // Voters poll all other voters, because any of them may be the leader, which must replace a voter that
+      // has lost its data.
       ...(voters.includes(self) ? voters.filter(isOther) : []),
       ...lobby.overdue().filter(isOther).slice(0, mostRenewedReports),
     ]);

@@ -3,8 +3,9 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /**
- * Members that have not said that they know adopted and deferred clusters, where that matters: with the lease, an older
- * release bootstraps Ceph whenever the journal has no bootstrap. That of an adopted Ceph never has one.
+ * In an adopted or deferred cluster, the members that have not published support for such clusters. As the
+ * leader, such an older member would bootstrap Ceph whenever the journal has no bootstrap, and the journal of
+ * an adopted Ceph never has one.
  */
 export function olderMembers({ journal, document, self }: KnowsMembers): PeerId[] {
   const entries = journal.entries();

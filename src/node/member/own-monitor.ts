@@ -6,7 +6,10 @@ import type { ReconcilerFactory } from "./reconciler.ts";
 
 const monitorNamed = monitorBody.pick({ handle: true });
 
-/** The decision that took this node's monitor out of the map; null unless it is the last one about it. */
+/**
+ * The decision that removed this node's monitor from the monitor map; null unless that is the latest decision
+ * about the monitor.
+ */
 export function monitorOutBy(entries: readonly Entry[], handle: Handle): DecisionNumber | null {
   const last = entries.findLast(({ kind, state, body }) => {
     if (wholeMaps.includes(kind)) return state === "done";
@@ -20,7 +23,7 @@ export function monitorOutBy(entries: readonly Entry[], handle: Handle): Decisio
   return isOut ? last.number : null;
 }
 
-/** The monitor of this node ends once it is out of the map. */
+/** The reconciler that stops and cleans up this node's monitor once it has been removed from the monitor map. */
 export const dropMonitor: ReconcilerFactory = (member) => [
   {
     triggers: ["journal"],

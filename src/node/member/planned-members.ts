@@ -20,11 +20,11 @@ export function plannedMembers(
   const declared = lostForGood(journal.entries());
   const leaving = leavingNow(member);
   const electorate = electorateOf(journal.entries());
-  // A voter keeps its vote: an upgrade host by host must not move monitors.
+  // An older member that is already a voter stays one, because a rolling upgrade must not move monitors.
   const tooOld = new Set(olderMembers(member).filter((peer) => !member.voters().includes(peer)));
   const mayVote = (peer: PeerId): boolean => (electorate?.has(peer) ?? true) && !tooOld.has(peer);
   return [...journal.members()].map(([peer, { handle, certificate }]) => {
-    // One that is being maintained is away on purpose, and comes back.
+    // A member in maintenance is offline on purpose, and is expected to return.
     const isExpected = isMaintained(member, handle);
     return {
       peer,
@@ -59,7 +59,7 @@ function memoryShortfall(memory: MemoryFacts | undefined): number {
   return memory === undefined ? 0 : Math.max(0, memory.recommendedBytes + spareBytes - memory.budgetBytes);
 }
 
-/** The living member that says that it has this OSD. */
+/** The live member that has published this OSD as its own. */
 export function ownerOf(
   member: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
   uuid: string,

@@ -8,19 +8,22 @@ const reportSchema = z.object({
   epoch: z.int().nullable(),
   ok: z.boolean(),
 });
-/** Who may decide now, as far as this node can tell. */
+/**
+ * Whether there is a quorum (`ok`) and which voter is the leader (`holder`), as far as this node knows. Members
+ * exchange this record, so its keys are wire names.
+ */
 export type QuorumReport = Readonly<z.infer<typeof reportSchema>>;
 
 export interface QuorumViewDeps {
   readonly self: PeerId;
   readonly voters: () => readonly PeerId[];
-  /** Whether the own etcd can be asked. */
+  /** Whether this node's etcd is running. */
   readonly isVoter: () => boolean;
-  /** Linearizable look at the lease by the own etcd; throws without a majority. */
+  /** Reads the lease linearizably from this node's etcd. Throws if there is no quorum. */
   readonly readLease: (signal: AbortSignal) => Promise<{ holder: PeerId | null; epoch: number | null }>;
   readonly ask: (peer: PeerId, signal: AbortSignal) => Promise<Json>;
   readonly isReachable: (peer: PeerId) => boolean;
-  /** Without others that carry requests. */
+  /** Whether this node has a direct connection to the peer, so that no other member has to relay requests. */
   readonly isLinked: (peer: PeerId) => boolean;
   readonly onChange: (report: QuorumReport) => void;
   /** Milliseconds since the epoch. */
@@ -28,19 +31,28 @@ export interface QuorumViewDeps {
 }
 
 const pollTimeoutMs = 1_500;
-/** A voter answers from memory; if it takes longer, all are asked. */
+/**
+ * The timeout of a routine check with one voter, which answers from memory. After the timeout, all voters are
+ * asked.
+ */
 const confirmMs = 250;
-/** For what no event tells of: an etcd that hangs, or cannot reach the others while their nodes are connected. */
+/**
+ * Polling detects failures that cause no event: an etcd that hangs, or that cannot reach the other etcds
+ * although their nodes are connected.
+ */
 export const pollIntervalMs = 5_000;
-/** An etcd that starts is silent for a moment. */
+/**
+ * This node's etcd counts as unresponsive only after this many failed polls, because a starting etcd does not
+ * answer for a moment.
+ */
 const silentAfterPolls = 3;
 const nothing: QuorumReport = { holder: null, epoch: null, ok: false };
 
-/** Keeps an up-to-date answer to "can anything be decided, and by whom": answers at once, never waits. */
+/** Tracks in the background whether there is a quorum and which voter leads, so that reads never wait. */
 export class QuorumView {
   readonly #deps: QuorumViewDeps;
   #report: QuorumReport = nothing;
-  /** Looks in a row that the own etcd did not answer while another voter's did. */
+  /** The number of consecutive polls that this node's etcd did not answer while another voter's etcd did. */
   #silentPolls = 0;
   #lostSince: number | null = null;
   #timer: NodeJS.Timeout | undefined;
@@ -66,7 +78,10 @@ export class QuorumView {
     await this.#polling;
   }
 
-  /** The latest report; without a majority of reachable voters it is lost, whatever was last heard. */
+  /**
+   * The latest report. If no majority of the voters is reachable, the quorum counts as lost regardless of that
+   * report.
+   */
   report(): QuorumReport {
     const voters = this.#deps.voters();
     const reachable = voters.filter(
@@ -77,31 +92,40 @@ export class QuorumView {
     return report;
   }
 
-  /** When this node first found that nothing can be decided (ms since the epoch); null while something can. */
+  /**
+   * When this node first noticed the loss of the quorum, in milliseconds since the epoch; null while there is a
+   * quorum.
+   */
   get lostSince(): number | null {
     this.report();
     return this.#lostSince;
   }
 
-  /** The own etcd does not answer though there is a majority: this voter counts as one that is away. */
+  /** True if this node's etcd does not answer although there is a quorum. This voter then counts as offline. */
   get ownSilent(): boolean {
     return this.#silentPolls >= silentAfterPolls;
   }
 
-  /** What this node answers to others that ask: only what its own etcd says. */
+  /**
+   * This node's reply to other members. Only a voter passes its report on, and any other member reports no
+   * quorum.
+   */
   async answer(): Promise<Json> {
     return this.#deps.isVoter() ? { ...this.#report } : { ...nothing };
   }
 
-  /** Look again now, because something changed; a look that is under way may have begun before that. */
+  /**
+   * Polls now, because something has changed. A running poll may have begun before the change, so it is
+   * followed by another poll.
+   */
   refresh(): void {
     this.#begin(false);
   }
 
-  /** The journal has a new record: a reason to look, unless it is by the holder that is known here. */
+  /** Called for each new journal record. It triggers a poll, unless the record is from the known leader. */
   decidedBy({ by, epoch }: Pick<JournalRecord, "by" | "epoch">): void {
     const known = this.#report;
-    // A look that is under way may be about to fail, for a stall that has ended.
+    // A running poll may still fail because of a stall that has already ended, so another poll must follow it.
     const isSure = known.ok && this.#polling === null && this.#silentPolls === 0;
     if (!isSure || known.holder !== by || known.epoch !== epoch) this.refresh();
   }
@@ -109,7 +133,7 @@ export class QuorumView {
   #begin(isRoutine: boolean): void {
     this.#again = this.#polling !== null;
     this.#polling ??= this.#poll(isRoutine)
-      // A fault of a listener, or of what it was asked of: the next look may do better.
+      // An error in a listener or a dependency is ignored, because the next poll tries again.
       .catch(() => undefined)
       .finally(() => {
         this.#polling = null;
@@ -123,7 +147,7 @@ export class QuorumView {
     if (isRoutine && (await this.#isConfirmed())) return;
     const own = await this.#readOwnEtcd(within);
     const next = own ?? (await this.#askVoters(within));
-    // A learner has no answer of its own yet, and is no voter.
+    // A learner's etcd cannot answer linearizable reads yet, so its failures are not counted.
     const counts = this.#deps.isVoter() && this.#deps.voters().includes(this.#deps.self);
     this.#silentPolls = own === null && next.ok && counts ? this.#silentPolls + 1 : 0;
     const before = this.#report;
@@ -134,7 +158,10 @@ export class QuorumView {
     }
   }
 
-  /** While all is well a member without a vote asks the voters in turn, and all of them only when one disagrees. */
+  /**
+   * The routine check of a member that is not a voter. It asks one voter at a time, in rotation. All voters are
+   * asked only if that voter disagrees.
+   */
   async #isConfirmed(): Promise<boolean> {
     const { isVoter, voters, isLinked, isReachable } = this.#deps;
     if (isVoter() || !this.#report.ok || this.#silentPolls > 0) return false;
@@ -147,7 +174,7 @@ export class QuorumView {
     return report?.epoch === this.#report.epoch;
   }
 
-  /** What the own etcd says; null when it cannot tell: no voter, still a learner, or cut off. */
+  /** The report from this node's etcd; null if this node is not a voter, is still a learner, or is cut off. */
   async #readOwnEtcd(within: () => AbortSignal): Promise<QuorumReport | null> {
     if (!this.#deps.isVoter()) return null;
     try {
@@ -157,7 +184,10 @@ export class QuorumView {
     }
   }
 
-  /** Those with a link first: of many members each would else have the others carry questions to all voters. */
+  /**
+   * Asks the directly connected voters first. In a large cluster, every member would otherwise have its
+   * requests relayed to all voters.
+   */
   async #askVoters(within: () => AbortSignal): Promise<QuorumReport> {
     const voters = this.#deps.voters().filter((peer) => this.#deps.isReachable(peer));
     const near = voters.filter((peer) => this.#deps.isLinked(peer));
@@ -173,7 +203,7 @@ export class QuorumView {
       const parsed = answer.status === "fulfilled" ? reportSchema.safeParse(answer.value) : undefined;
       return parsed?.success && parsed.data.ok ? [parsed.data] : [];
     });
-    // Of voters that know differently the one with the later lease knows better.
+    // If the voters disagree, the report with the highest lease epoch wins.
     const [latest] = reports.sort((a, b) => (b.epoch ?? 0) - (a.epoch ?? 0));
     return latest;
   }

@@ -2,22 +2,22 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "./member-context.ts";
 
-/** Something that is to be so on a member, whatever happens meanwhile. */
+/** Keeps one part of a member in its desired state. */
 export interface Reconciler {
-  /** Changes after which it is looked at; it is at the start, too, and every ten seconds. */
+  /** The changes that trigger a run. The reconciler also runs at the start and every ten seconds. */
   readonly triggers: readonly ("journal" | "document")[];
-  /** What the log says while it fails. It is tried again at the next look. */
+  /** The message that is logged when a run fails. The next run tries again. */
   readonly failureMessage: string;
-  /** How the log says it; default `warn`. */
+  /** The log level of that message; default `warn`. */
   readonly level?: "debug";
-  /** Brings it about; does nothing where it is so. */
+  /** Establishes the desired state. It does nothing if that state already holds. */
   readonly run: (signal: AbortSignal) => Promise<void>;
 }
 
-/** What one part of the daemon sees to on a member. */
+/** Creates the reconcilers of one feature or component for a member. */
 export type ReconcilerFactory = (member: MemberContext) => readonly Reconciler[];
 
-/** Runs a task once at a time; asked for meanwhile, once more afterwards. */
+/** Runs a reconciler, never concurrently with itself. A trigger during a run causes one more run afterwards. */
 export class ReconcilerRunner {
   readonly reconciler: Reconciler;
   readonly #log: Logger;

@@ -9,13 +9,13 @@ import type { KnowsMembers, ReadsJournal, UsesLocalStore } from "./member-roles.
 
 const specKey = "recovery";
 
-/** What an operator has declared, kept from the declaration until the journal says it. */
+/** A request to recover the cluster. It is stored locally until the journal records the recovery. */
 export const recoveryRequest = z.object({
-  /** Above any that a member within reach has seen. */
+  /** The new generation, which is higher than any generation that a reachable member has seen. */
   generation: z.int().min(2),
-  /** Members that are gone for good. */
+  /** The members that are permanently lost. */
   lost: z.array(z.custom<PeerId>(isPeerId)).max(1000),
-  /** So many members agreed, and no operator had to say it; null: one did. */
+  /** The number of members that agreed to an automatic recovery; null if an operator requested the recovery. */
   agreed: z.int().min(1).nullable().default(null),
   /** The voter was rolled back, and restores the journal in its etcd from its copy. */
   fromCopy: z.boolean().default(false),
@@ -29,18 +29,21 @@ export function putRecoveryRequest(store: Store, request: z.input<typeof recover
 }
 
 export function dropRecoveryRequest(store: Store): void {
-  // Asked at each plan: a write that changes nothing is synced all the same.
+  // This runs in every planning round, and even a write that changes nothing would be synced to disk.
   if (store.get(specKey) !== undefined) store.delete(specKey);
 }
 
-/** The declaration that the journal does not say yet. */
+/** The stored recovery request, unless the journal already records that recovery. */
 export function recoveryRequestOf({ deps, journal }: ReadsJournal & UsesLocalStore): RecoveryRequest | null {
   const request = recoveryRequest.safeParse(deps.store.get(specKey)).data;
   if (request === undefined) return null;
   return (recoveryOf(journal.entries())?.generation ?? 1) >= request.generation ? null : request;
 }
 
-/** The first decision after a recovery: who is left to decide, so that whoever comes back learns that it has no vote. */
+/**
+ * Proposes the first decision after a recovery. It names the only remaining voter, so that a returning voter
+ * learns that it has lost its role.
+ */
 export function recoveryPlanner(
   runtime: KnowsMembers & UsesLocalStore & Pick<MemberContext, "voter">,
 ): Planner {
@@ -52,7 +55,8 @@ export function recoveryPlanner(
     }
     const { generation, lost, agreed } = request;
     const { self, handle, voter } = runtime;
-    // As long as this etcd still counts the lost among its members, it would say so in their journal, too.
+    // Wait until etcd runs alone. While the lost voters are still its members, the decision could reach their
+    // journal too.
     if (voter.generation < generation) return [];
     const body = { peer: self, generation, lost: [...lost] } as unknown as Json;
     const who = agreed === null ? "an operator declared" : `a majority of ${agreed} members declared`;

@@ -7,8 +7,8 @@ import { leavingNow, leavingOf } from "./member-labels.ts";
 import type { KnowsMembers, WritesDocument } from "./member-roles.ts";
 
 /**
- * Members that were declared dead and answer all the same. Who declared it agreed to lose what was lost, and not what is
- * there: their removal is called off.
+ * The members that were declared dead but are online. Their removal is cancelled, because the operator agreed
+ * to give up data that was lost, and not data that still exists.
  */
 export function returnedMembers(runtime: KnowsMembers): PeerId[] {
   const leaving = leavingNow(runtime);
@@ -17,7 +17,10 @@ export function returnedMembers(runtime: KnowsMembers): PeerId[] {
   );
 }
 
-/** One that was declared dead and whose keys are to be replaced may be in wrong hands: it goes, also when it answers. */
+/**
+ * Whether a member was declared dead with `--revoke`. Such a machine may be in the wrong hands, so it is
+ * removed even if it is online.
+ */
 export function isCondemned(runtime: KnowsMembers, peer: PeerId): boolean {
   const { labels, settings } = runtime.document.view();
   if (expelledBy(runtime.journal.entries()).get(peer) === "dead") return true;
@@ -25,7 +28,7 @@ export function isCondemned(runtime: KnowsMembers, peer: PeerId): boolean {
   return leavingOf(labels[peer]?.leaving) === "dead" && settings[`${revokePrefix}${handle}`] === peer;
 }
 
-/** OSDs that are to go, by uuid; none of a member that has returned. */
+/** The requested OSD removals, by UUID, except for the OSDs of members that were declared dead and have returned. */
 export function requestedRemovals(runtime: KnowsMembers): Readonly<Record<string, OsdRemoval>> {
   const { removals } = runtime.document.view();
   const returned = returnedMembers(runtime);
@@ -35,7 +38,10 @@ export function requestedRemovals(runtime: KnowsMembers): Readonly<Record<string
   return Object.fromEntries(Object.entries(removals).filter(([uuid]) => !stays(uuid)));
 }
 
-/** A member is to stay, with its disks; what has moved stays where it is, and what has left its disks comes back. */
+/**
+ * Cancels the removal of a member and of its OSDs. Roles that have already moved stay where they are, and
+ * drained data moves back.
+ */
 export function cancelMemberRemoval(runtime: KnowsMembers & WritesDocument, peer: PeerId): void {
   const { document } = runtime;
   const { removals } = document.view();

@@ -70,7 +70,7 @@ export class SecretAudit {
       damage.push({ key, repair: value === null ? null : () => this.#put(key, value, kv) });
     }
     if (successor === null || stored.has(successor)) return { damage, isSuccessorLost: false };
-    // A rollback has removed the key.
+    // The new key is missing from etcd, because a rollback has removed it.
     const derived = this.#fromMemory(successor);
     if (derived !== null) await this.#put(secretKey(successor), derived, undefined);
     return { damage, isSuccessorLost: derived === null };
@@ -114,7 +114,10 @@ export class SecretAudit {
   }
 }
 
-/** Returns the text itself if it is intact, the text before a bit flipped if that can be proven, and otherwise null. */
+/**
+ * Returns the text itself if it is intact. Otherwise returns the text as it was before a single bit flipped, if
+ * that can be proven, or null.
+ */
 function originalOf(name: string, text: string): string | null {
   const isSigningKey = name.startsWith(clusterKeySecret);
   const isProven = (candidate: string): boolean => {

@@ -23,7 +23,7 @@ import { ownMonitorReport } from "./monitor-report.ts";
 import { type MemberMethod, rpcRules } from "./rpc-rules.ts";
 import { survivorRequest } from "./survivor.ts";
 
-/** What this member answers to its fellow members: every body is parsed here, where it arrives. */
+/** Registers the handlers for requests from other members. Every request body is parsed here. */
 export function serveMembers(runtime: MemberContext): void {
   const { mesh, deps } = runtime;
   const { membership } = deps;
@@ -49,13 +49,13 @@ export function serveMembers(runtime: MemberContext): void {
     return runtime.agent.cancel(task);
   });
   serve(methods.cephAccess, async (from, _body, signal) => {
-    // The gater lets members in only; a key still goes to none that the journal does not name.
+    // The mesh accepts only members, but as a second check, keys are sent only to a peer that the journal lists.
     if (!runtime.journal.members().has(from)) return null;
     return runtime.cephAccess(signal);
   });
   serve(methods.deliverClaim, async (from, body, signal) => {
     const { peer, entry, number } = claimDelivery.parse(body);
-    // Its vote may be younger than the news of it here.
+    // The sender may have become a voter more recently than this node's journal shows.
     await runtime.journalSync.reach(from, number, signal);
     if (!decides(from)) return notDecided;
     return { ...(await membership.deliverClaim(peer, { entry, number })) };
@@ -109,10 +109,16 @@ export function serveMembers(runtime: MemberContext): void {
   });
 }
 
-/** Asked again: the news of its vote may be on the way. */
+/**
+ * The outcome `unreachable` makes the sender retry. The decision that made it a voter may not have arrived here
+ * yet.
+ */
 const notDecided = { outcome: "unreachable", detail: "only voters decide who is admitted" };
 
-/** Before the agent hears of an order, or remembers anything of it. Throws as `checkOrder` does. */
+/**
+ * Checks a task against the journal before the agent sees it or stores anything about it. Throws the errors of
+ * `checkOrder`.
+ */
 async function requireDecided(
   {
     journal,
@@ -124,7 +130,7 @@ async function requireDecided(
   task: GivenOrder,
   signal: AbortSignal,
 ): Promise<void> {
-  // Who gives it has its record: the order may be faster than the news.
+  // The task may arrive before its journal record, so the record is fetched from the sender.
   await journalSync.reach(from, task.number, signal);
   const [record] = journal.records(task.number.revision - 1, 1);
   try {

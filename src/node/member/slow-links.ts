@@ -6,7 +6,7 @@ import { negotiatedLink } from "../link-state.ts";
 
 const slowMegabits = 100;
 
-/** The network cards that carry Ceph's networks (CIDR, comma list) and have negotiated 100 Mbit/s or less. */
+/** The network cards that carry Ceph's networks (comma-separated CIDRs) and have negotiated 100 Mbit/s or less. */
 export function slowLinks(
   interfaces: readonly InterfaceFact[],
   networks: string,

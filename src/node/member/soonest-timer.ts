@@ -1,4 +1,4 @@
-/** A timer for the soonest of several requests: who is woken by it serves them all. */
+/** A timer that fires once, at the earliest of the requested times. Its callback must handle all requests. */
 export class SoonestTimer {
   readonly #wake: () => void;
   #next: { readonly at: number; readonly timer: NodeJS.Timeout } | null = null;
@@ -7,7 +7,7 @@ export class SoonestTimer {
     this.#wake = wake;
   }
 
-  /** Wake after so many milliseconds, unless it wakes sooner anyway. */
+  /** Fires the timer after `ms` milliseconds, unless it is already set to fire earlier. */
   after(ms: number): void {
     const at = performance.now() + ms;
     if (this.#next !== null) {

@@ -1,18 +1,19 @@
 import type { PeerId } from "../../ids/ids.ts";
 
-/** What a voter's own etcd says, without a majority too. */
+/** The status of a voter's local etcd, which is available without a quorum. */
 export interface OwnEtcd {
-  /** Learners are none yet. */
+  /** The voting members of etcd. Learners are not included. */
   readonly voters: readonly PeerId[];
   readonly term: number;
-  /** It leads now, so a majority is there. */
+  /** True if this etcd is the Raft leader, which implies a quorum. */
   readonly leads: boolean;
 }
 
 /**
- * The other of two voters, when the one that is left may go on without it: it led in the last term, so it knows every
- * decision. A term has one leader, and there is no later term as both votes are needed to begin one: so this holds for
- * one of the two at most, and the other alone can decide nothing. Null where that is not so.
+ * Returns the other one of two voters if this voter may continue without it, and otherwise null. This voter
+ * must have been the Raft leader in the last term, so that it has every decision. A term has one leader, and a
+ * later term would need both votes. The condition therefore holds for at most one of the two voters, and the
+ * other voter can decide nothing alone.
  */
 export function lostPartner(
   self: PeerId,
@@ -24,8 +25,8 @@ export function lostPartner(
 }
 
 /**
- * Whether a majority of all members, this one included, finds that the other voter is lost. Where they are, people look
- * after the cluster; a voter that is cut off from them waits.
+ * Whether a majority of all members, including this one, agrees that the other voter is lost. The cluster
+ * continues on the side that has most members, and a voter that is cut off from them waits.
  */
 export function isAgreed(self: PeerId, members: readonly PeerId[], agreeing: ReadonlySet<PeerId>): boolean {
   const count = members.filter((peer) => peer === self || agreeing.has(peer)).length;

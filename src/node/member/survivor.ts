@@ -6,48 +6,52 @@ import type { Json } from "../../ids/json.ts";
 import { Poller } from "../poller.ts";
 import { isAgreed, lostPartner, type OwnEtcd } from "./survivor-plan.ts";
 
-/** Asked of each member by the one that is left of two voters. */
+/** The request with which the survivor of two voters asks each member whether the other voter is lost. */
 export const survivorRequest = z.object({
   lost: z.custom<PeerId>(isPeerId, "not a PeerId"),
-  /** Of the newest decision that it knows. */
+  /** The generation of the newest decision that the survivor has. */
   generation: z.int().min(0),
 });
 const survivorReply = z.object({ agrees: z.boolean() });
 
 export interface SurvivorDeps {
   readonly self: PeerId;
-  /** Null while this member has no etcd that runs. */
+  /** The status of this member's etcd; null if no etcd is running. */
   readonly etcd: () => Promise<OwnEtcd | null>;
   readonly hasQuorum: () => boolean;
   readonly members: () => readonly PeerId[];
-  /** It does not answer, and not because it is maintained. */
+  /** Whether a member is unreachable for a reason other than maintenance. */
   readonly isGone: (peer: PeerId) => boolean;
-  /** Of the newest decision that is known here. */
+  /** The generation of the newest decision that this node has. */
   readonly generation: () => number;
   readonly ask: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
-  /** Go on alone under this generation, if `isStill` holds once nobody reaches the own etcd any more. */
+  /**
+   * Continues as the only voter in the given generation, provided that `isStill` holds after this node's etcd
+   * has been isolated.
+   */
   readonly continueAlone: (spec: {
     readonly generation: number;
     readonly lost: PeerId;
-    /** Members that agree, this one included. */
+    /** The number of members that agree, including this one. */
     readonly agreed: number;
     readonly isStill: (etcd: OwnEtcd) => boolean;
   }) => Promise<void>;
-  /** A clock that nobody sets. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
   readonly log: Logger;
 }
 
 const requestTimeoutMs = 3_000;
 /**
- * Milliseconds for which the other voter must have been gone: a daemon that restarts is back before, and what a former
- * holder of the lease had begun has ended.
+ * How long the other voter must have been unreachable. A restarting daemon is back sooner, and any action of a
+ * former leader has ended by then.
  */
 export const goneMs = 30_000;
 
 /**
- * A cluster that grows from one voter to three has two for a moment. Where one of them is lost just then, nothing could
- * be decided any more although nearly all members are there: the one that is left goes on alone, if that is safe.
+ * Lets the survivor of two voters continue alone, if that is safe. A cluster that grows from one voter to three
+ * has two voters for a moment. If one of them is lost just then, there would be no quorum although nearly all
+ * members are online.
  */
 export class Survivor extends Poller {
   protected readonly everyMs = 5_000;
@@ -71,7 +75,7 @@ export class Survivor extends Poller {
 
   async #check(stopped: AbortSignal): Promise<void> {
     const { self, isGone, members, now, log } = this.#deps;
-    // One that is a learner, or starts, does not answer.
+    // An etcd that is a learner or is still starting does not answer.
     const etcd = await this.#deps.etcd().catch(() => null);
     if (etcd?.leads) this.#ledTerm = etcd.term;
     const isAlone = etcd !== null && !etcd.leads && !this.#deps.hasQuorum();
@@ -100,7 +104,7 @@ export class Survivor extends Poller {
     const { self, ask, generation } = this.#deps;
     const others = members.filter((peer) => peer !== self && peer !== lost);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(requestTimeoutMs)]);
-    // One of an earlier version does not know the question, and does not count.
+    // A member of an earlier version does not support the request, and counts as not agreeing.
     const replies = await Promise.allSettled(
       others.map(async (peer) => {
         const reply = survivorReply.parse(await ask(peer, { lost, generation: generation() }, signal));

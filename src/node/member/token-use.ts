@@ -12,31 +12,32 @@ import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /**
- * The node that a token is bound to: the first one for which the journal has an admission by it. What is shown at the
- * same moment to members that do not hear of each other binds nothing.
+ * The node to which a token is bound: the first node that the journal admits with that token. Presenting the
+ * token does not bind it, because several nodes can present it at once to members that are cut off from each
+ * other.
  */
 export function tokenHolder(
   id: string,
   uses: readonly PeerId[],
   admissions: readonly TokenAdmission[],
 ): PeerId | null {
-  // A lease holder of the release before did not write down by which token it admitted someone.
+  // A leader of an earlier release did not record the token of an admission.
   const byUse = ({ peer, token, abandoned }: TokenAdmission): boolean =>
     token === null && !abandoned && uses.includes(peer);
   return (admissions.find(({ token }) => token === id) ?? admissions.find(byUse))?.peer ?? null;
 }
 
-/** An admission as the journal has it. */
+/** An admission in the journal. */
 export interface TokenAdmission {
   readonly peer: PeerId;
-  /** Id of the token by which it was reserved. */
+  /** The ID of the token with which the node was admitted; null if none is recorded. */
   readonly token: string | null;
   readonly abandoned: boolean;
 }
 
 const admissionBody = z.object({ peer: z.custom<PeerId>(isPeerId), token: z.string().optional() });
 
-/** In the order in which they were reserved. */
+/** The admissions in the journal, in the order in which they were opened. */
 export function tokenAdmissions(entries: readonly Entry[]): TokenAdmission[] {
   return entries.flatMap(({ kind, body, state }): TokenAdmission[] => {
     const parsed = kind === admitKind ? admissionBody.safeParse(body).data : undefined;
@@ -46,8 +47,9 @@ export function tokenAdmissions(entries: readonly Entry[]): TokenAdmission[] {
 }
 
 /**
- * A node proves in the lobby that it has a token. Whether it may join by it: the first one that does may, and may do so
- * again. While admission is closed it is bound to nobody who is not being taken in already.
+ * Whether a node that has proved possession of a token in the lobby may join. Only the first node to use a
+ * token may join with it, and that node may repeat its request. While admission is closed, the token works only
+ * for a node whose admission has already begun.
  */
 export function honourToken(
   cluster: KnowsMembers & Pick<MemberContext, "document" | "options" | "wake">,
@@ -72,7 +74,7 @@ export function honourToken(
   return true;
 }
 
-/** Tokens for this name that may still be used, with their ids. */
+/** The unused and unexpired tokens for a node name, with their IDs. */
 export function openTokens(
   document: Pick<DocumentStore, "view">,
   name: string,
@@ -99,7 +101,7 @@ function isRight(
   return key !== undefined && isTokenProved(key, shown.proof, scope);
 }
 
-/** By a token, and since when (ms since the epoch). */
+/** An approval that results from a token. `at` is the time of the token's use, in milliseconds since the epoch. */
 export interface TokenVerdict {
   readonly verdict: "approve";
   readonly at: number;
@@ -107,8 +109,9 @@ export interface TokenVerdict {
 }
 
 /**
- * Who may join by a token. Of several that used one at the same moment it is the one that the journal has bound it to,
- * else the earliest. As an approval, a use that led to nothing lapses after a day.
+ * The nodes that may join with a token. If several nodes used the same token at once, the node that the journal
+ * has bound it to wins, and otherwise the earliest. Like an approval, a use that leads to no admission expires
+ * after a day.
  */
 export function tokenVerdicts(
   document: Pick<DocumentStore, "view">,

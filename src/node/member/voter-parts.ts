@@ -26,7 +26,7 @@ import type { OwnEtcd } from "./survivor-plan.ts";
 import { VoterControl, votersAmong } from "./voter-control.ts";
 import { recordKey, type VoterRecord } from "./voter-record.ts";
 
-/** What a member has while it votes. */
+/** The components that run while a member is a voter. */
 export interface VoterParts {
   readonly etcd: EtcdProcess;
   readonly sockets: PeerSockets;
@@ -42,9 +42,9 @@ export interface VoterParts {
 }
 
 interface VoterHooks {
-  /** Told of the etcd before it starts. */
+  /** Receives the etcd process before it starts. */
   readonly onEtcd: (etcd: EtcdProcess) => void;
-  /** The etcd ended for good while it ran. */
+  /** Called when the running etcd has exited permanently, because it lost its data or was removed. */
   readonly onLost: (reason: string) => void;
   /** The audit's findings have changed. */
   readonly onAudit: () => void;
@@ -53,10 +53,13 @@ interface VoterHooks {
 
 const tunnelService = "etcd-peer";
 const electionTimeoutMs = 60_000;
-/** Milliseconds for what the own etcd knows by itself. */
+/** The timeout for requests that the local etcd can answer without the other voters. */
 const ownMs = 2_000;
 
-/** Start the etcd of this voter, and make what acts with it; feed, lease and controller are for the caller to start. */
+/**
+ * Starts this voter's etcd, and creates the components that use it. The caller starts the feed, the lease
+ * keeper and the controller.
+ */
 export async function openParts(
   runtime: MemberContext,
   record: VoterRecord,
@@ -80,7 +83,7 @@ export async function openParts(
       log,
     },
   );
-  // Those who were there when it got its vote, and those who have come since.
+  // Sockets are needed for the voters from the time when this node became a voter, and for those added since.
   await sockets.start([...record.members, ...otherVoters(runtime)]);
   const closeTunnel = mesh.offerTunnel(tunnelService, (from) => sockets.connectOwn(from));
   const client = new EtcdClient({ socketPath: etcd.clientSocket });
@@ -99,7 +102,8 @@ export async function openParts(
     { self: runtime.self, ttlSeconds: options.settings.leaseTtlSeconds },
     { etcd: client, now: () => performance.now(), mayLead: () => audit.mayLead, log },
   );
-  // etcd may go on for long in the room that it has reserved, but a holder decides from its copy.
+  // A leader whose disk is full resigns. etcd may keep running in its preallocated space, but the leader plans
+  // from its copy of the journal, which can no longer be written.
   const onFull = (): void => {
     if (hasOtherLiveVoter(runtime)) lease.resign();
   };
@@ -120,7 +124,7 @@ export async function openParts(
       log,
     },
   );
-  /** Offer a socket for every other member that votes, or is being given a vote. */
+  /** Opens a socket for every other voter and learner. */
   const updateVoterSockets = (): Promise<void> => sockets.setVoters(otherVoters(runtime));
   const onKey = hooks.wake;
   const isIntact = (): Promise<boolean> => audit.checkAll();
@@ -153,7 +157,8 @@ export async function openParts(
       runtime.quorum.refresh();
     }),
     lease.on("holder", () => runtime.quorum.refresh()),
-    // Half a TTL without renewal, or a jump of the clock: what was begun must end before the world is re-read.
+    // The lease is `shaky` after half a TTL without a renewal, or after a clock jump. Running actions must end
+    // before the state is read again.
     lease.on("shaky", () => controller.leaseLost()),
     lease.on("steady", () => controller.wake()),
     runtime.journal.on("change", () => {
@@ -182,7 +187,7 @@ export async function ownEtcd({ journal }: KnowsMembers, client: EtcdClient): Pr
   return { voters: votersAmong(members, journal.members()), term, leads: member === leader };
 }
 
-/** Completes a restore or a recovery that the record announces. */
+/** Completes a restore or a recovery that the voter's record marks as pending. */
 async function prepareData(runtime: MemberContext, record: VoterRecord, dir: string): Promise<void> {
   const { store } = runtime.deps;
   await mkdir(dir, { recursive: true, mode: 0o700 });

@@ -3,24 +3,30 @@ import { type Handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 
-/** What a voter must know to start its etcd again from local disk. */
+/** What a voter stores locally so that it can restart its etcd. */
 export const recordSchema = z.object({
   mode: z.enum(["new", "existing"]),
   members: z.array(z.object({ handle: z.custom<Handle>(isHandle), peer: z.custom<PeerId>(isPeerId) })),
-  /** Decisions are numbered with at least this generation, since a recovery. */
+  /**
+   * The lowest generation of this voter's decisions. It is set by a recovery, and when the member becomes a
+   * voter.
+   */
   generation: z.int().min(1).optional(),
-  /** The decision that gave it; absent of a founder, and of a vote from before it was kept. */
+  /** The decision that made this member a voter. Absent on a founder, and in records that earlier versions wrote. */
   by: z.string().max(200).optional(),
-  /** Its etcd is still to part from the members that were lost. */
+  /** Set until etcd has been turned into a single-member cluster, without the lost voters. */
   alone: z.literal(true).optional(),
-  /** Its etcd's data comes from a backup, and is still to be put in its place. */
+  /** Set until the etcd data that was restored from a backup has been moved into place. */
   restored: z.literal(true).optional(),
 });
 export type VoterRecord = z.infer<typeof recordSchema>;
 
 export const recordKey = "voter-seat";
 
-/** Vote, once this node is a member, as the only one, on what was restored beside the etcd's directory. */
+/**
+ * Records that this node, once it is a member, becomes the only voter, with the data that was restored next to
+ * etcd's directory.
+ */
 export function voteRestored(
   store: LocalStore,
   voter: { readonly handle: Handle; readonly peer: PeerId; readonly generation: number },

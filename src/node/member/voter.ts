@@ -23,13 +23,16 @@ import type { OwnEtcd } from "./survivor-plan.ts";
 import { openParts, ownEtcd, type VoterParts } from "./voter-parts.ts";
 import { recordKey, recordSchema, type VoterRecord } from "./voter-record.ts";
 
-/** Set, with the reason, from the loss of the etcd's data until the node votes again. */
+/** The store key that holds the reason for the loss of etcd's data, until this node is a voter again. */
 const lostKey = "voter-seat-lost";
-/** Set from the end of a vote until the etcd's data is gone: no etcd may start on what an earlier one left. */
+/**
+ * The store key that is set from the end of the voter role until etcd's data is deleted. No etcd may start on
+ * that old data.
+ */
 const clearKey = "voter-seat-clear";
 const repeatMs = 5_000;
 
-/** The part of a member that votes: its etcd, the lease, and the controller that acts with it. */
+/** A member's voter role: its etcd, the lease keeper, and the controller that runs while it holds the lease. */
 export class Voter {
   readonly #runtime: MemberContext;
   #parts: VoterParts | null = null;
@@ -37,7 +40,7 @@ export class Voter {
   #lossTimer: NodeJS.Timeout | undefined;
   #etcd: EtcdProcess | null = null;
   #ending: Promise<void> = Promise.resolve();
-  /** The start from local disk and an order to vote may come together: there is one etcd all the same. */
+  /** Serialises the starts of etcd, because the start from local disk and a task to become a voter can coincide. */
   #beginning: Promise<unknown> = Promise.resolve();
 
   constructor(runtime: MemberContext) {
@@ -48,18 +51,18 @@ export class Voter {
     return this.#parts !== null;
   }
 
-  /** Generation in which this voter decides at least: above 1 since a recovery. */
+  /** The lowest generation in which this voter decides. It is above 1 after a recovery. */
   get generation(): number {
     return recordSchema.safeParse(this.#runtime.deps.store.get(recordKey)).data?.generation ?? 1;
   }
 
-  /** Why this voter runs without its etcd; null when it does not. */
+  /** Why this voter runs without its etcd; null if its etcd is intact. */
   get lost(): string | null {
     const reason = this.#runtime.deps.store.get(lostKey);
     return typeof reason === "string" ? reason : null;
   }
 
-  /** Why this voter's etcd waits for another version of it; its data stay as they are. */
+  /** Why this voter's etcd waits for another version of etcd to be installed. Its data is left unchanged. */
   get refused(): string | null {
     return this.#refused;
   }
@@ -93,7 +96,10 @@ export class Voter {
     await this.#stopParts();
   }
 
-  /** @returns what `last` says once nobody reaches the etcd any more, which runs until then */
+  /**
+   * Stops the voter's components. `last` runs when etcd is isolated from the other voters but still running.
+   * @returns the result of `last`
+   */
   async #stopParts(last: (client: EtcdClient) => Promise<boolean> = async () => true): Promise<boolean> {
     const parts = this.#parts;
     this.#parts = null;
@@ -112,14 +118,17 @@ export class Voter {
     this.#parts?.controller.wake();
   }
 
-  /** A member failed, or its daemon ended: its lease, if it holds it, need not run out first. */
+  /**
+   * Called when a member has failed or its daemon has exited. If that member holds the lease, the lease is
+   * revoked instead of left to expire.
+   */
   memberFailed(peer: PeerId): void {
     this.#parts?.lease.revokeHolder(peer).catch((error) => {
       this.#runtime.deps.log.debug({ error: messageOf(error) }, "could not release the leader lease");
     });
   }
 
-  /** Linearizable: who holds the lease. */
+  /** Reads the lease holder and the epoch linearizably. */
   async readLease(signal: AbortSignal): Promise<{ holder: PeerId | null; epoch: number | null }> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     const [kv] = (await this.#parts.client.range(leaseKey, { signal })).kvs;
@@ -140,14 +149,14 @@ export class Voter {
     return (await this.#parts.client.range(journalKey(head.revision), { signal })).kvs.length === 0;
   }
 
-  /** Decide something at once. Throws NO_QUORUM, LEASE_LOST where this member does not decide. */
+  /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
   async decide(draft: Draft): Promise<void> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     await this.#parts.decider.open(draft);
     this.wake();
   }
 
-  /** What only voters have, for a backup. Throws NO_QUORUM on any other member. */
+  /** The cluster's key and a snapshot of etcd, for a backup. Throws NO_QUORUM unless this member is a voter. */
   async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     const { audit, control } = this.#parts;
@@ -157,7 +166,10 @@ export class Voter {
     return { key, snapshot: await saveSnapshot(dir, signal) };
   }
 
-  /** A new certificate for a member. Throws NO_QUORUM where a removal may not have been heard of, NOT_FOUND. */
+  /**
+   * Issues a new certificate for a member. Throws NOT_FOUND, and NO_QUORUM without a quorum, because this voter
+   * might then have missed the member's removal.
+   */
   async certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     await this.readLease(signal);
@@ -175,13 +187,13 @@ export class Voter {
     await this.#parts.decider.putSecret(cephSecret, keys);
   }
 
-  /** How to reach Ceph; null before Ceph exists, and while a rolled-back etcd may have outdated keys. */
+  /** The access data for Ceph; null before Ceph exists, and while a rolled-back etcd may have outdated keys. */
   async access(signal: AbortSignal): Promise<CephAccess | null> {
     if (await this.lacksDecisions(signal)) return null;
     return this.#parts?.control.access(signal) ?? null;
   }
 
-  /** Why what this voter has planned is as it is, by subject. */
+  /** The reasons of this voter's planners, by subject. The subject `seats` covers voters and monitors. */
   reasons(): ReadonlyMap<string, readonly string[]> {
     if (!this.#parts) return new Map();
     const { control, controller } = this.#parts;
@@ -198,7 +210,7 @@ export class Voter {
     return new Map(this.#parts?.controller.troubles().map(({ entry, error }) => [entry.id, error]));
   }
 
-  /** Steps of this member's agent that concern its vote. */
+  /** The steps with which this member's agent takes up the voter role. */
   steps(): Record<string, Step> {
     return {
       [kinds.voter]: async ({ entry, body, payload, number }, { confirm }) => {
@@ -210,7 +222,8 @@ export class Voter {
           const isReplaced = voterBody.safeParse(body).data?.replaces !== undefined;
           const { by = isReplaced ? null : entry } = recordSchema.safeParse(store.get(recordKey)).data ?? {};
           if (this.generation >= generation && by === entry) return null;
-          // Its etcd is one that a recovery has left behind, or that the others took out while this node was away.
+          // The running etcd is obsolete: a recovery has excluded it, or the other voters removed it while this
+          // node was offline.
           await confirm();
           if (isReplaced) {
             this.#endVoting("the leader is replacing this voter's damaged etcd");
@@ -234,7 +247,10 @@ export class Voter {
     };
   }
 
-  /** Without its etcd's data a member goes on as one, and is given another vote by the others. */
+  /**
+   * Starts etcd. If its data is damaged, the node keeps running as a member, and the leader makes it a voter
+   * again.
+   */
   #voteOrGiveUp(record: VoterRecord): Promise<void> {
     const begun = this.#beginVoting(record).catch(async (error) => {
       if (isMicrocephError(error, "UPGRADE_BLOCKED")) {
@@ -245,16 +261,17 @@ export class Voter {
       if (!isMicrocephError(error, "STATE_CORRUPT")) throw error;
       await this.#giveUp(messageOf(error));
     });
-    // An order to vote anew comes after the old data is set aside.
+    // A task to become a voter again must wait until the old data has been set aside.
     this.#beginning = begun.catch(() => undefined);
     return begun;
   }
 
   /**
-   * Go on alone with the data of this voter, as the only member of etcd, and number decisions with this generation.
-   * For the guided recovery, and for the one that is left of two voters: that one says what must still hold of its etcd
-   * once nobody reaches it, and what is remembered with the new vote. Run again after a crash it completes. Throws
-   * NOT_READY without a vote, or when that does not hold: then nothing has changed.
+   * Continues with this voter's data as the only member of etcd, and numbers further decisions with the given
+   * generation. Both an operator's recovery and the survivor of two voters use this. The survivor passes
+   * `isStill`, which must hold once etcd is isolated, and `remember`, which runs in the transaction that stores
+   * the new voter record. After a crash, calling it again completes it. Throws NOT_READY, without changing
+   * anything, if this node is not a voter or `isStill` fails.
    */
   async recover(
     generation: number,
@@ -278,7 +295,7 @@ export class Voter {
         return survivor === undefined || survivor.isStill(await ownEtcd(this.#runtime, client));
       });
       if (survivor !== undefined && !isStill) return false;
-      // From here on no start of this etcd decides anything under an earlier generation.
+      // Once this is stored, this voter never decides in an earlier generation, even after a restart.
       store.transaction(() => {
         store.put(recordKey, { ...record } as unknown as Json);
         survivor?.remember();
@@ -295,15 +312,15 @@ export class Voter {
       );
   }
 
-  /** What the own etcd says without asking the others; null on a member that has none. */
+  /** The status of the local etcd, read without contacting other voters; null if this member runs no etcd. */
   async etcd(): Promise<OwnEtcd | null> {
     return this.#parts === null ? null : ownEtcd(this.#runtime, this.#parts.client);
   }
 
-  /** What the journal has decided about this vote. */
+  /** Ends the voter role if the journal has removed it. */
   applyJournal(): void {
     const { journal, self, deps } = this.#runtime;
-    // What the journal has said so far is about to be overtaken by what an operator declared here.
+    // A pending recovery on this node is about to supersede the journal's decisions about voters.
     if (recoveryRequestOf(this.#runtime) !== null) return;
     const isVoter = deps.store.get(recordKey) !== undefined || this.lost !== null;
     if (isVoter && !this.#runtime.voters().includes(self) && hasLostVoterRole(journal.entries(), self)) {
@@ -311,10 +328,11 @@ export class Voter {
     }
   }
 
-  /** The etcd ended for good while it ran, or is no longer needed. */
+  /** Ends the voter role, because etcd has exited permanently or is no longer needed. */
   #endVoting(reason: string): void {
     this.#ending = this.#ending
-      // One that is just beginning to vote has no parts yet, and would run on what is taken away beneath it.
+      // Wait for a start in progress. Its components are not registered yet, so they would keep running while
+      // their data is removed.
       .then(() => this.#beginning)
       .then(() => this.#stopParts())
       .then(() => this.#giveUp(reason))
@@ -326,7 +344,10 @@ export class Voter {
       );
   }
 
-  /** Set the data aside, remember the loss, and tell of it. */
+  /**
+   * If the voter role was removed, deletes etcd's data. Otherwise sets the data aside, and records and
+   * publishes the loss.
+   */
   async #giveUp(reason: string): Promise<void> {
     const { store, log, now } = this.#runtime.deps;
     if (hasLostVoterRole(this.#runtime.journal.entries(), this.#runtime.self)) {
@@ -344,17 +365,20 @@ export class Voter {
     this.#publishLoss();
   }
 
-  /** Remove what a vote left that was taken away. It holds the cluster's own key, which is the voters' alone. */
+  /**
+   * Deletes the etcd data of a removed voter role. That data contains the cluster's key, which only voters may
+   * have.
+   */
   async #clear(): Promise<void> {
     const { store } = this.#runtime.deps;
     if (store.get(clearKey) !== true) return;
     const dir = join(this.#runtime.options.settings.stateDir, "etcd");
-    // An etcd that has just ended may have files in flight.
+    // An etcd that has just exited may still have been writing files, so the deletion is retried.
     await rm(dir, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
     store.delete(clearKey);
   }
 
-  /** Told again and again while it lasts, as news among members may be lost. */
+  /** Publishes whether etcd's data is lost. A loss is published repeatedly, because gossip can drop messages. */
   #publishLoss(): void {
     clearInterval(this.#lossTimer);
     const lost = this.#parts?.audit.needsReplacement ?? this.lost !== null;

@@ -2,7 +2,7 @@ import type { MemberContext } from "../member/member-context.ts";
 import type { Metric } from "./registry.ts";
 import { labelled } from "./registry.ts";
 
-/** Ceph, as far as the daemon watches it; Ceph's own manager has the rest. */
+/** The metrics about this daemon's view of Ceph. Ceph's manager exports Ceph's own metrics. */
 export function cephMetrics({ cephView }: Pick<MemberContext, "cephView">): Metric[] {
   return [
     {

@@ -1,11 +1,14 @@
-/** How late the event loop was in one window of time, seconds. */
+/** The event loop's delay in one time window, in seconds. */
 export interface LoopDelay {
   readonly p50: number;
   readonly p99: number;
   readonly max: number;
 }
 
-/** Whether the loop counts as slow, and for how many windows in a row it has been otherwise. */
+/**
+ * Whether the event loop counts as slow. `against` is the number of consecutive windows that contradict that
+ * verdict.
+ */
 export interface LoopState {
   readonly slow: boolean;
   readonly against: number;
@@ -13,10 +16,13 @@ export interface LoopState {
 
 export const initialLoopState: LoopState = { slow: false, against: 0 };
 
-/** Seconds of p99 from where a window is bad, and up to where it is good: between them nothing changes. */
+/**
+ * A window is bad if its p99 delay is above `badSeconds`, and good if it is below `goodSeconds`. A value in
+ * between changes nothing.
+ */
 const badSeconds = 0.25;
 const goodSeconds = 0.1;
-/** Windows in a row that turn the verdict: one burst of work is no condition. */
+/** The number of consecutive windows that change the verdict, so that one burst of work raises no condition. */
 const needed = 3;
 
 export function nextLoopState(state: LoopState, { p99 }: LoopDelay): LoopState {

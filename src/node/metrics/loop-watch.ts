@@ -1,12 +1,12 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { initialLoopState, type LoopDelay, type LoopState, nextLoopState } from "./loop-slow.ts";
 
-/** Milliseconds between the timer's turns, of which the histogram tells how late each was. */
+/** The interval of the timer whose delays the histogram records. */
 const resolutionMs = 250;
-/** Milliseconds of a window. No event tells that time went by. */
+/** The length of a measuring window. */
 const windowMs = 10_000;
 
-/** How late the event loop is, in windows of ten seconds. */
+/** Measures the event loop's delay, in windows of ten seconds. */
 export class LoopWatch {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMs });
   readonly #onChange: () => void;
@@ -29,7 +29,7 @@ export class LoopWatch {
     this.#histogram.disable();
   }
 
-  /** Of the last whole window; of the one that runs until there is one. */
+  /** The delay in the last complete window, or in the current window until the first one is complete. */
   get delay(): LoopDelay | null {
     return this.#delay ?? this.#read();
   }
@@ -48,7 +48,7 @@ export class LoopWatch {
     if (this.#state.slow !== before) this.#onChange();
   }
 
-  /** The histogram has the time between turns; what is over the resolution is the delay. */
+  /** The histogram records the time between ticks, so the delay is the part that exceeds the resolution. */
   #read(): LoopDelay | null {
     const histogram = this.#histogram;
     if (histogram.count === 0) return null;

@@ -1,7 +1,7 @@
 import type { MemberContext } from "../member/member-context.ts";
 import { countBy, labelled, type Metric } from "./registry.ts";
 
-/** The members' mesh, presence, and what is told of events. */
+/** The metrics of the mesh, presence and the event relay. */
 export function meshMetrics({
   mesh,
   presence,

@@ -14,7 +14,7 @@ export interface ProcessSources {
   readonly startedAt: number;
 }
 
-/** The daemon itself: its process, its event loop, its stream of events, its lobby. */
+/** The metrics of the daemon itself: its process, event loop, event stream and lobby. */
 export function processMetrics({ loop, events, lobby, version, startedAt }: ProcessSources): Metric[] {
   return [
     {

@@ -1,20 +1,20 @@
-/** One figure, with labels where a metric has several. */
+/** One value of a metric, with labels if the metric has several values. */
 export interface Sample {
   readonly labels?: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
-/** What is measured, and how to read it now; a source without a value yet gives none. */
+/** A Prometheus metric. `read` returns its current value, or null if there is no value yet. */
 export interface Metric {
   /** `microceph_…`, ending in the base unit, or in `_total` for a counter. */
   readonly name: string;
-  /** Any other is a counter or a gauge, as its name says. */
+  /** If this is absent, the metric is a counter if its name ends in `_total`, and otherwise a gauge. */
   readonly kind?: "summary";
   readonly help: string;
   readonly read: () => number | null | readonly Sample[];
 }
 
-/** https://prometheus.io/docs/instrumenting/exposition_formats/ */
+/** Renders Prometheus' text format: https://prometheus.io/docs/instrumenting/exposition_formats/ */
 export function renderMetrics(metrics: readonly Metric[]): string {
   return metrics.map(renderMetric).join("");
 }
@@ -43,7 +43,7 @@ function numberText(value: number): string {
   return String(value);
 }
 
-/** How many there are of each, as samples: `by("state", members, (one) => one.state)`. */
+/** Counts the items for each set of labels, as in `countBy(members, ({ state }) => ({ state }))`. */
 export function countBy<T>(
   items: Iterable<T>,
   labelsOf: (item: T) => Readonly<Record<string, string>>,

@@ -1,7 +1,7 @@
 import type { MemberContext } from "../member/member-context.ts";
 import { countBy, type Metric } from "./registry.ts";
 
-/** Lease, journal and document. */
+/** The metrics of the lease, the journal and the document. */
 export function stateMetrics(member: MemberContext): Metric[] {
   const { clusterEvents, quorum, self, journal, journalSync, document, deps } = member;
   return [

@@ -23,7 +23,7 @@ import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
 import { countedEntry } from "./service-entries.ts";
 
-/** How long a job waits. After that the desired state remains, and the leader goes on with it. */
+/** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
 const placementTimeoutMs = 300_000;
 const namedBody = monitorOutBody.pick({ handle: true });
 const titles = { mon: "monitor", mgr: "manager", mds: "metadata server" } as const;
@@ -173,7 +173,8 @@ const without = (peers: readonly PeerId[], excluded: readonly PeerId[]): PeerId[
 
 function put(cluster: WritesDocument, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
   const sorted = (peers: PeerId[]): PeerId[] => [...new Set(peers)].sort();
-  // An empty entry is stored, because a removal would overrule concurrent choices for other members.
+  // An empty entry is stored instead of being deleted, because a deletion would override concurrent changes for
+  // other members.
   countedEntry(type).put(cluster.document, { targets: sorted(targets), off: sorted(off) });
   cluster.wake(type);
 }

@@ -108,7 +108,7 @@ export function disablePlaced(
   }
   const count = Math.min(before.count, targets.length);
   const followed = putSpec(cluster, kind, targets.length > 0 ? { ...before, targets, count } : null);
-  // The remaining daemons may wait long for something else, so the job follows only the removed ones.
+  // The remaining daemons may be blocked for unrelated reasons, so the job waits only for the removals.
   return { ...followed, off: gone.map(({ id }) => id) };
 }
 

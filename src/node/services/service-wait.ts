@@ -13,7 +13,7 @@ import type { MemberContext } from "../member/member-context.ts";
 import type { KnowsMembers } from "../member/member-roles.ts";
 import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } from "./placed-report.ts";
 
-/** How long a job waits. After that the desired state remains, and the leader goes on with it. */
+/** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
 const placementTimeoutMs = 300_000;
 
 /** Whether exactly the desired daemons are deployed. Offline members are not waited for. */
