@@ -3,11 +3,11 @@ import { connect } from "node:net";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 
-/** A command and its arguments by name. */
+/** An admin socket command (`prefix`) and its named arguments. */
 export type AdminRequest = Readonly<Record<string, Json>> & { readonly prefix: string };
 
 export interface AdminSocketOptions {
-  /** Milliseconds for the whole exchange; default 3 s. */
+  /** The timeout of the whole exchange, in milliseconds; default 3 s. */
   readonly deadlineMs?: number;
   /** Largest answer in bytes; default 16 MiB. */
   readonly maxBytes?: number;
@@ -15,9 +15,9 @@ export interface AdminSocketOptions {
 }
 
 /**
- * Ask a Ceph daemon through its admin socket: the request as JSON with a closing NUL, the answer as a
- * 32-bit big-endian length and that many bytes (Ceph's src/common/admin_socket.cc).
- * Throws CEPH_DAEMON_DOWN, DEADLINE_EXCEEDED, CANCELLED, or CEPH_REFUSED when the answer is no JSON.
+ * Sends a command to a Ceph daemon's admin socket. The request is JSON followed by a NUL, and the reply is a
+ * 32-bit big-endian length followed by that many bytes (Ceph's src/common/admin_socket.cc). Throws
+ * CEPH_DAEMON_DOWN, DEADLINE_EXCEEDED, CANCELLED, or CEPH_REFUSED if the reply is not JSON.
  */
 export async function askAdminSocket(
   path: string,
@@ -34,7 +34,7 @@ export async function askAdminSocket(
   );
   const text = body.toString("utf8");
   if (text.startsWith("ERROR: ")) {
-    // While a daemon starts, its socket is there before its commands are.
+    // A starting daemon opens its socket before it has registered its commands.
     const answer = text.trim().slice(0, 200);
     throw new MicrocephError("CEPH_DAEMON_DOWN", `the daemon at ${path} is not ready: ${answer}`, {
       data: { path, prefix: request.prefix, answer },

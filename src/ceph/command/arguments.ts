@@ -1,7 +1,7 @@
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 
-/** Flags that Ceph's monitors take as words. All others would be options of the `ceph` program itself. */
+/** The flags that are passed on to the monitors as arguments. `ceph` would read any other flag as its own option. */
 const flags = new Set([
   "--yes-i-really-mean-it",
   "--yes-i-really-really-mean-it",
@@ -15,14 +15,14 @@ const flags = new Set([
 ]);
 const withValue = /^--(?:(?:pg_num_min|uid|gid|mode)=[0-9]+|fs=[\w.-]+)$/;
 
-/** Words that a line on the standard input of `ceph` cannot carry; they need a process of their own. */
+/** Whether a command needs its own process, because `ceph` cannot run it from its standard input. */
 export function needsOwnProcess(command: readonly string[]): boolean {
   return (
     command[0] === "tell" || command[0] === "injectargs" || command[0] === "daemon" || command[0] === "ping"
   );
 }
 
-/** Throws USAGE for words that would be taken for something else than one argument of the command. */
+/** Throws USAGE if an argument could be misread as an option or as a second command. */
 export function checkArguments(command: readonly string[]): void {
   if (command.length === 0 || command[0] === "")
     throw new MicrocephError("USAGE", "the Ceph command is empty");
@@ -40,7 +40,7 @@ export function checkArguments(command: readonly string[]): void {
   }
 }
 
-/** One line from which Python's `shlex.split` makes exactly these words again. */
+/** Joins arguments into one line that Python's `shlex.split` splits into exactly the same arguments. */
 export function quoteArguments(command: readonly string[]): string {
   return command
     .map((word) => (/^[A-Za-z0-9_./:=,@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'"'"'`)}'`))
@@ -48,12 +48,12 @@ export function quoteArguments(command: readonly string[]): string {
 }
 
 export interface Refusal {
-  /** `ENOENT`, `EPERM` …; `EINVAL` with `invalid command` when the program knows no such command. */
+  /** For example `ENOENT` or `EPERM`. An unknown command gives `EINVAL` with the message `invalid command`. */
   readonly errno: string;
   readonly message: string;
 }
 
-/** The error in what `ceph` wrote to its standard error; undefined when it succeeded. */
+/** Parses the refusal from the standard error of `ceph`; undefined if there is none. */
 export function refusalIn(stderr: string): Refusal | undefined {
   const match = /^Error (E[A-Z0-9]+|Unknown): ?([\s\S]*)$/m.exec(stderr);
   if (match?.[1]) return { errno: match[1], message: (match[2] ?? "").trim() };
@@ -61,7 +61,10 @@ export function refusalIn(stderr: string): Refusal | undefined {
   return target ? { errno: "EINVAL", message: target[1] ?? "" } : undefined;
 }
 
-/** The error of a refused command. Its words are named without their arguments, which may be secrets. */
+/**
+ * The error for a refused command. It names only the first three arguments, because later arguments may be
+ * secrets.
+ */
 export function refusedError(command: readonly string[], refusal: Refusal): MicrocephError {
   return new MicrocephError(
     "CEPH_REFUSED",
@@ -74,12 +77,15 @@ export function isRefusal(error: unknown, errno: string): error is MicrocephErro
   return error instanceof MicrocephError && error.code === "CEPH_REFUSED" && error.data.errno === errno;
 }
 
-/** Ceph had no answer: no monitor could be reached, or none of those reached has a quorum. */
+/**
+ * Whether an error means that Ceph did not answer: no monitor was reachable, or the reachable monitors have no
+ * quorum.
+ */
 export function isUnanswered(error: unknown): boolean {
   return isMicrocephError(error, "CEPH_UNREACHABLE") || isMicrocephError(error, "DEADLINE_EXCEEDED");
 }
 
-/** JSON where the output is JSON, else its text; null when there is none. */
+/** Parses a command's output as JSON if possible, and otherwise returns the text. Returns null for empty output. */
 export function parseOutput(text: string): Json {
   const trimmed = text.trim();
   if (trimmed === "") return null;
@@ -90,7 +96,7 @@ export function parseOutput(text: string): Json {
   }
 }
 
-/** For `catch`: these refusals are expected, and come to undefined. */
+/** Returns a `catch` handler that ignores refusals with these errnos, and throws all other errors again. */
 export function tolerate(...errnos: readonly string[]): (error: unknown) => undefined {
   return (error) => {
     if (!errnos.some((errno) => isRefusal(error, errno))) throw error;

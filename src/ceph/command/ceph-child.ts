@@ -14,21 +14,24 @@ import { CephProcess, type WaitEnd } from "./ceph-process.ts";
 import type { PrestartedCeph } from "./prestarted-ceph.ts";
 
 export interface CephChildOptions {
-  /** Program and arguments of a `ceph` that reads commands from its standard input and answers in JSON. */
+  /** The command line of a `ceph` process that reads commands from its standard input and replies in JSON. */
   readonly argv: readonly [string, ...string[]];
-  /** Most bytes of one answer; default 64 MiB. */
+  /** The maximum size of one reply, in bytes; default 64 MiB. */
   readonly maxBytes?: number;
-  /** Milliseconds that a question may stay unanswered before the child is given up; default 8 s. */
+  /** How long a query may stay unanswered before the child is killed, in milliseconds; default 8 s. */
   readonly answerMs?: number;
-  /** Where one may wait that was started before. */
+  /** Supplies a prestarted process, if there is one. */
   readonly ahead?: PrestartedCeph;
 }
 
 export interface ChildCallOptions {
-  /** Milliseconds, the wait for earlier commands included. */
+  /** The timeout in milliseconds, including the time in the queue. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
-  /** A question: it always answers in JSON when it succeeds, so the answer itself shows its end: twice as fast. */
+  /**
+   * True for a query, which always prints JSON when it succeeds. A query needs no sentinel command, so it is
+   * twice as fast.
+   */
   readonly answers?: boolean;
 }
 
@@ -48,24 +51,29 @@ interface Outcome {
 }
 
 /**
- * Milliseconds that a child may take to start and connect, and to answer a question. A call that does not wait as
- * long leaves it alone, or on a slow machine none would ever get so far. A command that changes something is
- * ended at its deadline: it must not be carried out later.
+ * How long a child may take to start and connect, and to answer a query. A call with a shorter deadline leaves
+ * the child running, because on a slow machine no child would otherwise ever connect. A command that changes
+ * something kills the child at its deadline, so that it cannot take effect later.
  */
 const connectMs = 60_000;
 const answerMs = 8_000;
 
-/** Most bytes of one answer. */
+/** The maximum size of one reply. */
 export const maxReplyBytes = 64 * 1024 * 1024;
 
-/** Closes commands that may answer nothing: its answer has a known shape and so marks the end of the one before. */
+/**
+ * This command follows every command that may print nothing. Its reply has a known shape, and so marks the end
+ * of the previous output.
+ */
 const sentinel = "osd stat";
 
 /**
- * One long-lived `ceph -f json` that is fed commands over its standard input, one at a time: some 30 ms each
- * instead of 160 ms and a Python start. Commands that change something come before questions that wait. It is
- * started when it is first needed, and killed and started again when a command that changes something passes its
- * deadline, or a question is not answered for long, because nothing else ends a command that waits for a quorum.
+ * One long-lived `ceph -f json` process that receives commands on its standard input, one at a time. A command
+ * then takes about 30 ms instead of 160 ms and a Python start. Commands that change something overtake queued
+ * queries.
+ *
+ * The child starts on first use. It is killed and restarted when a change passes its deadline or a query stays
+ * unanswered for long, because nothing else interrupts a command that waits for a quorum.
  */
 export class CephChild {
   readonly #options: CephChildOptions;
@@ -73,7 +81,10 @@ export class CephChild {
   #queue: Call[] = [];
   #working: Promise<void> | undefined;
   #process: CephProcess | undefined;
-  /** What the child has still to say before it takes another command, and until when it is waited for. */
+  /**
+   * The output that the child must still print before it can take another command, and the deadline for that
+   * output.
+   */
   #pendingOutput: { readonly findOutput: () => unknown; readonly by: number } | null = null;
   #stopped = false;
 
@@ -82,7 +93,7 @@ export class CephChild {
     this.#log = deps.log;
   }
 
-  /** Ends the child; calls in flight or waiting throw CANCELLED. */
+  /** Kills the child. Running and queued calls throw CANCELLED. */
   async stop(): Promise<void> {
     this.#stopped = true;
     for (const call of this.#queue.splice(0)) {
@@ -93,19 +104,22 @@ export class CephChild {
     await this.#working;
   }
 
-  /** Whether a command would be begun at once. */
+  /** Whether a new command would start at once. */
   get isIdle(): boolean {
     return this.#working === undefined;
   }
 
-  /** Go on with a new child, which reads ceph.conf anew. A call in flight ends as unanswered. */
+  /** Kills the child, so that the next child reads ceph.conf again. A running call fails as unanswered. */
   reconnect(): void {
     this.#process?.kill();
   }
 
   /**
-   * Run one command. Throws CEPH_UNREACHABLE (no monitor; nothing was run), CEPH_REFUSED (data.errno),
-   * DEADLINE_EXCEEDED (data.begun says whether it may have been carried out: then re-read), CANCELLED, USAGE.
+   * Runs one command. Throws:
+   * - CEPH_UNREACHABLE if no monitor answers. The command was not run.
+   * - CEPH_REFUSED, with `data.errno`.
+   * - DEADLINE_EXCEEDED. If `data.begun` is true, the command may have taken effect, so read the state again.
+   * - CANCELLED or USAGE.
    */
   run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
     return new Promise((resolve, reject) => {
@@ -125,7 +139,7 @@ export class CephChild {
     });
   }
 
-  /** A call that waits for others has its own deadline and signal already. */
+  /** Queues a call. Its deadline and its signal already apply while it is in the queue. */
   #enter(call: Call, deadlineMs: number): void {
     const giveUp = (): void => {
       call.leaveQueue();
@@ -138,24 +152,26 @@ export class CephChild {
       clearTimeout(timer);
       call.signal?.removeEventListener("abort", giveUp);
     };
-    // What changes something has waited for its decision, and must be done by its deadline: questions can wait.
+    // A change goes before all queued queries, because it executes a decision and must finish by its deadline.
     const first = call.answers ? -1 : this.#queue.findIndex(({ answers }) => answers);
     this.#queue.splice(first < 0 ? this.#queue.length : first, 0, call);
     if (call.signal?.aborted) giveUp();
   }
 
   async #work(): Promise<void> {
-    // A turn later, so that `#working` is set before it is cleared.
+    // Yield first, so that the caller assigns `#working` before this loop can clear it.
     await nextTurn();
     for (;;) {
       const call = this.#queue.shift();
       if (!call) {
-        // In the same turn as the look at the queue, or a call that comes next would wait for ever.
+        // This must happen in the same turn as the check of the queue. Otherwise a call that arrives in between
+        // would wait forever.
         this.#working = undefined;
         return;
       }
       call.leaveQueue();
-      // Who waits with the same question now is answered with it: the answer will be younger than their asking.
+      // Identical queries that are already queued share this reply, because the reply will be newer than their
+      // requests.
       const line = quoteArguments(call.words);
       const twins = call.answers
         ? this.#queue.filter(({ answers, words }) => answers && quoteArguments(words) === line)
@@ -175,7 +191,7 @@ export class CephChild {
             : new MicrocephError("INTERNAL", "a Ceph command failed", { cause: error });
         call.reject(known);
         if (known.code !== "CEPH_UNREACHABLE") continue;
-        // Those that wait would only wait for the same monitors.
+        // The queued calls fail too, because they would wait for the same monitors.
         for (const waiting of this.#queue.splice(0)) {
           waiting.leaveQueue();
           waiting.reject(known);
@@ -188,7 +204,8 @@ export class CephChild {
     const fresh = this.#process === undefined || this.#process.ended !== null;
     let outcome = await this.#exchange(call);
     if (outcome.refusal?.message === "invalid command" && !fresh) {
-      // The child learnt the commands when it connected; a manager that came later brought its own.
+      // The child loaded the list of commands when it connected. A manager that started later has added
+      // commands, so a new child is needed.
       this.#process?.kill();
       outcome = await this.#exchange(call);
     }
@@ -212,13 +229,14 @@ export class CephChild {
     const text = await this.#until(process, call, true, () =>
       isSentinelAnswer(process.lines.at(-1)) ? process.lines.slice(0, -1).join("\n") : undefined,
     );
-    // Standard error was written before the last line, but comes through another pipe: one more look at both.
+    // Standard error was written before the last line, but arrives through another pipe. Yield so that both
+    // pipes are read.
     await nextTurn();
     await nextTurn();
     return { text, refusal: refusalIn(process.stderr) };
   }
 
-  /** The child once it has said all that it owes, so that a failure up to here means: nothing was run. */
+  /** Returns the child once it has printed all pending output. A failure here means that the command was not run. */
   async #ready(call: Call): Promise<CephProcess> {
     const process = this.#process?.ended === null ? this.#process : this.#start();
     if (this.#pendingOutput === null) return process;
@@ -229,7 +247,7 @@ export class CephChild {
       return process;
     }
     if (waited.end === "late" && performance.now() < call.deadlineAt) {
-      // It has owed that for too long: this call still has time for another child.
+      // The pending output is overdue, but this call still has time to start a new child.
       process.kill();
       return this.#ready(call);
     }
@@ -249,7 +267,7 @@ export class CephChild {
     return process;
   }
 
-  /** `begun`: the command itself was written to the child. */
+  /** Waits for the child's output. `begun` is true if the command has been written to the child. */
   async #until<T>(
     process: CephProcess,
     call: Call,
@@ -261,7 +279,10 @@ export class CephChild {
     throw this.#abandon(process, call, begun, waited.end);
   }
 
-  /** Why a call ends without its answer. The child is ended, too, unless it may take longer for what it owes. */
+  /**
+   * Returns the error for a call that ends without a reply. It also kills the child, unless the child still has
+   * time for its pending output.
+   */
   #abandon(process: CephProcess, call: Call, begun: boolean, end: WaitEnd): MicrocephError {
     const { ended } = process;
     const isAwaited = end !== "ended" && performance.now() < (this.#pendingOutput?.by ?? 0);
@@ -276,7 +297,7 @@ export class CephChild {
   }
 }
 
-/** The whole answer of a command that always answers: JSON, or an error. */
+/** The complete reply to a query, which is JSON or an error; undefined while the reply is incomplete. */
 function answeredIn(process: CephProcess): Outcome | undefined {
   const refusal = refusalIn(process.stderr);
   if (refusal && process.stderr.endsWith("\n")) return { text: "", refusal };

@@ -165,8 +165,8 @@ export class CephClient implements CephCommands {
   }
 
   /**
-   * The answer alone tells. Asked for JSON, Ceph refuses nothing here: the command succeeds for an OSD that serves
-   * data, too (seen with Ceph 16; as text it ends with EBUSY).
+   * Only the reply's content counts. With JSON output, the command succeeds even for an OSD that holds data
+   * (seen with Ceph 16; with text output it fails with EBUSY).
    */
   async safeToDestroy(osd: OsdId, options?: CallOptions): Promise<boolean | null> {
     const reply = await orUnknown(this.#ceph.read(["osd", "safe-to-destroy", String(osd)], options));
@@ -175,8 +175,8 @@ export class CephClient implements CephCommands {
   }
 
   /**
-   * Ceph judges by what OSDs told the manager some seconds ago, and 20.2 leaves out groups where the last of the acting
-   * OSDs is not the one that stops: its yes is looked over by the OSD map.
+   * A positive answer is verified against the OSD map. Ceph relies on OSD reports that are a few seconds old,
+   * and Ceph 20.2 skips the groups whose last acting OSD is not the OSD that stops.
    */
   async okToStop(osds: readonly OsdId[], options?: CallOptions): Promise<boolean | null> {
     const reply = await orUnknown(this.#ceph.read(["osd", "ok-to-stop", ...osds.map(String)], options));
@@ -206,7 +206,7 @@ export class CephClient implements CephCommands {
     return parseAnswer("osd crush show-tunables", tunablesSchema, tunables).choose_total_tries;
   }
 
-  /** No command of Ceph's sets this value alone: its map is read, changed and given back. */
+  /** Ceph has no command that sets only this tunable, so the CRUSH map is read, edited and written back. */
   setChooseTries(tries: number, options?: CallOptions): Promise<void> {
     return this.#editCrushMap(options, (before, after, crushtool) =>
       crushtool("-i", before, "--set-choose-total-tries", String(tries), "-o", after),
@@ -249,7 +249,8 @@ export class CephClient implements CephCommands {
       await edit(before, after, async (...args) => {
         await this.#runProgram("crushtool", args, { deadlineMs: options?.deadlineMs ?? processDeadlineMs });
       });
-      // With the version it follows from, so that no change made meanwhile is undone.
+      // The version makes Ceph refuse the map if it was changed in the meantime, so that no other change is
+      // overwritten.
       await this.#ceph.once(["osd", "setcrushmap", String(version)], options, { args: ["-i", after] });
     } finally {
       await rm(directory, { recursive: true, force: true });
@@ -261,7 +262,7 @@ export class CephClient implements CephCommands {
   }
 
   async createReplicatedRule(name: string, failureDomain: string, options?: CallOptions): Promise<number> {
-    // Ceph answers an existing name with success, whatever that rule says.
+    // Ceph reports success if a rule of this name exists, whatever that rule does, so the rule is checked afterwards.
     await this.run(["osd", "crush", "rule", "create-replicated", name, "default", failureDomain], options);
     const rule = (await this.crushRules(options)).find((each) => each.name === name);
     if (rule?.failureDomain !== failureDomain) {
@@ -308,7 +309,8 @@ export class CephClient implements CephCommands {
     const find = async () => (await this.pools(options)).find(({ name }) => name === pool);
     let made = await find();
     if (made === undefined && isHidden) {
-      // From Ceph 18 on such a name needs a flag, which Ceph 16 does not know; without it there is no pool and no error.
+      // Since Ceph 18, a name with a leading dot needs this flag, which Ceph 16 rejects. Without the flag, Ceph
+      // creates no pool and reports no error.
       await this.run([...command, "--yes-i-really-mean-it"], options);
       made = await find();
     }
@@ -345,7 +347,8 @@ export class CephClient implements CephCommands {
     const pairs = Object.entries(capabilities).flat();
     const found = await this.run(["auth", "get-or-create", entity, ...pairs], options).catch(
       (error: unknown) => {
-        // It exists with other capabilities, which are somebody's choice.
+        // The entity exists with different capabilities. They are left unchanged, because an operator may have
+        // chosen them.
         if (isRefusal(error, "EINVAL")) return this.run(["auth", "get", entity], options);
         throw error;
       },
@@ -362,7 +365,7 @@ export class CephClient implements CephCommands {
 
   async secret(key: string, options?: CallOptions): Promise<string | undefined> {
     try {
-      // Not through the child: what it answers is kept for a while.
+      // This uses a separate process, because the long-lived child's output stays in memory for a while.
       const value = await this.#ceph.once(["config-key", "get", key], options);
       return typeof value === "string" ? value : undefined;
     } catch (error) {
@@ -380,7 +383,10 @@ export class CephClient implements CephCommands {
   }
 }
 
-/** A question that Ceph may refuse instead of answering no. False for EBUSY, null for what it cannot tell. */
+/**
+ * Handles a query that Ceph may refuse instead of answering no. Returns false for EBUSY, and null for any other
+ * refusal.
+ */
 async function orUnknown(reply: Promise<Json>): Promise<Json> {
   try {
     return await reply;

@@ -2,19 +2,19 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { programEnvironment, pythonFinds } from "../../process/program-environment.ts";
 import { activeRuntime, pathWithRuntime } from "../../process/runtime.ts";
 
-/** What ended a wait without what was waited for. */
+/** Why a wait ended without the expected output: the deadline passed, the signal aborted, or the process ended. */
 export type WaitEnd = "late" | "aborted" | "ended";
 
 /**
- * A running `ceph` whose standard input takes commands: its whole output lines, its standard error, and
- * waiting for something in them.
+ * A running `ceph` process that reads commands from its standard input. This class collects its output, and
+ * lets callers wait for a reply.
  */
 export class CephProcess {
   /** Lines of standard output that are not blank, since the last `clear`. */
   lines: string[] = [];
-  /** Standard error since the last `clear`, its last 64 KiB. */
+  /** The last 64 KiB of standard error since the last `clear`. */
   stderr = "";
-  /** Why it ended; null while it runs. */
+  /** Why the process ended; null while it runs. */
   ended: string | null = null;
   readonly #process: ChildProcessWithoutNullStreams;
   readonly #maxBytes: number;
@@ -32,7 +32,7 @@ export class CephProcess {
     this.#process = spawn(program, args, {
       cwd: "/",
       stdio: "pipe",
-      // Its Python finds sitecustomize.py there, which makes each command ten times cheaper.
+      // This lets Python find our sitecustomize.py, which makes each command ten times cheaper.
       env: {
         ...programEnvironment(),
         PATH: pathWithRuntime(programEnvironment().PATH ?? "", activeRuntime()),
@@ -42,7 +42,7 @@ export class CephProcess {
       },
     });
     this.#process.on("error", (error) => this.#end(error.message));
-    // `close` and not `exit`: what it wrote last is read by then.
+    // Unlike `exit`, the event `close` fires only after all output has been read.
     this.#process.on("close", (code, signal) => this.#end(`ended with ${code ?? signal}`));
     this.#process.stdin.on("error", () => undefined);
     this.#process.stdout.setEncoding("utf8").on("data", (text: string) => this.#take(text));
@@ -56,7 +56,7 @@ export class CephProcess {
     return this.#process.pid;
   }
 
-  /** Forget what was read, before the next command. */
+  /** Discards the collected output. Call this before each command. */
   clear(): void {
     this.lines = [];
     this.stderr = "";
@@ -72,7 +72,7 @@ export class CephProcess {
     this.#end("killed");
   }
 
-  /** Wait until `look` finds something in the output. `deadlineAt` is on the clock of `performance.now()`. */
+  /** Waits until `find` returns a value. `deadlineAt` is on the clock of `performance.now()`. */
   async until<T>(
     find: () => T | undefined,
     deadlineAt: number,

@@ -19,17 +19,20 @@ export interface CephClientOptions {
 
 export interface CephClientDeps {
   readonly log: Logger;
-  /** Runs a program to its end; `runProgram` outside tests. */
+  /** Runs a program until it exits. Outside tests, this is `runProgram`. */
   readonly run: typeof runProgram;
-  /** Where a `ceph` may wait that was started before. */
+  /** Supplies a prestarted `ceph` process, if there is one. */
   readonly ahead?: PrestartedCeph;
 }
 
 const defaultDeadlineMs = 10_000;
-/** For a `ceph` of its own, whose start alone takes a quarter of a minute on a slow machine. */
+/** The timeout for a command in its own `ceph` process. The start alone takes 15 seconds on a slow machine. */
 export const processDeadlineMs = 60_000;
 
-/** How commands reach Ceph: through one long-lived `ceph`, or by one for each that needs files or may take long. */
+/**
+ * Sends commands to Ceph. Most use one long-lived `ceph` process. A command that needs files or may take long
+ * gets its own process.
+ */
 export class CephRunner {
   readonly #paths: CephPaths;
   readonly #arguments: readonly string[];
@@ -56,7 +59,7 @@ export class CephRunner {
     this.#urgent.reconnect();
   }
 
-  /** A command that always answers in JSON. */
+  /** Runs a query, which is a command that always prints JSON. */
   read(command: readonly string[], options: CallOptions = {}): Promise<Json> {
     const deadlineMs = options.deadlineMs ?? defaultDeadlineMs;
     return this.#childFor(options).run(command, { ...options, deadlineMs, answers: true });
@@ -74,7 +77,7 @@ export class CephRunner {
     return urgent ? this.#urgent : this.#child;
   }
 
-  /** What a command writes into a file. */
+  /** Runs a command that writes to a file (`-o`), and returns the file's content. */
   async binary(command: readonly string[], options?: CallOptions): Promise<Uint8Array> {
     const directory = await mkdtemp(join(this.#paths.run, "answer-"));
     try {
@@ -86,13 +89,16 @@ export class CephRunner {
     }
   }
 
-  /** A process for one command: for those that need input or output files. */
+  /** Runs one command in its own process. Commands with input or output files need this. */
   async once(
     command: readonly string[],
     options: CallOptions = {},
     how: {
       readonly args?: readonly string[];
-      /** What is written to its standard input: it is in no file, which would outlive a daemon that is killed. */
+      /**
+       * The text for the standard input. It is not written to a file, because the file would remain if this
+       * daemon is killed.
+       */
       readonly input?: string;
       readonly secrets?: readonly string[];
     } = {},
@@ -100,7 +106,8 @@ export class CephRunner {
     checkArguments(command);
     try {
       const args = [...this.#arguments, ...(how.args ?? []), ...command];
-      // One that waits for its input must not outlive this process: it would take the end of it for all.
+      // A process that reads input must die with this daemon. It would otherwise take truncated input for the
+      // whole input.
       const [program, all] =
         how.input === undefined
           ? (["ceph", args] as const)
@@ -126,7 +133,10 @@ export class CephRunner {
   }
 }
 
-/** Start the `ceph` of a client that will be made with these options. `keepMs`: milliseconds that it waits for it. */
+/**
+ * Prestarts the `ceph` process for a client that will be created with these options. The process waits for
+ * `keepMs` milliseconds.
+ */
 export function prestartCeph(ahead: PrestartedCeph, options: CephClientOptions, keepMs: number): void {
   ahead.start(childArgv(cephArguments(options)), { maxBytes: maxReplyBytes, keepMs });
 }
@@ -135,7 +145,7 @@ function cephArguments({ paths, connectTimeoutSeconds = 5 }: CephClientOptions):
   return [
     ...["-c", paths.cephConf, "--name", "client.admin"],
     ...["-f", "json", "--connect-timeout", String(connectTimeoutSeconds)],
-    // No socket of its own: a killed child would leave it behind.
+    // The child gets no admin socket, because a killed child would leave the socket file behind.
     "--admin_socket=",
   ];
 }

@@ -1,12 +1,15 @@
 import type { Fsid, OsdId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 
-/** Options of every call. A call that ends without an answer throws DEADLINE_EXCEEDED: outcome unknown, re-read. */
+/**
+ * The options of every call. After DEADLINE_EXCEEDED the outcome is unknown, so the caller must read the state
+ * again.
+ */
 export interface CallOptions {
-  /** Milliseconds; default 10 s. */
+  /** The timeout in milliseconds; default 10 s. */
   readonly deadlineMs?: number;
   readonly signal?: AbortSignal;
-  /** For commands to the monitors: no question waits before it that only a dead host could answer. */
+  /** Keeps a monitor command from queuing behind a query that only a failed host could answer (see `UrgentChild`). */
   readonly urgent?: boolean;
 }
 
@@ -38,7 +41,7 @@ export type MonitorState =
   | "shutdown"
   | "unknown";
 
-/** What one monitor says of itself; also answered without a quorum. */
+/** The status of one monitor, which it also reports without a quorum. */
 export interface MonStatus {
   readonly name: string;
   readonly rank: number;
@@ -46,7 +49,7 @@ export interface MonStatus {
   readonly electionEpoch: number;
   /** Whether the lowest rank wins an election, as it does unless another strategy is set. */
   readonly electsByRank: boolean;
-  /** Names of the monitors in quorum, as this one sees it; empty without one. */
+  /** The names of the monitors in quorum, as this monitor sees it; empty if there is no quorum. */
   readonly quorum: readonly string[];
   readonly monMap: MonMap;
 }
@@ -76,7 +79,7 @@ export interface CephStatus {
   readonly health: CephHealth;
   readonly quorum: readonly string[];
   readonly monitors: number;
-  /** Epochs of the maps of monitors and OSDs; null where Ceph does not tell. */
+  /** The epochs of the monitor map and the OSD map; null if Ceph does not report them. */
   readonly epochs: { readonly monitors: number | null; readonly osds: number | null };
   /** The epoch of the map of file systems and metadata servers. */
   readonly fileSystemEpoch?: number;
@@ -87,10 +90,10 @@ export interface CephStatus {
     readonly states: Readonly<Record<string, number>>;
     readonly pools: number;
     readonly objects: number;
-    /** Objects that no OSD which is up has. */
+    /** The number of objects that no running OSD has. */
     readonly unfound: number;
   };
-  /** In copies of objects; absent while all are in their places. */
+  /** Counts of object replicas. Absent if no replica is degraded or misplaced. */
   readonly recovery?: Readonly<Record<"degraded" | "misplaced" | "total" | "perSecond", number>>;
   readonly bytes: {
     readonly data: number;
@@ -102,17 +105,17 @@ export interface CephStatus {
 }
 
 export interface PlacementGroup {
-  /** Number of its pool. */
+  /** The ID of the group's pool. */
   readonly pool: number;
-  /** `active+clean` */
+  /** For example `active+clean`. */
   readonly state: string;
-  /** The OSDs that served it when it was last heard of; 2147483647 where nobody does. */
+  /** The OSDs that served the group at its last report. The ID 2147483647 marks a position without an OSD. */
   readonly acting: readonly number[];
 }
 
 export interface NewOsd {
   readonly osd: OsdId;
-  /** Its cephx key. */
+  /** The OSD's cephx key. */
   readonly key: string;
 }
 
@@ -127,16 +130,16 @@ export interface OsdNode {
   readonly id: OsdId;
   readonly name: string;
   readonly up: boolean;
-  /** Share of data it is to hold, 0 (out) to 1. */
+  /** The share of its normal data that the OSD receives, from 0 (out) to 1. */
   readonly reweight: number;
   /** Its primary affinity was changed temporarily, because a network link was broken. */
   readonly isBypassed?: true;
   readonly crushWeight: number;
   readonly deviceClass: string | null;
-  /** Name of its host bucket; null while it is nowhere in the tree. */
+  /** The name of the OSD's host bucket; null if the OSD is not in the CRUSH tree. */
   readonly host: string | null;
   readonly rack: string | null;
-  /** Its host waits for a zone below a root of its own, so no rule chooses the OSD. */
+  /** Set if the OSD's host is parked below a separate CRUSH root until it gets a zone, so no rule chooses the OSD. */
   readonly awaitsZone?: true;
 }
 
@@ -147,18 +150,18 @@ export interface CrushBucket {
   readonly type: string;
   /** Null for a root. */
   readonly parent: string | null;
-  /** Buckets and OSDs directly below. */
+  /** The number of buckets and OSDs directly below this bucket. */
   readonly items: number;
 }
 
 export interface OsdTree {
   readonly osds: readonly OsdNode[];
   readonly buckets: readonly CrushBucket[];
-  /** Host buckets, empty ones too, with the rack above. */
+  /** All host buckets, including empty ones, each with its rack. */
   readonly hosts: readonly { readonly name: string; readonly rack: string | null }[];
 }
 
-/** `osd df`: what an OSD holds. */
+/** The usage of one OSD, from `osd df`. */
 export interface OsdUsage {
   readonly id: OsdId;
   readonly sizeKiB: number;
@@ -169,11 +172,14 @@ export interface OsdUsage {
 
 export interface OsdDumpEntry {
   readonly id: OsdId;
-  /** Ceph forgets that of a destroyed one; here it is one made of its number, so that none is taken for another. */
+  /**
+   * Ceph clears the UUID of a destroyed OSD. Such an OSD gets a UUID derived from its ID here, so that all
+   * UUIDs stay distinct.
+   */
   readonly uuid: string;
   readonly up: boolean;
   readonly in: boolean;
-  /** Its number and its weight are kept for the one that replaces it. */
+  /** True if the OSD was destroyed. Its ID and its weight are reserved for a replacement. */
   readonly destroyed: boolean;
 }
 
@@ -204,7 +210,7 @@ export interface Pool {
   readonly minSize: number;
   readonly crushRule: number;
   readonly pgNum: number;
-  /** As many as Ceph makes of them soon by itself, however little the pool holds. */
+  /** The number of placement groups that the autoscaler will soon give the pool, even if the pool stays empty. */
   readonly pgNumSoon: number;
   readonly erasure: boolean;
   readonly applications: readonly string[];
@@ -215,9 +221,12 @@ export interface Pool {
 }
 
 export interface NewPool {
-  /** Placement groups; default: Ceph's own. */
+  /** The number of placement groups; Ceph's default if absent. */
   readonly pgNum?: number;
-  /** Whether their number stays as it is; else Ceph changes it with what the pool holds, never below this. */
+  /**
+   * True to turn the autoscaler off. Otherwise it adjusts the number of groups to the pool's data, but never
+   * below `pgNum`.
+   */
   readonly fixed?: boolean;
   readonly rule?: string;
   /** Makes the pool erasure-coded. */
@@ -232,33 +241,37 @@ export interface MgrStat {
 }
 
 export interface MdsStat {
-  /** Names of metadata servers with a rank, and of standbys. */
+  /** The names of the metadata servers that hold a rank. `standby` lists the others. */
   readonly active: readonly string[];
   readonly standby: readonly string[];
-  /** Of those with a rank, who waits for clients of its predecessor (`up:reconnect`, `up:clientreplay`). */
+  /** The active servers that are waiting for their predecessor's clients (`up:reconnect`, `up:clientreplay`). */
   readonly waiting: readonly string[];
-  /** Of those with a rank, who is on the way to serving it, these included. */
+  /** The active servers that are still taking over their rank, including those in `waiting`. */
   readonly takingOver: readonly string[];
   readonly fileSystems: readonly string[];
-  /** Of these, who has a rank for which no metadata server is active. */
+  /** The file systems that have a rank without an active metadata server. */
   readonly unserved: readonly string[];
 }
 
 /**
- * The commands of Ceph that this product uses, with typed answers. All throw CEPH_UNREACHABLE (no monitor
- * answered the connect), CEPH_REFUSED (data: errno, `ENOENT` …), DEADLINE_EXCEEDED, CANCELLED.
+ * The Ceph commands that this product uses, with typed replies. Every method can throw CEPH_UNREACHABLE (no
+ * monitor accepted the connection), CEPH_REFUSED (with `data.errno`, such as `ENOENT`), DEADLINE_EXCEEDED or
+ * CANCELLED.
  */
 export interface CephCommands {
-  /** Frees the long-lived child. */
+  /** Stops the long-lived `ceph` process. */
   stop(): Promise<void>;
-  /** Find the monitors by what ceph.conf says now. */
+  /** Reconnects to the monitors that ceph.conf lists now. */
   reconnect(): void;
 
-  /** Of a monitor on this node, through its admin socket: fast, and without a quorum. Throws CEPH_DAEMON_DOWN. */
+  /**
+   * The status of a monitor on this node, through its admin socket. This is fast and needs no quorum. Throws
+   * CEPH_DAEMON_DOWN.
+   */
   monStatus(handle: string, options?: CallOptions): Promise<MonStatus>;
   quorumStatus(options?: CallOptions): Promise<QuorumStatus>;
   monMap(options?: CallOptions): Promise<MonMap>;
-  /** `mon remove NAME`; a name that is not in the map is no error. */
+  /** Runs `mon remove NAME`. It succeeds even if the name is not in the map. */
   monRemove(name: string, options?: CallOptions): Promise<void>;
 
   health(options?: CallOptions): Promise<CephHealth>;
@@ -266,30 +279,33 @@ export interface CephCommands {
   mgrStat(options?: CallOptions): Promise<MgrStat>;
   mdsStat(options?: CallOptions): Promise<MdsStat>;
 
-  /** Register an OSD by its uuid; the same uuid gives the same again. `id`: that of one that was destroyed. */
+  /** Registers an OSD. The same UUID always gives the same OSD. `id` reuses the ID of a destroyed OSD. */
   osdNew(uuid: string, options?: CallOptions & { readonly id?: OsdId }): Promise<NewOsd>;
   osdStat(options?: CallOptions): Promise<OsdStat>;
   osdTree(options?: CallOptions): Promise<OsdTree>;
   osdDf(options?: CallOptions): Promise<OsdUsage[]>;
   osdDump(options?: CallOptions): Promise<OsdDump>;
-  /** The placement groups that have data on an OSD that is up; asks the manager. */
+  /** The placement groups that have data on an OSD, which must be up. This needs a manager. */
   placementGroupsOf(osd: OsdId, options?: CallOptions): Promise<PlacementGroup[]>;
-  /** All placement groups, as their OSDs last told the manager. */
+  /** All placement groups, as their OSDs last reported them to the manager. */
   placementGroups(options?: CallOptions): Promise<PlacementGroup[]>;
 
-  /** Whether no data would have fewer copies without this OSD; null while Ceph has no statistics to tell from. */
+  /** Whether the OSD can be destroyed without reducing any data's replicas; null while Ceph lacks the statistics. */
   safeToDestroy(osd: OsdId, options?: CallOptions): Promise<boolean | null>;
-  /** Whether all data stays served without these OSDs; null while Ceph cannot tell. */
+  /** Whether all data stays available without these OSDs; null while Ceph cannot determine that. */
   okToStop(osds: readonly OsdId[], options?: CallOptions): Promise<boolean | null>;
 
   crushRules(options?: CallOptions): Promise<CrushRule[]>;
   /** The CRUSH map in Ceph's binary form, for `crushtool`. */
   crushMapBinary(options?: CallOptions): Promise<Uint8Array>;
-  /** How often CRUSH looks for a place of a copy before it leaves the copy out. */
+  /**
+   * The tunable `choose_total_tries`: how many attempts CRUSH makes to place a replica before it omits the
+   * replica.
+   */
   chooseTries(options?: CallOptions): Promise<number>;
-  /** Refused when somebody else changes the CRUSH map at the same time. */
+  /** Sets that tunable. Ceph refuses the change if somebody else changes the CRUSH map at the same time. */
   setChooseTries(tries: number, options?: CallOptions): Promise<void>;
-  /** Create a replicated rule over root `default`; returns the id of the one with this name, new or old. */
+  /** Creates a replicated rule below the root `default`, unless a rule of that name exists. Returns the rule's ID. */
   createReplicatedRule(name: string, failureDomain: string, options?: CallOptions): Promise<number>;
   /**
    * Creates a replicated rule from steps in CRUSH syntax, and returns its ID. An existing rule of that name is kept.
@@ -300,7 +316,7 @@ export interface CephCommands {
   editCrushSource(edit: (source: string) => string, options?: CallOptions): Promise<void>;
 
   pools(options?: CallOptions): Promise<Pool[]>;
-  /** Bytes that users have stored in each pool, by name, before copies; asks the manager. */
+  /** The bytes that clients have stored in each pool, before replication, by pool name. This needs a manager. */
   poolUsage(options?: CallOptions): Promise<ReadonlyMap<string, number>>;
   setPool(
     pool: string,
@@ -314,10 +330,13 @@ export interface CephCommands {
 
   configSet(who: string, key: string, value: string, options?: CallOptions): Promise<void>;
   configRemove(who: string, key: string, options?: CallOptions): Promise<void>;
-  /** What the monitors' database holds for exactly this section (`global`, `osd`, `mon.n1`); undefined when unset. */
+  /**
+   * The value in the monitors' database for exactly this section (`global`, `osd`, `mon.n1`); undefined if it
+   * is not set.
+   */
   configGet(who: string, key: string, options?: CallOptions): Promise<string | undefined>;
 
-  /** The key of an entity, which is created with these capabilities when absent. */
+  /** The key of an entity. If the entity does not exist, it is created with these capabilities. */
   authGetOrCreate(
     entity: string,
     capabilities: Readonly<Record<string, string>>,
@@ -327,14 +346,20 @@ export interface CephCommands {
 
   /** A value of the monitors' key store (`config-key`); undefined when it is unset. */
   secret(key: string, options?: CallOptions): Promise<string | undefined>;
-  /** The value goes over standard input: it is in no argument, log or error. */
+  /**
+   * Stores a value in the key store. The value is passed on standard input, so it appears in no argument, log
+   * or error.
+   */
   setSecret(key: string, value: string, options?: CallOptions): Promise<void>;
   /** Idempotent. */
   removeSecret(key: string, options?: CallOptions): Promise<void>;
 
-  /** A command that reads a file (`-i`): what is in it goes over standard input, and is in no argument, log or error. */
+  /**
+   * Runs a command that reads a file (`-i`). The content is passed on standard input, so it appears in no
+   * argument, log or error.
+   */
   runWithInput(command: readonly string[], input: string, options?: CallOptions): Promise<Json>;
 
-  /** Any other command, each word an argument; flags are words that start with `--`. */
+  /** Runs any other command. Each element is one argument, and flags start with `--`. */
   run(command: readonly string[], options?: CallOptions): Promise<Json>;
 }

@@ -5,8 +5,9 @@ import type { CallOptions, CephCommands } from "./commands.ts";
 const flag = "--yes-i-really-mean-it";
 
 /**
- * Run a command that its caller has decided on whatever Ceph warns of. Newer releases ask for a flag then that older
- * ones don't know (Ceph 19: `mds fail` and `fs fail` while a metadata server is unhealthy), so it is given when asked for.
+ * Runs a command that the caller wants regardless of Ceph's warnings. Newer releases may demand a confirmation
+ * flag that older releases reject (Ceph 19: `mds fail` and `fs fail` while a metadata server is unhealthy). The
+ * flag is therefore added only if Ceph asks for it.
  */
 export async function runConfirmed(
   ceph: Pick<CephCommands, "run">,

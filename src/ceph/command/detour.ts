@@ -4,7 +4,7 @@ import { electionStrategies, parseAnswer } from "./schemas.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 
-/** The monitor that most others reach is to lead, and not the lowest rank (Ceph doc: change-mon-elections). */
+/** Makes the best-connected monitor win elections, instead of the lowest rank (Ceph doc: change-mon-elections). */
 export async function electByConnectivity(ceph: Ceph, call: CallOptions): Promise<void> {
   await ceph.run(["mon", "set", "election_strategy", "connectivity"], call);
 }
@@ -19,8 +19,9 @@ const electionsSchema = z.object({
 });
 
 /**
- * Takes `electByConnectivity` back, unless somebody has built on it or has chosen another strategy: not every release
- * refuses that, even in stretch mode. Idempotent. @returns whether it was taken back
+ * Reverts `electByConnectivity`, unless an operator has chosen another strategy or relies on this one, with
+ * stretch mode or disallowed leaders. Not every release refuses the change in those cases. Idempotent.
+ * @returns whether the strategy was reverted
  */
 export async function electByRank(ceph: Ceph, call: CallOptions): Promise<boolean> {
   const map = parseAnswer("mon dump", electionsSchema, await ceph.run(["mon", "dump"], call));

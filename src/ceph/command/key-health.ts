@@ -64,7 +64,7 @@ export async function changeMute(
     await ceph.run(["health", "unmute", code], call);
     return;
   }
-  // The middle of the year leaves room for a wrong clock.
+  // The expiry is in the middle of the year, so that it stays in that year even if a clock is wrong.
   const ttl = `${Math.floor((Date.UTC(markYear, 6) - Date.now()) / 1000)}s`;
   const command = ["health", "mute", code, ttl, ...(mute === "sticky" ? ["--sticky"] : [])];
   // ENOENT: the check has cleared in the meantime.

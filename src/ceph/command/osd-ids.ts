@@ -1,24 +1,24 @@
 import { type OsdId, osdId } from "../../ids/ids.ts";
 import { isRefusal } from "./arguments.ts";
 
-/** What choosing an id needs of Ceph. */
+/** The Ceph commands that are needed to choose an OSD ID. */
 export interface OsdRegistry {
-  /** The OSD map's entries, the destroyed ones too: their ids wait for a replacement. */
+  /** The entries of the OSD map, including destroyed OSDs, whose IDs are reserved for replacements. */
   list(): Promise<readonly { readonly id: OsdId; readonly uuid: string }[]>;
   /** `osd new UUID ID`. */
   create(id: OsdId): Promise<OsdId>;
 }
 
 /**
- * Gives a new OSD the lowest free id from 1. Ceph would begin with 0, which MicroCeph never uses and its charm takes
- * for "no OSD". Hosts need no lock: the monitors refuse an id that is taken (EINVAL) and a second id for one uuid
- * (EEXIST), see `OSDMonitor::validate_osd_create`.
+ * Gives a new OSD the lowest free ID, starting at 1. Ceph would start at 0, which MicroCeph never uses and its
+ * charm reads as "no OSD". Hosts need no lock, because the monitors refuse an ID that is taken (EINVAL) and a
+ * second ID for one UUID (EEXIST). See `OSDMonitor::validate_osd_create`.
  */
 export class OsdIds {
-  /** Ids that this process is asking for, so that the disks of one request do not all try the same. */
+  /** The IDs that this process is currently registering, so that concurrent disks do not all try the same ID. */
   readonly #pending = new Set<number>();
 
-  /** The same uuid gives the same id again. */
+  /** Registers an OSD. The same UUID always gives the same ID. */
   async register(uuid: string, registry: OsdRegistry): Promise<OsdId> {
     let osds = await registry.list();
     for (;;) {
@@ -31,7 +31,7 @@ export class OsdIds {
       } catch (error) {
         if (!isRefusal(error, "EINVAL") && !isRefusal(error, "EEXIST")) throw error;
         osds = await registry.list();
-        // Only a lost race is tried again, so each round follows a new entry in the map.
+        // Retry only after a lost race. Every retry then follows a new entry in the map, so the loop ends.
         if (!osds.some((osd) => osd.id === id || osd.uuid === uuid)) throw error;
       } finally {
         this.#pending.delete(id);

@@ -14,7 +14,7 @@ import type {
 import { isTemporaryAffinity } from "./primary-affinity.ts";
 
 const name = z.string().max(1024);
-/** Most entries of any list; far over what a cluster of this product has. */
+/** The maximum length of any list. It is far above the size of any cluster that this product manages. */
 const most = 100_000;
 
 export const osdNewSchema = z.object({ osdid: z.int().nonnegative() }).transform(({ osdid }) => osdId(osdid));
@@ -163,7 +163,7 @@ function uuidOfDestroyed(osd: number): string {
   return `00000000-0000-4000-8000-${osd.toString(16).padStart(12, "0")}`;
 }
 
-/** One of `pg ls-by-osd`; its name begins with the pool's number: `12.1f`. */
+/** One entry of `pg ls-by-osd`. Its `pgid` begins with the pool's ID, as in `12.1f`. */
 const placementGroup = z
   .object({
     pgid: z.string().regex(/^\d{1,10}\.[0-9a-f]{1,8}$/),
@@ -176,7 +176,10 @@ const placementGroup = z
 export const placementGroupsSchema = z
   .object({ pg_stats: z.array(placementGroup).max(most * 10) })
   .transform(({ pg_stats }) => pg_stats);
-/** `pg ls-by-osd` leaves the list out for an OSD that holds nothing; that counts once the manager has heard of all. */
+/**
+ * `pg ls-by-osd` omits the list for an empty OSD. That reply is accepted only with `pg_ready`, which means that
+ * the manager has all reports.
+ */
 export const groupsOfOsdSchema = placementGroupsSchema.or(
   z.strictObject({ pg_ready: z.literal(true) }).transform((): PlacementGroup[] => []),
 );
@@ -188,14 +191,17 @@ const safeToDestroy = z.object({
   missing_stats: osdNumbers,
   stored_pgs: osdNumbers,
 });
-/** `osd safe-to-destroy` of one OSD: true only when Ceph names it so, null when Ceph lacks the statistics. */
+/**
+ * Parses `osd safe-to-destroy` for one OSD. The result is true only if Ceph lists the OSD as safe, and null if
+ * Ceph lacks the statistics.
+ */
 export function safeToDestroySchema(osd: number) {
   return safeToDestroy.transform(({ safe_to_destroy, active, missing_stats, stored_pgs }) => {
     if (active.includes(osd) || stored_pgs.includes(osd)) return false;
     return safe_to_destroy.includes(osd) && !missing_stats.includes(osd) ? true : null;
   });
 }
-/** `osd ok-to-stop`, since Ceph 16. */
+/** The reply of `osd ok-to-stop`, since Ceph 16. */
 export const okToStopSchema = z.object({ ok_to_stop: z.boolean() });
 
 export const crushRulesSchema = z
@@ -231,7 +237,10 @@ export const crushRulesSchema = z
 export const tunablesSchema = z.object({ choose_total_tries: z.int().nonnegative() });
 export const crushVersionSchema = z.object({ crush_version: z.int().nonnegative() });
 
-/** Fewest placement groups that Ceph wants in a pool, and by what factor it must be off to be changed (pg_autoscaler). */
+/**
+ * The autoscaler's default minimum of placement groups in a pool, and the factor by which a pool must be off
+ * before it is changed (pg_autoscaler).
+ */
 const usualFewest = 32;
 const threshold = 3;
 

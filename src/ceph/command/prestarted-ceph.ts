@@ -1,14 +1,15 @@
 import { CephProcess } from "./ceph-process.ts";
 
 /**
- * A `ceph` that was started before anybody needs it: its Python loads what `ceph` uses, a quarter of a second of
- * processor time, and waits for one line (sitecustomize.py). One that is not taken in time is ended.
+ * A `ceph` process that is started before it is needed. It loads its Python modules, which takes a quarter of a
+ * second of CPU time, and then waits for one line of input (sitecustomize.py). The process is killed if it is
+ * not taken in time.
  */
 export class PrestartedCeph {
   #waiting: { readonly process: CephProcess; readonly line: string; readonly timer: NodeJS.Timeout } | null =
     null;
 
-  /** Start one, unless one waits. `keepMs`: milliseconds until it is ended. */
+  /** Starts a process, unless one is already waiting. The process is killed after `keepMs` milliseconds. */
   start(
     argv: readonly [string, ...string[]],
     { maxBytes, keepMs }: { maxBytes: number; keepMs: number },
@@ -20,7 +21,10 @@ export class PrestartedCeph {
     this.#waiting = { process, line: JSON.stringify(argv), timer };
   }
 
-  /** The one that waits with these arguments: from here on it goes on, as one that was just started. */
+  /**
+   * Takes the waiting process if it was started with these arguments. It then continues like a newly started
+   * `ceph`.
+   */
   take(argv: readonly [string, ...string[]]): CephProcess | undefined {
     const { process, line, timer } = this.#waiting ?? {};
     if (process === undefined || process.ended !== null || line !== JSON.stringify(argv)) return undefined;

@@ -6,21 +6,21 @@ import { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { CallOptions } from "./commands.ts";
 
-/** How another cluster is reached, and as whom. */
+/** The address of another cluster, and the credentials for it. */
 export interface ForeignAccess {
-  /** Its monitors: `[v2:192.0.2.1:3300/0,v1:192.0.2.1:6789/0],…`. */
+  /** The cluster's monitors: `[v2:192.0.2.1:3300/0,v1:192.0.2.1:6789/0],…`. */
   readonly monHost: string;
-  /** Without `client.`. */
+  /** The Ceph user's name, without the prefix `client.`. */
   readonly client: string;
   readonly key: string;
 }
 
-/** Arguments with which any program of Ceph reaches this node's own cluster, as its administrator. */
+/** The arguments with which any Ceph tool connects to this node's cluster as `client.admin`. */
 export function adminConnection(paths: Pick<CephPaths, "cephConf" | "adminKeyring">): string[] {
   return ["-c", paths.cephConf, "-n", "client.admin", "--keyring", paths.adminKeyring];
 }
 
-/** A program of Ceph against one cluster: `rbd` (rbd(8)), or `ceph`. */
+/** Runs `rbd` (rbd(8)) or `ceph` against one cluster. */
 export class CephProgram {
   readonly #connection: readonly string[];
   readonly #secrets: readonly string[];
@@ -30,25 +30,28 @@ export class CephProgram {
     this.#secrets = secrets;
   }
 
-  /** This node's own cluster, as its administrator. */
+  /** Connects to this node's cluster as `client.admin`. */
   static own({ cephConf, adminKeyring }: Pick<CephPaths, "cephConf" | "adminKeyring">): CephProgram {
     return new CephProgram(adminConnection({ cephConf, adminKeyring }), []);
   }
 
-  /** Another cluster, for as long as the work takes: the key is in a file that nobody else may read. */
+  /** Connects to another cluster while `work` runs. The key is in a temporary file that only this user can read. */
   static async foreign<T>(
     { run }: Pick<CephPaths, "run">,
     { monHost, client, key }: ForeignAccess,
     work: (program: CephProgram) => Promise<T>,
   ): Promise<T> {
     return withKeyFile({ run }, key, (file) => {
-      // Its own ceph.conf is not for that cluster.
+      // This node's ceph.conf must not apply to the other cluster.
       const connection = ["-c", "/dev/null", "--mon-host", monHost, "--id", client, "--keyfile", file];
       return work(new CephProgram(connection, [key]));
     });
   }
 
-  /** Throws CEPH_REFUSED with the words of the program (data: errno), DEADLINE_EXCEEDED, CANCELLED, MISSING_PROGRAM. */
+  /**
+   * Runs the tool and returns its output. Throws CEPH_REFUSED with the tool's message and `data.errno`,
+   * DEADLINE_EXCEEDED, CANCELLED or MISSING_PROGRAM.
+   */
   async text(program: "rbd" | "ceph", command: readonly string[], call: CallOptions = {}): Promise<string> {
     const { deadlineMs = 30_000, signal } = call;
     try {
@@ -60,7 +63,8 @@ export class CephProgram {
     } catch (error) {
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       const { exitCode, stderr } = error.data as { exitCode?: number | null; stderr?: string };
-      // The exit code of `rbd` is Ceph's errno; the lines before the last are its log.
+      // The exit code of `rbd` is an errno. The last line of standard error is the message, and the earlier
+      // lines are its log.
       const lastLine = (stderr ?? "").trim().split("\n").at(-1) ?? "";
       throw new MicrocephError("CEPH_REFUSED", lastLine === "" ? error.message : lastLine.slice(0, 500), {
         ...{ cause: error, data: { errno: errnoOf(exitCode) } },
@@ -80,12 +84,12 @@ export class CephProgram {
   }
 }
 
-/** `ENOENT` of 2; null of what is no errno. */
+/** The errno name of an exit code, such as `ENOENT` for 2; null if the code is not an errno. */
 function errnoOf(exitCode: number | null | undefined): string | null {
   return Object.entries(constants.errno).find(([, number]) => number === exitCode)?.[0] ?? null;
 }
 
-/** A key in a file for programs that read it there; it is gone afterwards. */
+/** Writes a key to a temporary file for a tool to read, and deletes the file when `work` ends. */
 export async function withKeyFile<T>(
   { run }: Pick<CephPaths, "run">,
   key: string,

@@ -3,7 +3,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { fsid } from "../../ids/ids.ts";
 import type { Monitor, MonMap, MonStatus } from "./commands.ts";
 
-/** Parse what Ceph answered; CEPH_REFUSED when it has another shape than the releases we know. */
+/** Parses a reply from Ceph. Throws CEPH_REFUSED if it does not match the schema. */
 export function parseAnswer<T>(what: string, schema: z.ZodType<T>, value: unknown): T {
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
@@ -51,7 +51,7 @@ export const monMapSchema = monMapShape.transform(
   }),
 );
 
-/** Ceph: MonMap.h. */
+/** The numbers of the election strategies (Ceph: MonMap.h). */
 export const electionStrategies = { classic: 1, connectivity: 3 } as const;
 const monitorStates = ["probing", "synchronizing", "electing", "leader", "peon", "shutdown"] as const;
 

@@ -4,9 +4,9 @@ import { isCephsOwn } from "../plan/pool-profile.ts";
 import type { CallOptions, CephCommands, PlacementGroup } from "./commands.ts";
 
 /**
- * Whether all data are whole elsewhere now that this OSD is down: it can be given up. What only it has makes a placement
- * group wait for it, or objects unfound. null while the others are still finding each other, or have not told anything
- * since it went down.
+ * Whether other OSDs have all data of an OSD that is down, so that the OSD can be given up. Data that only this
+ * OSD has shows as a down or incomplete group, or as unfound objects. Returns null while groups are still
+ * peering, or have not reported since the OSD went down.
  */
 export async function isCompleteWithout(
   osd: OsdId,
@@ -15,21 +15,22 @@ export async function isCompleteWithout(
 ): Promise<boolean | null> {
   const groups = await ceph.placementGroups(call);
   if (groups.some(({ state }) => /\b(down|incomplete|\w*unfound)\b/.test(state))) return false;
-  // What it served when it was last heard of says nothing of now.
+  // A group that still lists the OSD has not reported since the OSD went down.
   if (groups.some(({ acting }) => acting.includes(osd))) return null;
   if (groups.some(({ state }) => /\b(stale|unknown|creating|peering|activating)\b/.test(state))) return null;
   if ((await ceph.status(call)).pgs.unfound > 0) return false;
   const inactive = groups.filter(({ state }) => !/^active\b/.test(state));
   if (inactive.length === 0) return true;
-  // A peered group has a complete replica, but fewer than `min_size`. Ceph's own pool can stay in that state for good
-  // while the user's pools with fewer replicas are served, and no client waits for that pool.
+  // A peered group has a complete replica, but fewer replicas than `min_size`. Ceph's own pool can stay in that
+  // state permanently while user pools with fewer replicas are served. That is accepted, because no client
+  // waits for that pool.
   const own = (await ceph.pools(call)).filter(({ name, applications }) => isCephsOwn(name, applications));
   return inactive.every(({ pool, state }) => /\bpeered\b/.test(state) && own.some(({ id }) => id === pool));
 }
 
 /**
- * Whether each placement group of these OSDs is served by enough others that are up, by the OSD map of now. null while
- * Ceph cannot tell.
+ * Whether every placement group on these OSDs has at least `min_size` other OSDs that are up in the current OSD
+ * map. Returns null while Ceph cannot list the groups.
  */
 export async function servedWithout(
   stopping: readonly OsdId[],
@@ -41,7 +42,7 @@ export async function servedWithout(
   const minSizes = new Map((await ceph.pools(call)).map(({ id, minSize }) => [id, minSize]));
   const isServed = ({ pool, acting }: PlacementGroup): boolean =>
     acting.filter((osd) => left.has(osd)).length >= (minSizes.get(pool) ?? 0);
-  // One that is down serves nothing already, and Ceph tells nothing of it.
+  // OSDs that are down are skipped. They already serve nothing, and Ceph does not list their groups.
   for (const { id } of osds.filter(({ id, up }) => up && stopping.includes(id))) {
     try {
       if (!(await ceph.placementGroupsOf(id, call)).every(isServed)) return false;

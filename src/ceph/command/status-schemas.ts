@@ -181,7 +181,7 @@ export const configDumpSchema = z
   )
   .max(10_000);
 
-/** For whom an option is set, as `ceph config set` takes it: `osd/class:ssd`. */
+/** The target of an option in the form that `ceph config set` takes, such as `osd/class:ssd`. */
 export function configuredFor({ section, mask }: { section: string; mask: string }): string {
   return mask === "" ? section : `${section}/${mask}`;
 }

@@ -2,12 +2,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
 
-/** Milliseconds in which a spare child that is connected has answered. */
+/** The spare child gets this head start, which is enough for it to answer if it is already connected. */
 const headStartMs = 100;
 
 /**
- * Commands that clients wait for. The usual child may wait for an answer that only a dead host could give, and a
- * process for each command takes seconds on a busy host: so a spare child runs beside it, for as long as they come.
+ * Runs commands that blocked clients are waiting for. The regular child may be stuck on a query that only a
+ * failed host could answer, and a new process for each command takes seconds on a busy host. A spare child
+ * therefore runs beside the regular child for as long as urgent commands keep coming.
  */
 export class UrgentChild {
   readonly #usual: CephChild;
@@ -16,14 +17,14 @@ export class UrgentChild {
   #calls = 0;
   #idle: NodeJS.Timeout | undefined;
 
-  /** `idleMs`: milliseconds without a command after which the spare child ends. */
+  /** The spare child is stopped after `idleMs` milliseconds without a command. */
   constructor(children: { readonly usual: CephChild; readonly spare: CephChild }, idleMs = 5_000) {
     this.#usual = children.usual;
     this.#spare = children.spare;
     this.#idleMs = idleMs;
   }
 
-  /** Run a command once, by whichever child answers first. Throws as `CephChild.run`. */
+  /** Runs a command once, on whichever child first answers a probe. Throws the errors of `CephChild.run`. */
   async run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
     const end = performance.now() + options.deadlineMs;
     clearTimeout(this.#idle);
@@ -56,10 +57,10 @@ export class UrgentChild {
     const spare = ask(this.#spare, options.deadlineMs);
     const usual = delay(headStartMs, undefined, { signal })
       .then(() => ask(this.#usual, Math.max(1, options.deadlineMs - headStartMs)))
-      // It may have gone on to a question that hangs.
+      // After the probe, the regular child may have started a queued query that hangs.
       .then((child) => (child.isIdle ? child : spare));
     try {
-      // When both fail, the newer one says why.
+      // If both children fail, the spare child's error is thrown, because that child is the newer one.
       return await Promise.any([spare, usual]).catch(() => spare);
     } finally {
       chosen.abort();

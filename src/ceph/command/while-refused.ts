@@ -1,19 +1,19 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isRefusal } from "./arguments.ts";
 
-/** What a manager refuses with that has just been told of a module: it does not know the module's commands yet. */
+/** The errors with which a manager refuses the commands of a module that was just enabled and is not loaded yet. */
 const unloaded = ["EINVAL", "ENOTSUP", "EOPNOTSUPP", "ETIMEDOUT", "EIO"];
-/** Milliseconds that a manager has to load a module. */
+/** How long a manager may take to load a module. */
 const loadMs = 90_000;
 
-/** A command of a module that was just enabled: as `whileRefused`. */
+/** Runs a command of a module that was just enabled, and retries while the module is loading. */
 export function whileLoading<T>(act: () => Promise<T>, signal: AbortSignal): Promise<T> {
   return whileRefused(unloaded, act, { deadlineMs: loadMs, intervalMs: 1_000, signal });
 }
 
 /**
- * What Ceph does not know, or heed, yet: tried again while it refuses with one of these errnos. Throws the last refusal
- * when the time is over, any other error at once.
+ * Retries a command while Ceph refuses it with one of these errnos. Throws the last refusal after the deadline,
+ * and any other error at once.
  */
 export async function whileRefused<T>(
   errnos: readonly string[],

@@ -39,8 +39,9 @@ type Section = readonly [name: string, options: readonly Option[]];
 export const joiningProbeSeconds = "0.1";
 
 /**
- * By default each reconnect delay is twice the previous one, so `ceph` could notice the first monitor as late as twice
- * its start time. The short delays are temporary, because a monitor without a quorum logs every attempt.
+ * By default each reconnect delay is twice the previous delay, so `ceph` could take twice as long as the first
+ * monitor's start to notice that monitor. The short delays are temporary, because a monitor without a quorum
+ * logs every attempt.
  */
 const eagerClient: Section = [
   "client.admin",
@@ -108,8 +109,8 @@ export function renderCephConf(input: CephConfInput): string {
         ["auth allow insecure global id reclaim", "false"],
         // Ceph tracker 70390: elastic shared blobs can corrupt data. Unknown to older releases, which ignore it.
         ["bluestore elastic shared blobs", "false"],
-        // This is the only path of ours that clients read, and it makes `CEPH_CONF` sufficient. They skip missing
-        // files.
+        // This is the only one of our paths that clients read, and it lets them work with `CEPH_CONF` alone.
+        // Ceph skips missing keyrings.
         ["keyring", [`${paths.conf}/$cluster.$name.keyring`, ...defaultKeyrings].join(",")],
       ],
     ],
@@ -217,7 +218,10 @@ export const optionsOfCephConf: ReadonlySet<string> = new Set([
   ],
 ]);
 
-/** Omits the options that the extra file sets in `[global]`, because ours in a daemon's section would override them. */
+/**
+ * Omits the options that the extra file sets in `[global]`, because our value in a daemon's section would
+ * override them.
+ */
 function unlessGlobal(extra: string, options: readonly Option[]): Option[] {
   const global = extra.split(/^\s*\[/m).filter((section) => /^\s*global\s*\]/.test(section));
   const keys = global.flatMap((section) => section.match(/^[^=\n]+(?==)/gm) ?? []);

@@ -9,15 +9,19 @@ const kinds: Readonly<Record<Kind, (text: unknown) => boolean>> = {
 };
 
 /**
- * An address on its way into a configuration file or a command line. What came from another node was looked at when it
- * came; here it is once more, so that no way around that leads into a file that root's programs read. Throws USAGE.
+ * Validates an address before it is written to a configuration file or a command line. Addresses from other
+ * nodes were validated on arrival. This second check ensures that no other path lets unchecked text into a file
+ * that root's programs read. Throws USAGE.
  */
 export function checkedAddress(kind: Kind, text: string): string {
   if (kinds[kind](text)) return text;
   throw new MicrocephError("USAGE", `not an IP ${kind}: ${JSON.stringify(text.slice(0, 80))}`);
 }
 
-/** Lines as the text of a configuration file. Throws USAGE when one of them would be read as two. */
+/**
+ * Joins lines into the text of a configuration file. Throws USAGE if a line contains a line break or another
+ * control character.
+ */
 export function configText(lines: readonly string[]): string {
   for (const line of lines) {
     if (/[\p{Cc}\u2028\u2029]/u.test(line.replaceAll("\t", ""))) {

@@ -9,12 +9,15 @@ export function hostPart(address: string): string {
   return isIPv6(address) ? `[${address}]` : address;
 }
 
-/** `[v2:10.0.0.1:3300,v1:10.0.0.1:6789]`, as `monmaptool --addv` and `mon host` want it. */
+/**
+ * An address vector such as `[v2:10.0.0.1:3300,v1:10.0.0.1:6789]`, as `monmaptool --addv` and `mon host` expect
+ * it.
+ */
 export function monitorAddressVector(address: string, v2Only = false): string {
   return addressVector(monitorAddresses(address, v2Only));
 }
 
-/** Whether these monitors, which are some, speak the second protocol alone. */
+/** Whether there is at least one monitor, and all monitors use only the msgr2 protocol. */
 export function speakV2Only(
   monitors: readonly { readonly addresses: readonly { readonly type: string }[] }[],
 ): boolean {
@@ -22,14 +25,14 @@ export function speakV2Only(
   return types.length > 0 && types.every((type) => type === "v2");
 }
 
-/** The vector of these addresses, each with its port already. Throws USAGE for what is none. */
+/** The address vector of addresses that include their ports. Throws USAGE for an invalid address. */
 export function addressVector(
   addresses: readonly { readonly type: string; readonly address: string }[],
 ): string {
   return `[${addresses.map(({ type, address }) => `${type}:${checkedAddress("endpoint", address)}`).join(",")}]`;
 }
 
-/** Both protocols on Ceph's own ports, or the second alone (Ceph doc: msgr2). */
+/** A monitor's addresses on Ceph's default ports, for both protocols or only for msgr2 (Ceph doc: msgr2). */
 export function monitorAddresses(address: string, v2Only = false): { type: "v1" | "v2"; address: string }[] {
   const host = hostPart(address);
   return [

@@ -71,8 +71,8 @@ function removeSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
 }
 
 /**
- * The changes that put a cluster into a mode. Map options that the operator has set are kept. Ours are added last and
- * removed first, so `ms_mode=secure` outside strict mode is always the operator's.
+ * The changes that put a cluster into a mode. The `rbd map` options that the operator has set are kept. Our
+ * option is added last and removed first, so `ms_mode=secure` outside strict mode is always the operator's.
  */
 export function encryptionChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
   const changes = modeChanges(present, mode);

@@ -9,7 +9,7 @@ import { writeIfChanged } from "./write-conf.ts";
 
 type Paths = Pick<CephPaths, "conf">;
 
-/** By this line we know our own files from an administrator's. */
+/** This first line distinguishes our files from an administrator's files. */
 const head = "# Written by microcephd for an imported site; changes here are overwritten.";
 
 /** Names of the sites whose files we wrote. */
@@ -22,7 +22,10 @@ async function remoteConfs({ conf }: Paths): Promise<string[]> {
   return names;
 }
 
-/** Write what `ceph --cluster NAME` reads. @returns false where somebody else's files have these names: they stay */
+/**
+ * Writes the configuration and keyring that `ceph --cluster NAME` reads.
+ * @returns false if files that we did not write have these names; they are left unchanged
+ */
 export async function writeRemoteConf(
   paths: Paths,
   name: string,
@@ -36,13 +39,13 @@ export async function writeRemoteConf(
     `mon host = ${site.monHost}`,
     `keyring = ${keyring},/etc/ceph/${name}.keyring`,
   ];
-  // Written first and removed last: it marks the keyring as ours.
+  // The configuration is written first and removed last, because its first line also marks the keyring as ours.
   await writeIfChanged(conf, configText([head, "[global]", ...options]), 0o644);
   await writeIfChanged(keyring, renderKeyring(site.keys), 0o600);
   return true;
 }
 
-/** Remove our files of all sites but these. Idempotent. */
+/** Removes our files for all sites except those in `kept`. Idempotent. */
 export async function removeRemoteConfs(paths: Paths, kept: readonly string[] = []): Promise<void> {
   for (const name of await remoteConfs(paths)) {
     if (kept.includes(name)) continue;

@@ -17,7 +17,7 @@ export function writeCephConf(paths: CephPaths, text: string): Promise<boolean> 
   return writeIfChanged(paths.cephConf, text, 0o644);
 }
 
-/** Write the key of `client.admin` under both names that are looked for (0600). */
+/** Writes the key of `client.admin` (mode 0600) under both file names that tools expect. */
 export async function writeAdminKeyring(paths: CephPaths, key: string): Promise<boolean> {
   const text = renderKeyring([{ entity: "client.admin", key, capabilities: adminCapabilities }]);
   const first = await writeIfChanged(paths.adminKeyring, text, 0o600);
@@ -25,7 +25,7 @@ export async function writeAdminKeyring(paths: CephPaths, key: string): Promise<
   return first || second;
 }
 
-/** Take the key of `client.admin` away. Idempotent. */
+/** Deletes the keyrings of `client.admin`. Idempotent. */
 export async function removeAdminKeyring(paths: CephPaths): Promise<void> {
   for (const path of [paths.adminKeyring, paths.cephKeyring]) await rm(path, { force: true });
 }

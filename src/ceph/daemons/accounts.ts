@@ -7,7 +7,7 @@ export const daemonUser = "microceph-daemon";
 /** The user of the gateways, which serve clients that have no Ceph key. */
 export const gatewayUser = "microceph-gateway";
 
-/** For a file that root writes into a daemon's directory, and that the running daemon may read again. */
+/** The mode of a file that root writes into a daemon's directory, and that the running daemon may read again. */
 export const daemonReadable = 0o640;
 
 /** libcephfs acts as the user of its process, but a daemon that serves or copies files must reach all of them. */
@@ -21,7 +21,7 @@ interface Daemon extends Partial<Omit<Account, "user" | "home">> {
 
 /** The account of a daemon whose admin socket is in `paths.run`. */
 export function daemonAccount(paths: CephPaths, { args = [], ...daemon }: Daemon): Account {
-  // Sticky, because microcephd keeps temporary directories there.
+  // The directory has the sticky bit, because microcephd keeps temporary directories there.
   const run = { path: paths.run, owner: `root:${daemonUser}`, mode: "1775" };
   // Root writes the PID file. The daemon could not write it if only root's reserved blocks are free, and a stale file of
   // another user would stop Ceph's tools and earlier versions, which run as root (fs.protected_regular).

@@ -12,12 +12,14 @@ import { type WaitOptions, waitUntil } from "./wait-until.ts";
 type DaemonType = "mon" | "mgr" | "osd";
 
 /**
- * Timers that are right only while a cluster is being built, when every change of a map is waited for: Ceph's
- * defaults gather changes for a second, look around every five, and wait five in an election for a monitor that does
- * not know yet that it was let in. An OSD that starts closes its devices some ten times, and each time waits for the
- * next look at what they have done; monitors that elect turn it away, and so does a manager that does not know it yet.
- * They are set over a daemon's admin socket, in the layer that nothing stores, so the daemon's next start forgets them,
- * too (Ceph doc: ceph daemon config set).
+ * Short timers for the time while a cluster is being set up, when each step waits for a map change. By default,
+ * Ceph batches changes for a second, ticks every five seconds, and waits five seconds in an election for a
+ * monitor that does not know yet that it was added. A starting OSD closes its devices about ten times, and each
+ * close waits for the next I/O poll. The OSD must also retry when electing monitors, or a manager that does not
+ * know it yet, refuse it.
+ *
+ * The timers are set through a daemon's admin socket, which stores nothing, so a restart of the daemon resets
+ * them too (Ceph doc: ceph daemon config set).
  */
 const buildTimers: Readonly<Record<DaemonType, Readonly<Record<string, string>>>> = {
   mon: {
@@ -36,33 +38,39 @@ const buildTimers: Readonly<Record<DaemonType, Readonly<Record<string, string>>>
 };
 
 /**
- * How soon a monitor that joins tries another one again. Monitors that have known one at the same address keep their
- * last connection to it, and refuse each new one until as many were tried as that monitor ever had (Ceph pull request
- * 63413): by default that takes minutes or hours, as each pause is twice the last one. Measured with Ceph 20: 500 a
- * second are counted.
+ * The reconnect delay of a joining monitor. Monitors that knew an earlier monitor at the same address keep
+ * their last connection to it. They refuse new connections until the new monitor has made as many attempts as
+ * the earlier one ever made (Ceph pull request 63413). With the default exponential back-off, that takes
+ * minutes or hours. With these timers, Ceph 20 was measured to make 500 attempts a second.
  */
 const joiningTimers: Timers = { ms_initial_backoff: "0.002", ms_max_backoff: "0.002" };
 
 type Timers = Readonly<Record<string, string>>;
 type AdminSockets = Pick<CephPaths, "adminSocket">;
 
-/** Let a daemon that was just started keep up with the building. False while it does not answer. */
+/** Gives a daemon that was just started the build timers. Returns false if the daemon does not answer. */
 export function useBuildTimers(paths: AdminSockets, type: DaemonType, id: string): Promise<boolean> {
   return set(paths.adminSocket(type, id), buildTimers[type]);
 }
 
-/** Let a monitor that joins try the others without a pause, as soon as it listens. */
+/** Makes a joining monitor reconnect to the other monitors without delay, as soon as its admin socket answers. */
 export function shortenReconnectDelay(paths: AdminSockets, id: string, options: WaitOptions): Promise<void> {
   const socket = paths.adminSocket("mon", id);
   return onceUp(`mon.${id} listening`, () => set(socket, joiningTimers), options);
 }
 
-/** It has joined, or is no longer awaited: it pauses as usual. False when it does not answer. */
+/**
+ * Restores a monitor's reconnect delay once it has joined or the wait has ended. Returns false if the monitor
+ * does not answer.
+ */
 export function restoreReconnectDelay(paths: AdminSockets, id: string): Promise<boolean> {
   return unset(paths.adminSocket("mon", id), joiningTimers);
 }
 
-/** As `useBuildTimers`, as soon as a daemon that is starting listens. One that does not is for others to notice. */
+/**
+ * Like `useBuildTimers`, but waits until the starting daemon answers. A timeout is ignored, because other code
+ * reports a daemon that does not start.
+ */
 export function useBuildTimersOnceUp(
   paths: AdminSockets,
   type: DaemonType,
@@ -73,10 +81,12 @@ export function useBuildTimersOnceUp(
 }
 
 /**
- * After a boot OSDs and metadata servers need ten maps until they serve, and a monitor that starts a moment late costs
- * the others a whole election. Only rank 0 keeps a short timer for that: a peon's must not fire before its leader's.
- * Another monitor that would lead has it for one election. Ceph reads the option whenever it arms the timer
- * (Elector::reset_timer), so a lower rank that comes a moment later is waited for as long as usual.
+ * Shortens a monitor's timers after a boot. OSDs and metadata servers then need ten maps before they serve, and
+ * a monitor that starts a moment late costs the others a whole election.
+ *
+ * Only rank 0 keeps the short election timeout, because a peon's timer must not fire before its leader's timer.
+ * Another monitor that would lead gets the short timeout for one election. Ceph reads the option whenever it
+ * arms the timer (Elector::reset_timer), so a lower rank that starts a moment later gets the usual time.
  */
 export function useBootTimers(
   paths: AdminSockets,
@@ -96,7 +106,7 @@ export function useBootTimers(
     if (!hasTimers) return false;
     if (!status.electsByRank) return true;
     if (leads) {
-      // An election that began before that has the usual five seconds.
+      // An election that is already running still has the five-second timeout, so it is restarted.
       if (await isElecting()) await callElection(ask);
       return true;
     }
@@ -123,16 +133,22 @@ async function onceUp(what: string, applied: () => Promise<boolean>, options: Wa
   }
 }
 
-/** Give a daemon its usual timers back. Idempotent. False when it does not answer: it has no others then. */
+/**
+ * Restores a daemon's default timers. Idempotent. Returns false if the daemon does not answer, in which case
+ * its next start resets them.
+ */
 export async function restoreTimers(paths: AdminSockets, type: DaemonType, id: string): Promise<boolean> {
   const socket = paths.adminSocket(type, id);
-  // Whoever waited for a monitor to join may have been killed.
+  // A monitor still has the joining timers if microcephd was killed while it waited for that monitor to join.
   const applied = await unset(socket, { ...buildTimers[type], ...(type === "mon" ? joiningTimers : {}) });
   if (applied && type === "mon") await probeAsUsual(socket);
   return applied;
 }
 
-/** A monitor that joined has read in its ceph.conf to ask often: there is nothing to unset. */
+/**
+ * A joining monitor read its short probe timeout from ceph.conf, so the option cannot be unset and the default
+ * must be set explicitly.
+ */
 async function probeAsUsual(socket: string): Promise<void> {
   const name = "mon_probe_timeout";
   const parsed = probeTimeout.safeParse(
@@ -171,9 +187,9 @@ async function sendAll(
 }
 
 export interface BuildPhaseDeps {
-  /** Milliseconds without a decision about Ceph after which it counts as built. */
+  /** After this many milliseconds without a decision, the cluster's setup counts as finished. */
   readonly quietMs: number;
-  /** Give the daemons of this node their usual timers back. */
+  /** Restores the default timers of this node's daemons. */
   readonly restoreTimers: () => Promise<unknown>;
   /** True while a failover needs short timers, which `restoreTimers` would reset too. */
   readonly isFailingOver: () => boolean;
@@ -181,8 +197,8 @@ export interface BuildPhaseDeps {
 }
 
 /**
- * Knows when the building is over: no decision for a while. It holds from the daemon's start on, so that what a
- * run with build timers that was killed is put back by the next one.
+ * Detects that the cluster's setup has finished, which is when no decision was made for a while. It also runs
+ * after every start of microcephd, and so restores the timers that a killed run left shortened.
  */
 export class BuildPhase {
   readonly #deps: BuildPhaseDeps;
@@ -194,12 +210,12 @@ export class BuildPhase {
     this.#deps = deps;
   }
 
-  /** Whether there was no decision for so long. */
+  /** Whether no decision has been made for `quietMs`. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** Told of every change of the journal, with the number of decisions in it. */
+  /** Call this on every change of the journal, with the number of decisions in the journal. */
   noteDecisions(decisions: number): void {
     if (decisions === this.#seen) return;
     this.#seen = decisions;

@@ -48,7 +48,8 @@ export function daemonSpec(
 ): UnitSpec {
   return {
     argv: [`ceph-${type}`, "-f", "-i", String(id), "-c", paths.cephConf, ...extra],
-    // An OSD whose disk measured outside mClock's thresholds measures it again at each start, writing 400 MiB.
+    // An OSD whose benchmark result was outside mClock's thresholds repeats the benchmark at each start, which
+    // writes 400 MiB.
     ...(type === "osd" ? { afterOutage: [skipBenchmark] } : {}),
     env: { ...daemonEnvironment(), ...env },
     cwd: "/",
@@ -88,7 +89,7 @@ export async function startDaemon(
   const { paths } = deps;
   const unit = unitName(type, id);
   const staleFiles = [paths.adminSocket(type, id)];
-  // A manager's arguments name the Python modules of one runtime.
+  // A manager is tied to the active runtime, because its arguments name that runtime's Python modules.
   const spec = {
     ...daemonSpec(paths, type, id, args, env),
     account: daemonAccount(paths, { home: paths.dataDir(type, id), entity: unit, staleFiles, ...needs }),

@@ -1,6 +1,9 @@
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 
-/** Do it; where it fails because the file system is full, in our own writing or in a program's, throw DISK_FULL. */
+/**
+ * Runs `act`. Throws DISK_FULL if it fails because the file system is full, whether in this process or in a
+ * child process.
+ */
 export async function orDiskFull<T>(what: string, act: () => Promise<T>): Promise<T> {
   try {
     return await act();

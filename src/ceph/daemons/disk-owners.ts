@@ -5,15 +5,15 @@ import type { DaemonDeps } from "./deps.ts";
 import { listLocalOsds } from "./osd.ts";
 import { type OsdParts, osdParts, ownStore } from "./osd-parts.ts";
 
-/** What an OSD that is being made is to be made of. */
+/** The devices of an OSD that is being created. */
 export interface PlannedParts {
   readonly uuid: string;
-  /** Its own device; null for a loop file. */
+  /** The OSD's main device; null for a loop file. */
   readonly path: string | null;
   readonly parts: OsdParts;
 }
 
-/** Who of a node's OSDs, finished or being made, has which device. */
+/** The devices that this node's OSDs own, including OSDs that are still being created. */
 export async function ownersOf(
   deps: Pick<DaemonDeps, "paths">,
   plans: readonly PlannedParts[],
@@ -40,7 +40,10 @@ export async function ownersOf(
   return owners;
 }
 
-/** The same for all names of a device: its number, or where the path leads while there is no such device. */
+/**
+ * A key that is the same for all names of a device: its device number, or the resolved path if it is not a
+ * block device.
+ */
 export async function deviceKey(path: string): Promise<string> {
   const found = await stat(path).catch(() => undefined);
   return found?.isBlockDevice() ? deviceNumber(found.rdev) : realpath(path).catch(() => path);

@@ -8,30 +8,34 @@ import { answersAt, type Listens, sendsBanner } from "./listens.ts";
 import type { PaxosInterval } from "./paxos-interval.ts";
 
 /**
- * How long an election waits for a missing monitor, which is five seconds by default. This is also a build timer, so the
- * next run of microcephd restores it after a crash.
+ * The option for how long an election waits for a missing monitor, by default five seconds. It is also one of
+ * the build timers, so the next run of microcephd restores it after a crash.
  */
 const electionTimeout = "mon_election_timeout";
 
 type Monitor = MonStatus["monMap"]["monitors"][number];
 
 export interface ElectDeps {
-  /** Ask this node's monitor over its admin socket. */
+  /** Sends a request to the admin socket of this node's monitor. */
   readonly ask: (request: AdminRequest) => Promise<Json>;
   readonly paxosInterval: PaxosInterval;
-  /** Whether a daemon answers there; default by trying. */
+  /** Probes whether a daemon answers at an address. The default opens a real connection. */
   readonly listens?: Listens;
-  /** Whether others reach the silent host: then only the link to it is broken. Default: no. */
+  /**
+   * Whether other members reach the unresponsive host, which means that only the link to it is broken. Default:
+   * false.
+   */
   readonly isReached?: () => Promise<boolean>;
-  /** Milliseconds after which later elections take as long as usual. */
+  /** How long the short timers stay in effect, in milliseconds. */
   readonly takeOverMs?: number;
   readonly signal: AbortSignal;
 }
 
 /**
- * Have this node's monitor elect when another one's host is silent. By themselves monitors notice it after ten
- * seconds and elect for five; until then no map changes, and nothing takes over what else died there. Nothing is done
- * when the other monitor answers, or has left the quorum. True when there is a quorum without it in the end.
+ * Makes this node's monitor call an election when the host of another monitor stops answering. On their own,
+ * the monitors take ten seconds to notice that and five seconds to elect. Until then no map changes, so no
+ * other daemon of that host is replaced. Does nothing if the other monitor answers or has left the quorum.
+ * Returns true if a quorum formed without that monitor.
  */
 export async function electWithout(failed: string, deps: ElectDeps): Promise<boolean> {
   const { ask, signal, listens = sendsBanner, takeOverMs = 20_000 } = deps;
@@ -41,7 +45,8 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   if (other === undefined || isWithout(before, failed)) return false;
   const [answers, leads] = await Promise.all([lives(other, listens), wouldLead(before, listens, failed)]);
   if (answers) return false;
-  // It lives, and wins against this one: two that hurry would undo each other's elections.
+  // The other monitor is alive and would beat this monitor. If both shortened their timers, they would keep
+  // restarting each other's elections.
   if ((!before.electsByRank || other.rank < before.rank) && (await deps.isReached?.())) return false;
   const elect = async (): Promise<boolean> => {
     const now = await status();
@@ -60,10 +65,10 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   }
 }
 
-/** Have a monitor begin an election, with the timer that it has now. */
+/** Makes a monitor start an election with its current timeout. */
 export async function callElection(ask: ElectDeps["ask"]): Promise<void> {
   await ask({ prefix: "quorum enter" }).catch((error: unknown) => {
-    // It says so in a sentence, not in JSON.
+    // The monitor replies in plain text, which `askAdminSocket` reports as CEPH_REFUSED.
     if (!isMicrocephError(error, "CEPH_REFUSED")) throw error;
   });
 }
@@ -72,14 +77,20 @@ function isWithout({ quorum }: MonStatus, failed: string): boolean {
   return quorum.length > 0 && !quorum.includes(failed);
 }
 
-/** Whether no monitor answers that would win against this one; by connectivity any may win. `failed` is not tried. */
+/**
+ * Whether this monitor would win an election, because no monitor with a lower rank answers. With the
+ * connectivity strategy, any monitor may win. The monitor `failed` is not probed.
+ */
 export async function wouldLead(status: MonStatus, listens: Listens, failed?: string): Promise<boolean> {
   if (!status.electsByRank) return true;
   const rivals = rankedBefore(status).filter(({ name }) => name !== failed);
   return !(await anyLives(rivals, listens));
 }
 
-/** Whether this monitor and one that it misses undo each other's elections: they do if one of them would lead. */
+/**
+ * Whether this monitor and a monitor that it cannot reach would keep restarting each other's elections. That
+ * happens if one of the two would lead.
+ */
 export async function electionsConflict(
   status: MonStatus,
   missed: Pick<Monitor, "rank">,
@@ -97,7 +108,10 @@ function lives({ addresses }: Monitor, listens: Listens): Promise<boolean> {
   return answersAt(addresses[0]?.address ?? "", listens);
 }
 
-/** The lowest rank wins (Ceph: ElectionLogic.cc). During an election nobody is in the quorum, and all may stand. */
+/**
+ * The monitors that would beat this one, because the lowest rank wins (Ceph: ElectionLogic.cc). During an
+ * election the quorum is empty, and every monitor is a candidate.
+ */
 function rankedBefore({ monMap, quorum, name: own }: MonStatus): Monitor[] {
   const ownRank = monMap.monitors.find(({ name }) => name === own)?.rank ?? Number.POSITIVE_INFINITY;
   return monMap.monitors.filter(

@@ -2,8 +2,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
 
 /**
- * Put a file of ours where a manager looks for it. What a crash leaves half written is written again at the next start,
- * which comes before the manager's.
+ * Copies one of our files to where a manager loads it. The write need not be atomic, because it is repeated
+ * before each start of the manager.
  */
 export async function installFile(source: string, path: string): Promise<void> {
   const text = await readFile(source, "utf8");

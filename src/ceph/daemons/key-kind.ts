@@ -2,15 +2,18 @@ import { randomBytes } from "node:crypto";
 import { type CephKeyKind, cephKeyKind, makeCephKey } from "../config/keyring.ts";
 import type { DaemonDeps } from "./deps.ts";
 
-/** The kind of key that the installed Ceph takes in a new cluster: releases that know both take the newer one only. */
+/**
+ * The key type that the installed Ceph accepts in a new cluster. Releases that support both types accept only
+ * the newer type.
+ */
 export async function installedKeyKind({ run }: Pick<DaemonDeps, "run">): Promise<CephKeyKind> {
   const { stdout, stderr } = await run("monmaptool", ["--help"], { deadlineMs: 10_000, okCodes: [0, 1] });
   return `${stdout}${stderr}`.includes("--auth-allowed-ciphers") ? "aes256k" : "aes";
 }
 
 /**
- * What `monmaptool` is told so that monitors take this key, and others like it: by itself a new map is for the newer kind
- * only. They then stand as Ceph leaves those of an upgraded cluster.
+ * The `monmaptool` options that make the monitors accept keys of this key's type. By default, a new map allows
+ * only the newer type. These options give the same settings as in a cluster that was upgraded.
  */
 export async function cipherOptions(deps: Pick<DaemonDeps, "run">, key: string): Promise<string[]> {
   if (cephKeyKind(key) !== "aes" || (await installedKeyKind(deps)) === "aes") return [];
@@ -20,7 +23,7 @@ export async function cipherOptions(deps: Pick<DaemonDeps, "run">, key: string):
   ];
 }
 
-/** A new key of the kind that `known`, a key of the same cluster, is of. */
+/** Creates a key of the same type as `known`, which is an existing key of the same cluster. */
 export function makeKeyLike(known: string): string {
   return makeCephKey(randomBytes, Date.now(), cephKeyKind(known) ?? "aes");
 }

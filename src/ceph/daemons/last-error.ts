@@ -4,7 +4,7 @@ import { readTail } from "../../files/tail.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /**
- * A daemon's last error, from the end of its supervisor's log; null when nothing stands out.
+ * A daemon's last error, from the end of its supervisor's log; null if the log has no error.
  * @param since ignores what was logged before this time, in milliseconds since the epoch
  */
 export async function lastLoggedError(
@@ -16,12 +16,15 @@ export async function lastLoggedError(
   return log === undefined ? null : lastErrorIn(log, since);
 }
 
-/** Bytes; behind the last word of a crash comes a dump of what went before it. */
+/** The number of bytes that are read. It is large, because a crash message is followed by a dump of recent events. */
 const logTail = 1024 * 1024;
-/** Milliseconds before the last word in which its cause was told. */
+/** The cause is searched for within this time before the last logged error. */
 const causeMs = 10_000;
 
-/** Of no help: said by daemons that are well, too, or told in better words beside it. */
+/**
+ * Lines that are ignored, because healthy daemons log them too, or because a neighbouring line is more
+ * informative.
+ */
 const noise = new RegExp(
   [
     "NOTE:|Falling back|set uid:gid|signal|Immediate shutdown|In function|dlopen|cannot load compressor",
@@ -31,7 +34,7 @@ const noise = new RegExp(
 );
 const errorPattern =
   /error|fail|No such|denied|not permitted|abort|full|unable|cannot|corrupt|bad |terminate|what\(\):|need=|No valid/i;
-/** What only follows from a cause; the later ones say less. */
+/** Errors that are only consequences of an earlier cause, in order of decreasing usefulness. */
 const consequences = [
   /No valid bdev label/,
   /unable to mount object store/,
@@ -44,11 +47,14 @@ interface LogLine {
   readonly text: string;
 }
 
-/** Ceph's lines are `TIME THREAD LEVEL TEXT`; what the C++ library and assertions print has the text alone. */
+/**
+ * Finds the most informative recent error in a log. Ceph's lines have the form `TIME THREAD LEVEL TEXT`. Lines
+ * from the C++ library and from assertions have only the text.
+ */
 export function lastErrorIn(log: string, since = 0): string | null {
   let at = 0;
   const lines = log.split("\n").flatMap((coloured): LogLine[] => {
-    // Ceph colours its last word also where nobody sees colours.
+    // Ceph colours its fatal message even if the output is not a terminal.
     const line = stripVTControlCharacters(coloured);
     const [, time, own] = /^(\S+) [0-9a-f]+ +-1 +(.*)$/.exec(line) ?? [];
     if (time !== undefined) at = Date.parse(time) || at;
@@ -70,7 +76,7 @@ export function lastErrorIn(log: string, since = 0): string | null {
   return shown ? shown.slice(0, 300) : null;
 }
 
-/** 0: a cause; the higher, the less it says. */
+/** Returns 0 for a cause, and a higher number for a less informative consequence. */
 function rank(text: string): number {
   return consequences.findIndex((one) => one.test(text)) + 1;
 }

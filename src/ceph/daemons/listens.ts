@@ -4,14 +4,14 @@ import { hostOf } from "../plan/moves.ts";
 const answerMs = 1_000;
 const bannerMs = 2_000;
 
-/** Whether something takes connections there. */
+/** Whether the address accepts connections. */
 export function listens(endpoint: NetConnectOpts): Promise<boolean> {
   return gets("connect", endpoint);
 }
 
 /**
- * Whether a Ceph daemon sends its banner there, which it does unasked (Ceph doc: msgr2 protocol). The kernel takes
- * connections for a frozen one, too.
+ * Whether a Ceph daemon at the address sends its banner, which it does unprompted (Ceph doc: msgr2 protocol).
+ * An accepted connection is not enough, because the kernel also accepts connections for a frozen daemon.
  */
 export function sendsBanner(endpoint: NetConnectOpts): Promise<boolean> {
   return gets("data", endpoint);
@@ -26,15 +26,18 @@ function gets(event: "connect" | "data", endpoint: NetConnectOpts): Promise<bool
   };
   socket.once("connect", () => socket.setTimeout(bannerMs));
   socket.once(event, end(true)).once("end", end(true)).once("error", end(false));
-  // After one more poll: this process may have been the slow one.
+  // Wait for one more I/O poll before giving up, because the delay may have been in this process.
   socket.once("timeout", () => setImmediate(end(false)));
   return promise;
 }
 
-/** How `listens` is asked, or what stands for it in a test. */
+/** The signature of a probe such as `listens`. Tests pass their own probe. */
 export type Listens = (endpoint: { readonly host: string; readonly port: number }) => Promise<boolean>;
 
-/** Whether something takes connections at `192.0.2.1:6800` or `[2001:db8::1]:6800`. A lost packet does not pass for a lost host. */
+/**
+ * Probes an endpoint such as `192.0.2.1:6800` or `[2001:db8::1]:6800`. It sends two probes, so that one lost
+ * packet is not mistaken for a failed host.
+ */
 export async function answersAt(endpoint: string, probe: Listens = listens): Promise<boolean> {
   const place = { host: hostOf(endpoint), port: Number(endpoint.slice(endpoint.lastIndexOf(":") + 1)) };
   return (await Promise.all([probe(place), probe(place)])).includes(true);

@@ -4,13 +4,13 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { backingFile } from "./osd.ts";
 
-/** Room left for the monitor's store and logs beside the loop files, in bytes. */
+/** The free space that loop files must leave for the monitor's store and the logs. */
 const reserveBytes = 512 * 1024 ** 2;
 
 export interface LoopSpace {
-  /** Free bytes of the file system that holds the OSD folder. */
+  /** The free bytes of the file system that holds the OSDs' directories. */
   readonly freeBytes: number;
-  /** Bytes that existing loop files may still grow by: they are sparse. */
+  /** The bytes by which the existing loop files can still grow, because they are sparse. */
   readonly promisedBytes: number;
 }
 
@@ -25,7 +25,10 @@ export async function measureLoopSpace(paths: CephPaths): Promise<LoopSpace> {
   return { freeBytes: bavail * bsize, promisedBytes };
 }
 
-/** Throws DISK_FULL when loop files of this many bytes could not be filled beside the existing ones. */
+/**
+ * Throws DISK_FULL unless new loop files of this size can be filled completely, in addition to the existing
+ * loop files.
+ */
 export function checkLoopSpace(space: LoopSpace, wantedBytes: number): void {
   const usable = space.freeBytes - space.promisedBytes - reserveBytes;
   if (wantedBytes > usable) {

@@ -6,7 +6,10 @@ import type { CephPaths } from "../config/ceph-paths.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { installFile } from "./install-file.ts";
 
-/** Ours, by the names under which a manager looks for the system's; each says why it is there. */
+/**
+ * Our Python modules, by the names of the system modules that they replace for the manager. Each file explains
+ * its purpose.
+ */
 const modules = {
   "bcrypt.py": "mgr-bcrypt.py",
   "OpenSSL.py": "mgr-openssl.py",
@@ -19,7 +22,11 @@ export function publicOnlyMarker(paths: Pick<CephPaths, "conf">): string {
   return join(paths.conf, "public-network-only");
 }
 
-/** Have the manager's Python find ours first, and `common` last. Idempotent. @returns its environment */
+/**
+ * Installs our modules so that the manager's Python finds them first, and the directory `common` last.
+ * Idempotent.
+ * @returns the manager's environment variables
+ */
 export async function prepareMgrPython(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,

@@ -4,7 +4,7 @@ import { type DaemonDeps, unitName } from "./deps.ts";
 import { prepareKeyedDaemon, removeKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
 import { lowerPriority, restorePriority } from "./priority.ts";
 
-/** Milliseconds in which the supervisor has started the program, or else something is wrong with it. */
+/** How long to wait for the supervisor to start the manager. A longer delay indicates a fault. */
 const runsMs = 3_000;
 
 /** Entity and capabilities for `authGetOrCreate`. */
@@ -24,15 +24,15 @@ export function prepareMgr(
 }
 
 /**
- * Start it, or adopt the running one. A manager takes a second of processor time to start, while monitors and OSDs are
- * waited for: they go first until `restoreMgrPriority`.
+ * Starts the manager, or adopts the running manager. Its start takes a second of CPU time while the cluster
+ * waits for monitors and OSDs, so it gets a lower priority until `restoreMgrPriority`.
  */
 export async function startMgr(deps: DaemonDeps, handle: Handle): Promise<void> {
   await startKeyedDaemon(deps, "mgr", handle);
   await lowerMgrPriority(deps, handle);
 }
 
-/** Let a manager that is starting go behind the others until `restoreMgrPriority`. */
+/** Lowers the CPU priority of a starting manager until `restoreMgrPriority`. */
 export async function lowerMgrPriority(deps: DaemonDeps, handle: Handle): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<number | null>();
   const unsubscribe = deps.runner.onChange(({ unit, pid }) => {
@@ -48,15 +48,16 @@ export async function lowerMgrPriority(deps: DaemonDeps, handle: Handle): Promis
   }
 }
 
-/** The build has ended: a manager goes beside the others. Idempotent. */
+/** Restores the manager's CPU priority once the cluster's setup has finished. Idempotent. */
 export async function restoreMgrPriority(deps: DaemonDeps, handle: Handle): Promise<void> {
   const status = await deps.runner.status(unitName("mgr", handle));
-  // Its next run is in its supervisor's session, and has that session's priority.
+  // If the manager is not running, the supervisor's priority is restored, because the next run inherits it
+  // through the session.
   const pid = status?.pid ?? status?.supervisorPid ?? null;
   if (pid !== null) await restorePriority(pid);
 }
 
-/** Null while it does not run. */
+/** The manager's process ID; null if it is not running. */
 export async function mgrPid({ runner }: DaemonDeps, handle: Handle): Promise<number | null> {
   return (await runner.status(unitName("mgr", handle)))?.pid ?? null;
 }

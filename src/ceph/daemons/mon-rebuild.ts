@@ -16,21 +16,21 @@ import { isUnlocked } from "./osd-encryption.ts";
 import { encryptedDevices, osdParts } from "./osd-parts.ts";
 import { runBound } from "./run-bound.ts";
 
-/** Milliseconds: maps are read one by one, and a full OSD has thousands. */
+/** The timeouts are long, because maps are read one at a time and a full OSD has thousands of them. */
 const collectMs = 1_800_000;
 const rebuildMs = 1_800_000;
 
-/** What the OSDs of a host gave to a new store. */
+/** The OSDs of one host that contributed their maps to a new monitor store. */
 export interface Collected {
   readonly osds: readonly OsdId[];
-  /** Those that gave nothing, each with the reason. */
+  /** The OSDs that were skipped, each with the reason. */
   readonly left: readonly string[];
 }
 
 /**
- * Put the cluster's maps that this node's OSDs have, and their keys, into a monitor store that is being made anew
- * (Ceph's documentation, "Recovery using OSDs"). Each OSD is stopped meanwhile, and its data is only read. The store
- * may be empty, or come from another host. Run again it adds what is missing.
+ * Adds the cluster maps and keys from this node's OSDs to a monitor store that is being rebuilt (Ceph doc:
+ * "Recovery using OSDs"). Each OSD is stopped meanwhile, and its data is only read. The store may be empty, or
+ * come from another host. A repeated call adds what is missing.
  */
 export async function collectOsdMaps(
   deps: DaemonDeps,
@@ -66,7 +66,7 @@ export async function collectOsdMaps(
       osds.push(osd);
     } catch (error) {
       signal?.throwIfAborted();
-      // Not this OSD's fault: the others would fail as well, and what they know may be what is needed.
+      // A full disk is not this OSD's fault. The other OSDs would be skipped too, and their maps may be needed.
       if (isMicrocephError(error, "DISK_FULL")) throw error;
       left.push(`osd.${osd}: ${messageOf(error).slice(-300)}`);
     } finally {
@@ -79,20 +79,23 @@ export async function collectOsdMaps(
 export interface RebuiltMon {
   readonly handle: Handle;
   readonly fsid: Fsid;
-  /** What the OSDs of all hosts gave. It is used up. */
+  /** The directory with the maps that were collected from the OSDs of all hosts. */
   readonly store: string;
   readonly monKey: string;
   readonly adminKey: string;
-  /** The only monitor's own addresses. */
+  /** The addresses of the rebuilt monitor, which is the only monitor in the new map. */
   readonly addresses: readonly MonitorAddress[];
-  /** Names what it is made for: made again for the same it is left alone. */
+  /**
+   * Identifies this rebuild. It is stored with the monitor, so that callers can skip a rebuild that is already
+   * done (see `rebuiltFor`).
+   */
   readonly mark: string;
   readonly signal?: AbortSignal;
 }
 
 /**
- * Make of the OSDs' maps a whole store for the only monitor, which must not run. @returns puts it in the place of
- * the former one, which is set aside and not removed
+ * Builds a complete store for a single monitor from the OSDs' maps. The monitor must not be running.
+ * @returns a function that moves the new store into place; the old store is set aside, not deleted
  */
 export async function rebuildMon(deps: DaemonDeps, mon: RebuiltMon): Promise<() => Promise<void>> {
   const { paths } = deps;
@@ -109,13 +112,14 @@ export async function rebuildMon(deps: DaemonDeps, mon: RebuiltMon): Promise<() 
   try {
     const keyring = join(inputs, "keyring");
     const conf = join(inputs, "ceph.conf");
-    // Without `mon.`: its key in the database would win over the keyring beside the store, also once that is replaced.
+    // The key of `mon.` is omitted. In the database it would override the store's keyring file, even after that
+    // key is replaced.
     await writeFile(
       keyring,
       renderKeyring([{ entity: "client.admin", key: adminKey, capabilities: adminCapabilities }]),
       { mode: 0o600 },
     );
-    // The tool makes the first monitor map of it; the former ceph.conf names the former monitors.
+    // The tool derives the first monitor map from this file. The node's own ceph.conf still lists the old monitors.
     await writeFile(
       conf,
       configText(["[global]", `fsid = ${fsid}`, `mon host = ${addressVector(addresses)}`]),
@@ -154,7 +158,7 @@ export async function rebuildMon(deps: DaemonDeps, mon: RebuiltMon): Promise<() 
   };
 }
 
-/** What the store of this node's monitor was rebuilt for; undefined when it was not. */
+/** The `mark` of the rebuild that created this node's monitor store; undefined if the store was not rebuilt. */
 export async function rebuiltFor(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,

@@ -30,15 +30,18 @@ export interface BootstrapMon {
   /** Key of `mon.`, the same on every monitor. */
   readonly monKey: string;
   readonly v2Only?: boolean;
-  /** Further keys that the first monitor imports: `client.admin`, the first mgr … each with capabilities. */
+  /**
+   * Further keys that the first monitor imports with their capabilities, such as those of `client.admin` and
+   * the first manager.
+   */
   readonly keys: readonly KeyringEntry[];
   readonly signal?: AbortSignal;
 }
 
 /**
- * Make the store of a new cluster's first monitor. Idempotent: a finished store of the same cluster is left
- * alone, an unfinished one is made afresh. ceph.conf must be written before. Doesn't start anything.
- * Throws STATE_CORRUPT when a store of another cluster is in the way.
+ * Creates the store of a new cluster's first monitor, without starting the monitor. ceph.conf must already
+ * exist. Idempotent: a finished store of the same cluster is kept, and an unfinished store is created again.
+ * Throws STATE_CORRUPT if a store of another cluster exists.
  */
 export async function bootstrapMon(deps: DaemonDeps, mon: BootstrapMon): Promise<"made" | "present"> {
   return makeStore(deps, mon, async (directory) => {
@@ -51,20 +54,21 @@ export async function bootstrapMon(deps: DaemonDeps, mon: BootstrapMon): Promise
 export interface PrepareMon {
   readonly handle: Handle;
   readonly fsid: Fsid;
-  /** Those that it asks to let it in: they tell it the map as it is then. */
+  /** The monitors that the new monitor contacts to join. They send it the current map. */
   readonly monitors: readonly PlacedMonitor[];
   readonly monKey: string;
   readonly signal?: AbortSignal;
 }
 
 /**
- * Make the store of a monitor that is to join. Touches nothing but this node's disk; the monitor adds itself
- * to the monmap when it is started. Idempotent as `bootstrapMon`.
+ * Creates the store of a monitor that will join an existing cluster. This changes only the local disk: the
+ * monitor adds itself to the monitor map when it starts. Idempotent, like `bootstrapMon`.
  */
 export async function prepareMon(deps: DaemonDeps, mon: PrepareMon): Promise<"made" | "present"> {
   const keyring = await readFileIfPresent(join(deps.paths.dataDir("mon", mon.handle), "keyring"));
   const isFormer = keyring !== undefined && keyOf(keyring, "mon.") !== mon.monKey;
-  // Its monitor was away while the others got another key, or were made anew: with this store it never joins them.
+  // The other monitors got a new key or were rebuilt while this monitor was offline, so it could never join
+  // them with its old store.
   if (isFormer && (await storeFsid(deps, mon.handle)) === mon.fsid) await setMonAside(deps, mon.handle);
   return makeStore(deps, mon, async (directory) => {
     await makeMap(deps, mon, mon.monitors, directory);
@@ -72,7 +76,7 @@ export async function prepareMon(deps: DaemonDeps, mon: PrepareMon): Promise<"ma
   });
 }
 
-/** A map of these monitors, for a store that is being made. */
+/** Writes the initial monitor map for a new store. */
 async function makeMap(
   deps: DaemonDeps,
   { fsid, monKey, signal }: StoreOf & Pick<PrepareMon, "monKey">,
@@ -91,7 +95,7 @@ async function makeMap(
   );
 }
 
-/** Written last: a store with it is whole. */
+/** This file is written last, so a store that has it is complete. */
 export const monMarker = "microceph.json";
 
 const mapFile = "monmap";
@@ -112,7 +116,7 @@ async function makeWholeStore(
   const home = paths.dataDir("mon", mon.handle);
   const present = await storeFsid(deps, mon.handle);
   if (present === mon.fsid) {
-    // A run that was killed right after the store was whole has left its keys behind.
+    // A run that was killed just after it completed the store may have left temporary keyrings behind.
     await removeLeftOvers(deps, mon.handle);
     return "present";
   }
@@ -131,7 +135,7 @@ async function makeWholeStore(
     const keyring = join(inputs, "keyring");
     const entries = await writeInputs(inputs);
     await writeFileAtomic(keyring, renderKeyring(entries));
-    // Killed with us: it must not go on writing beside the next run.
+    // The tool must die with this process, so that it cannot keep writing during the next run.
     const made = await runBound(
       deps,
       "ceph-mon",
@@ -146,7 +150,8 @@ async function makeWholeStore(
         ...(mon.signal ? { signal: mon.signal } : {}),
       },
     );
-    // It can fail with exit code 0 and no message, for one when the public network is none of this host's.
+    // `ceph-mon --mkfs` can fail with exit code 0 and no message, for example if this host has no address in
+    // the public network.
     if (!(await exists(join(work, "store.db")))) {
       throw new MicrocephError(
         "PROGRAM_FAILED",
@@ -169,17 +174,17 @@ async function makeWholeStore(
 }
 
 /**
- * Put these monitors, and no others, into the map of a monitor that does not run. All else in its map stays, and
- * Ceph gives the map the next epoch. Run again it makes the same map once more, in a later epoch.
+ * Replaces the list of monitors in the map of a stopped monitor. The rest of the map is kept, and Ceph gives it
+ * the next epoch. A repeated call produces the same map in a later epoch.
  */
 export async function injectMonMap(
   deps: DaemonDeps,
   mon: {
     readonly handle: Handle;
-    /** Where its data is; default the place it runs from. */
+    /** The monitor's data directory; by default the directory from which it runs. */
     readonly home?: string;
     readonly monitors: readonly PlacedMonitor[];
-    /** Further changes of the map, as `monmaptool` takes them. */
+    /** Further `monmaptool` options that change the map. */
     readonly options?: readonly string[];
     readonly signal?: AbortSignal;
   },
@@ -192,7 +197,8 @@ export async function injectMonMap(
   const own = ["-i", handle, "-c", paths.cephConf, "--mon-data", home];
   try {
     const present = await extractMonMap(deps, own, file, options);
-    // In one run it would add before it removes, whatever the order of its arguments.
+    // This takes two runs, because within one run `monmaptool` adds before it removes, whatever the order of
+    // its arguments.
     const changes = [
       present.flatMap(({ name }) => ["--rm", name]),
       [
@@ -207,7 +213,7 @@ export async function injectMonMap(
   }
 }
 
-/** The monitors in the map of a monitor that does not run. */
+/** The monitors in the map of a stopped monitor. */
 export async function readMonMap(
   deps: DaemonDeps,
   handle: Handle,
@@ -225,7 +231,10 @@ export async function readMonMap(
   }
 }
 
-/** Put the map of the monitor with these arguments into a file. @returns the monitors in it */
+/**
+ * Extracts a monitor's map into a file. `own` are the `ceph-mon` arguments that identify the monitor.
+ * @returns the monitors in the map
+ */
 async function extractMonMap(
   deps: DaemonDeps,
   own: readonly string[],
@@ -247,7 +256,7 @@ export function printedMonitors(text: string): PlacedMonitor[] {
   }));
 }
 
-/** The cluster of a finished store; undefined when there is none or only half a one. */
+/** The fsid of this node's monitor store; undefined if the store is missing or unfinished. */
 export async function storeFsid(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
@@ -265,8 +274,9 @@ export async function storeFsid(
 }
 
 /**
- * Start a prepared monitor, or adopt the running one. One that is not in the monmap adds itself with this
- * address, in the protocols that ceph.conf says. Idempotent. Throws NOT_FOUND when nothing was prepared.
+ * Starts a prepared monitor, or adopts the running monitor. A monitor that is not in the monitor map adds
+ * itself with this address and the protocols in ceph.conf. Idempotent. Throws NOT_FOUND if the monitor has no
+ * store.
  */
 export async function startMon(
   deps: DaemonDeps,
@@ -276,7 +286,8 @@ export async function startMon(
     throw new MicrocephError("NOT_FOUND", `the monitor ${mon.handle} has no store on this node`);
   }
   await assertNotHalted(deps.paths, mon.handle);
-  // Of a bare address a monitor makes one of each protocol, whatever its configuration says.
+  // Given a bare address, a monitor registers both protocols regardless of its configuration, so msgr2 alone
+  // needs an address vector.
   const v2Only = /^ms bind msgr1 = false$/m.test((await readFileIfPresent(deps.paths.cephConf)) ?? "");
   const where = v2Only
     ? ["--public-addrv", monitorAddressVector(mon.address, true)]
@@ -289,7 +300,7 @@ export async function startMon(
   await startDaemon(deps, "mon", mon.handle, { args: where, needs: { store, logs } });
 }
 
-/** What the monitor says of itself; undefined while it does not answer. */
+/** The status of this node's monitor; undefined if it does not answer. */
 export async function monState(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
@@ -318,19 +329,22 @@ export function waitMonInQuorum(deps: DaemonDeps, handle: Handle, options: WaitO
   );
 }
 
-/** Milliseconds for which a new monitor may do nothing but look for the others. */
+/** How long a new monitor may stay in the state `probing` before it is restarted. */
 const probingMs = 20_000;
 const listenMs = { deadlineMs: 5_000, intervalMs: 20 };
 
 export interface JoinOptions extends WaitOptions {
-  /** It was started for this. One that ran before goes on: with each start it would have to begin anew. */
+  /**
+   * True if the monitor was just started. A monitor that was already running is not restarted, because it would
+   * lose its progress.
+   */
   readonly started: boolean;
 }
 
 /**
- * Wait until a monitor is in quorum, which tries the others without a pause meanwhile. One that was just started and
- * only looks for the others for long is started anew, once: seen with Ceph 16, where its first connection to another
- * monitor may never begin. Throws DEADLINE_EXCEEDED.
+ * Waits until a monitor is in quorum, and shortens its reconnect delay meanwhile. A newly started monitor that
+ * is stuck probing is restarted once, because with Ceph 16 its first connection to another monitor sometimes
+ * never starts. Throws DEADLINE_EXCEEDED.
  */
 export async function joinQuorum(
   deps: DaemonDeps,
@@ -360,8 +374,8 @@ export async function joinQuorum(
 }
 
 /**
- * Clean up after a monitor that is no longer in the monmap: its process and its store, without which it can
- * join again. Idempotent. It is for the caller to know that the map no longer names it.
+ * Stops a removed monitor and deletes its store, so that the host can join with a new monitor later.
+ * Idempotent. The caller must make sure that the monitor map no longer lists the monitor.
  */
 export async function removeMon(deps: DaemonDeps, handle: Handle): Promise<void> {
   await deps.runner.stop(unitName("mon", handle), { removeAlso: true });
@@ -384,12 +398,12 @@ export async function setMonAside(deps: DaemonDeps, handle: Handle): Promise<voi
   throw new MicrocephError("DISK_IN_USE", `cannot rename ${home}: too many old monitor stores exist`);
 }
 
-/** Stores that were set aside: they have the keys of the cluster. */
+/** Deletes the stores that were set aside, because they contain the cluster's keys. */
 export function removeAsideMons(deps: DaemonDeps, handle: Handle): Promise<void> {
   return removeBeside(deps, handle, "aside-");
 }
 
-/** Unfinished stores of runs that were killed. */
+/** Deletes the unfinished stores that killed runs left behind. */
 function removeLeftOvers(deps: DaemonDeps, handle: Handle): Promise<void> {
   return removeBeside(deps, handle, "new-");
 }

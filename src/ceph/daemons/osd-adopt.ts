@@ -24,12 +24,12 @@ import { keyPath } from "./osd-encryption.ts";
 import { noticeFile } from "./osd-notice.ts";
 import { type OsdAux, type OsdParts, partsFile } from "./osd-parts.ts";
 
-/** A device of an OSD that this node knows nothing of. */
+/** A device of an OSD for which this node has no data directory. */
 export interface FoundPart {
   readonly device: BlockDevice;
   readonly label: BluestoreLabel;
   readonly encrypted: boolean;
-  /** UUID of its LUKS header, where it is encrypted. */
+  /** The UUID of the device's LUKS header; null if the device is not encrypted. */
   readonly header: string | null;
 }
 
@@ -45,8 +45,8 @@ export interface FoundOsd {
 const probeName = "luksadopt-probe";
 
 /**
- * The OSDs among these devices that Ceph has in its map, by what the devices say of themselves. What is encrypted
- * is looked into with the keys that the monitors keep. Nothing is written.
+ * Finds the OSDs of this cluster on these devices, by their BlueStore labels. Encrypted devices are opened with
+ * the keys that the monitors store. Nothing is written.
  */
 export async function findOsds(
   deps: DaemonDeps,
@@ -56,7 +56,10 @@ export async function findOsds(
     fsid,
   }: {
     readonly devices: readonly BlockDevice[];
-    /** Null: the monitors cannot be asked, and what the devices say of themselves is believed. */
+    /**
+     * The OSDs in Ceph's map. Null if the monitors are unavailable, in which case the devices' labels are
+     * trusted.
+     */
     readonly registered: readonly RegisteredOsd[] | null;
     readonly fsid: Fsid;
   },
@@ -78,13 +81,17 @@ export async function findOsds(
     const partOf = (name: string): FoundPart | null =>
       parts.find(({ label }) => label.osdUuid === uuid && label.part === name) ?? null;
     const main = partOf("main");
-    // Another cluster's may bear any number; one of ours that says another number is not understood.
+    // An OSD of another cluster can have any ID. An OSD of this cluster whose label has a different ID is
+    // inconsistent, and is skipped too.
     if (main === null || main.label.cephFsid !== fsid || main.label.osd !== id) return [];
     return [{ osd: osdId(id), uuid, main, wal: partOf("bluefs wal"), db: partOf("bluefs db") }];
   });
 }
 
-/** OSDs of this cluster by the labels of devices alone. Two devices that say that they are the same one are none. */
+/**
+ * The OSDs of this cluster according to the devices' labels alone. An OSD that two devices claim to be is
+ * omitted.
+ */
 async function labelledOsds(devices: readonly BlockDevice[], fsid: Fsid): Promise<RegisteredOsd[]> {
   const found = new Map<string, RegisteredOsd | null>();
   for (const { path, usedBy } of devices) {
@@ -97,7 +104,7 @@ async function labelledOsds(devices: readonly BlockDevice[], fsid: Fsid): Promis
   return [...found.values()].filter((one) => one !== null);
 }
 
-/** The label inside an encrypted device; null when no key of these OSDs opens it. */
+/** The label inside an encrypted device; null if the key of none of these OSDs opens the device. */
 async function labelWithin(
   deps: DaemonDeps,
   path: string,
@@ -119,15 +126,15 @@ async function labelWithin(
   return null;
 }
 
-/** Without the tools nothing here was ever encrypted. */
+/** If cryptsetup is not installed, the device counts as unencrypted. */
 async function isLuksHere(deps: DaemonDeps, path: string): Promise<boolean> {
   return isLuks(deps, path).catch(() => false);
 }
 
 export interface AdoptTools {
-  /** Of a partition that was made for an OSD: its disk and its own uuid, by the disk's table. */
+  /** For a partition that was created for an OSD, returns its disk and its UUID from the partition table. */
   readonly partitionOf: (device: BlockDevice) => Promise<OsdAux["partition"]>;
-  /** The OSD's key, as the monitors have it. */
+  /** The OSD's cephx key, from the monitors. */
   readonly key: string;
   /** True if the OSD must not start before monitors answer. `resumeOsd` starts it. */
   readonly waitsForMonitors?: boolean;
@@ -147,8 +154,8 @@ export async function awaitingMonitors(deps: Pick<DaemonDeps, "paths">): Promise
 }
 
 /**
- * Make the data directory of an OSD anew from its devices, which are only read. All is made in a folder of its
- * own, which becomes `ceph-<id>` in one rename; a run that was cut off is made again. Idempotent.
+ * Recreates the data directory of an OSD from its devices, which are only read. The files are written to a
+ * temporary directory, which one rename turns into `ceph-<id>`. An interrupted run starts over. Idempotent.
  */
 export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTools): Promise<void> {
   const { osd, uuid, main, wal, db } = found;
@@ -166,7 +173,7 @@ export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTo
     encrypted: main.encrypted ? main.device.stablePath : null,
     luks: headersOf(found),
   };
-  // An encrypted one is led to its mapping, which is made when it is started.
+  // The link of an encrypted device points to its dm-crypt mapping, which is created when the OSD starts.
   const target = (part: FoundPart, role: LuksRole): string =>
     part.encrypted ? mappingPath(mappingName(role, osd)) : part.device.stablePath;
   await symlink(target(main, "osd"), join(work, "block"));
@@ -194,7 +201,7 @@ export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTo
   await syncDirectory(dirname(home));
 }
 
-/** By which headers its encrypted devices are known: each was opened, and this OSD's store was in it. */
+/** The UUIDs of the OSD's LUKS headers. Each of these devices was opened and found to contain this OSD's store. */
 function headersOf({ main, wal, db }: FoundOsd): Partial<Record<LuksRole, string>> {
   return {
     ...(main.header ? { osd: main.header } : {}),
@@ -203,7 +210,10 @@ function headersOf({ main, wal, db }: FoundOsd): Partial<Record<LuksRole, string
   };
 }
 
-/** The small files that `ceph-osd` reads before it opens its devices; all else stands in their labels. */
+/**
+ * Writes the small files that `ceph-osd` reads before it opens its devices. Everything else is in the devices'
+ * labels.
+ */
 async function describe({ osd, uuid, main }: FoundOsd, work: string): Promise<void> {
   const files = { type: "bluestore", fsid: uuid, whoami: String(osd), ceph_fsid: main.label.cephFsid ?? "" };
   for (const [name, text] of Object.entries(files)) await writeFileAtomic(join(work, name), `${text}\n`);

@@ -14,10 +14,10 @@ import { learnHeaders } from "./osd-headers.ts";
 import { encryptedDevices, osdParts, ownStore } from "./osd-parts.ts";
 
 /**
- * Clean up after an OSD of this node that is out of Ceph for good: its process, what its devices hold, its
- * partitions, its directory with the loop file. A device that is gone is left, and so is one that holds anything
- * else by now, whatever its name says. Idempotent: the directory, which says what there is to do, goes last. It is
- * for the caller to know that this very OSD was purged.
+ * Cleans up a purged OSD of this node: stops its process, erases its devices, and deletes its partitions and
+ * its directory, including a loop file. A device that is missing or now holds something else is skipped,
+ * whatever its path. Idempotent: the directory, which lists the devices, is deleted last. The caller must make
+ * sure that exactly this OSD was purged.
  */
 export async function cleanOsd(deps: DaemonDeps, local: LocalOsd): Promise<void> {
   const { osd, uuid, path, kind, wal, db } = local;
@@ -42,8 +42,8 @@ export async function cleanOsd(deps: DaemonDeps, local: LocalOsd): Promise<void>
 }
 
 /**
- * Close what is encrypted of this node's OSDs, which are stopped: open, a disk could neither be adopted nor its name be
- * given to that of another cluster's OSD. Nothing on it changes.
+ * Closes the dm-crypt mappings of this node's stopped OSDs, without changing the disks. An open mapping would
+ * keep the disk from being adopted, and would block its name for an OSD of another cluster.
  */
 export async function lockOsds(deps: DaemonDeps): Promise<void> {
   for (const { osd, uuid } of await listLocalOsds(deps)) {
@@ -54,7 +54,7 @@ export async function lockOsds(deps: DaemonDeps): Promise<void> {
   }
 }
 
-/** Empty a device if it holds this OSD. */
+/** Erases a device, but only if it still holds this OSD. */
 async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<void> {
   const device = await deps.guard.toErase(path, own);
   if (device === null) {
@@ -69,8 +69,8 @@ async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<voi
 }
 
 /**
- * The OSDs of this node that are among those purged, and no longer in Ceph's map: nothing is emptied on one word
- * alone.
+ * This node's OSDs that are recorded as purged and are also missing from Ceph's map. A disk is never erased on
+ * the evidence of only one source.
  */
 export async function purgedHere(
   deps: Pick<DaemonDeps, "paths" | "log">,
@@ -90,7 +90,7 @@ export async function purgedHere(
   return found.filter(({ uuid }) => !there.has(uuid));
 }
 
-/** A dead device cannot be wiped, and need not be. */
+/** Ignores NOT_FOUND, because a device that is gone cannot be wiped and need not be. */
 async function ifThere(act: () => Promise<void>): Promise<void> {
   try {
     await act();

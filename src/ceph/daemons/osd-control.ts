@@ -17,8 +17,8 @@ import { encryptedDevices, osdParts } from "./osd-parts.ts";
 import { type OsdStartOptions, waitOsdStarted } from "./osd-start-wait.ts";
 
 /**
- * Give an encrypted OSD of this node another key, while it runs or not. Taken up again after a crash it completes.
- * Throws NOT_FOUND, NOT_ENCRYPTED.
+ * Rotates the encryption key of one of this node's OSDs, which may be running. After a crash, calling it again
+ * completes the rotation. Throws NOT_FOUND, NOT_ENCRYPTED.
  */
 export async function rotateOsdKey(deps: DaemonDeps, osd: OsdId): Promise<void> {
   const target = await encryptedOsd(deps, osd);
@@ -41,21 +41,21 @@ export async function encryptedOsd(deps: DaemonDeps, osd: OsdId): Promise<Encryp
   return { osd, uuid: local.uuid, devices };
 }
 
-/** An OSD of this node with what became of its process. */
+/** An OSD of this node, with the state of its process. */
 export interface OsdReport extends LocalOsd {
   readonly state: UnitStatus["state"];
-  /** Why it does not run, in words; null while all is well. */
+  /** A description of what is wrong; null if the OSD is healthy. */
   readonly reason: string | null;
 }
 
 export type OsdAction = "restart" | "stop" | "start";
 
-/** The state of a unit's process. Without `complaint`, the last error is read from the unit's log. */
+/** The state of a unit's process. If `lastError` is absent, the last error is read from the unit's log. */
 export interface ProcessReport extends Pick<UnitStatus, "state" | "reason"> {
   readonly lastError?: string | null;
 }
 
-/** All OSDs of this node, each looked at for itself. `processes` replaces the runner's status, by unit. */
+/** Reports the state of each OSD of this node. `processes` overrides the runner's status, by unit. */
 export async function reportOsds(
   deps: Pick<DaemonDeps, "paths" | "runner">,
   processes?: ReadonlyMap<string, ProcessReport>,
@@ -97,14 +97,14 @@ export async function resumeOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   await startOsd(deps, osd);
 }
 
-/** An OSD of this node that does not run and whose disk has another name than on record. */
+/** An OSD of this node that is not running, and whose disk has a different path than the recorded one. */
 export interface MovedOsd {
   readonly osd: OsdId;
-  /** The name that its disk has now. */
+  /** The disk's current path. */
   readonly path: string;
 }
 
-/** Those that wait in vain for their disks, as these have other names since. Stopped ones are left so. */
+/** The OSDs that cannot start because their disks have new paths. OSDs that were stopped on purpose are omitted. */
 export async function movedOsds(deps: Pick<DaemonDeps, "paths" | "runner">): Promise<MovedOsd[]> {
   const found: MovedOsd[] = [];
   for (const { osd, uuid, stopped } of await listLocalOsds(deps)) {
@@ -115,7 +115,10 @@ export async function movedOsds(deps: Pick<DaemonDeps, "paths" | "runner">): Pro
   return found;
 }
 
-/** After disks came or went: OSDs follow theirs, without a restart of this node. */
+/**
+ * Starts the OSDs whose disks have new paths, so that they need no reboot. Call this when disks have appeared
+ * or disappeared.
+ */
 export async function startMovedOsds(deps: DaemonDeps): Promise<void> {
   for (const { osd } of await movedOsds(deps)) {
     await startOsd(deps, osd).catch((error: unknown) =>
@@ -138,8 +141,9 @@ async function firstGone({ path, wal, db }: LocalOsd): Promise<string | null> {
 }
 
 /**
- * Restart, stop or start one OSD of this node and wait until it is so. A stopped one stays stopped, also over a
- * boot, until it is started. Throws NOT_FOUND, CEPH_DAEMON_DOWN with the reason when it does not come up.
+ * Restarts, stops or starts an OSD of this node, and waits for the result. A stopped OSD stays stopped, even
+ * after a reboot, until it is started. Throws NOT_FOUND, or CEPH_DAEMON_DOWN with the reason if the OSD does
+ * not come up.
  */
 export async function controlOsd(
   deps: DaemonDeps,
@@ -153,7 +157,7 @@ export async function controlOsd(
   const marker = join(deps.paths.dataDir("osd", osd), stoppedMarker);
   await setNotice(deps, osd, null);
   if (action === "stop") {
-    // First: a daemon that is killed in between must not start it again.
+    // The marker is written first, so that microcephd does not start the OSD again after a crash in between.
     await writeFileAtomic(marker, "");
     await stopOsd(deps, osd);
     return;

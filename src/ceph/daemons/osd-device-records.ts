@@ -23,7 +23,7 @@ const deviceRecord = z.object({
   /** `baseline` is the number of defects that SMART reported first. */
   smart: z.object({ signs: sentences, baseline: z.number() }).optional(),
   ioErrors: z.object({ count: z.int(), lastAt: z.number() }).optional(),
-  /** Everything that speaks against the disk now. */
+  /** The current signs that the disk is failing. */
   signs: sentences.optional(),
 });
 export type DeviceRecord = Readonly<z.infer<typeof deviceRecord>>;
@@ -32,7 +32,10 @@ export const deviceRecordsFile = "devices.json";
 
 const fileOf = (paths: CephPaths, osd: OsdId): string => join(paths.dataDir("osd", osd), deviceRecordsFile);
 
-/** Empty if there is no readable record. It is then written again. */
+/**
+ * The stored records of an OSD's disks. Empty if the file is missing or unreadable, in which case it is written
+ * again later.
+ */
 export async function readDeviceRecords(paths: CephPaths, osd: OsdId): Promise<DeviceRecord[]> {
   try {
     const text = (await readUntrustedFile(fileOf(paths, osd))) ?? "[]";

@@ -12,9 +12,9 @@ import { movedParts, relink, relinkParts } from "./osd-moved-parts.ts";
 import { encryptedDevices, type OsdAux, osdParts } from "./osd-parts.ts";
 
 /**
- * Make the devices of an OSD be there as they were when it was made, whatever they are called since a boot: loop
- * devices are attached again, the OSD is led to where its store is now, and what is encrypted is unlocked with the key
- * that the monitors keep. Throws CEPH_UNREACHABLE while they do not answer.
+ * Makes an OSD's devices available, even if their names changed in a reboot. It attaches loop devices, updates
+ * the OSD's links to the current paths, and unlocks encrypted devices with the key from the monitors. Throws
+ * CEPH_UNREACHABLE if it needs the monitors and they do not answer.
  */
 export async function activateDevices(deps: DaemonDeps, osd: OsdId, uuid: string): Promise<void> {
   const isEncrypted = encryptedDevices(uuid, await osdParts(deps, osd)).length > 0;
@@ -41,14 +41,14 @@ async function attachLoops(deps: DaemonDeps, osd: OsdId): Promise<void> {
     if (aux.partition === null) {
       await relink(join(home, `block.${kind}`), device);
     } else {
-      // The kernel looks for no partitions on a loop device by itself.
+      // The kernel does not scan a loop device for partitions by itself.
       await syncKernelPartitions(device, tools);
       await relink(join(home, `block.${kind}`), await partitionPath(device, aux.partition.uuid, tools));
     }
   }
 }
 
-/** Its mappings are made anew after a boot. */
+/** Creates the OSD's dm-crypt mappings, which do not survive a reboot. */
 async function unlockOsd(deps: DaemonDeps, target: EncryptedOsd): Promise<void> {
   if (await isUnlocked(target)) return;
   const keys = deps.keys();

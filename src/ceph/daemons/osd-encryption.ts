@@ -17,7 +17,7 @@ import {
 } from "../disks/luks.ts";
 import type { OwnStore } from "../disks/store-identity.ts";
 
-/** The monitors' key store; `CephCommands` has it. */
+/** The monitors' key store. `CephCommands` implements it. */
 export interface KeyStore {
   secret(key: string): Promise<string | undefined>;
   setSecret(key: string, value: string): Promise<void>;
@@ -28,53 +28,61 @@ export interface KeyStore {
 export interface EncryptedDevice {
   readonly role: LuksRole;
   readonly path: string;
-  /** UUID of its LUKS header: by it, and not by its name, it is known for the OSD's. */
+  /** The UUID of the device's LUKS header. This UUID, and not the path, identifies the device as the OSD's. */
   readonly header: string;
 }
 
 export interface EncryptedOsd {
   readonly osd: number;
   readonly uuid: string;
-  /** Its block device first, then those of WAL and DB. One key opens all, as with ceph-volume. */
+  /** The main device first, then the WAL and DB devices. One key opens all of them, as with ceph-volume. */
   readonly devices: readonly EncryptedDevice[];
 }
 
 /**
- * Where the monitors keep the key of an OSD. Ceph's own place: `osd purge` and `osd destroy` remove the first
- * key below `dm-crypt/osd/UUID/` (KVMonitor::do_osd_destroy), and with the last copy of the key the data.
+ * The path of an OSD's key in the monitors' key store. This is Ceph's own location: `osd purge` and
+ * `osd destroy` remove the first key below `dm-crypt/osd/UUID/` (KVMonitor::do_osd_destroy). Without that key,
+ * the data is unreadable.
  */
 export function keyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks`;
 }
 
-/** A key that is about to replace the other one. */
+/** The path of the new key during a rotation. */
 function nextKeyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks.next`;
 }
 
-/** A key that was replaced and may still open devices. */
+/** The path of a key that was replaced and may still open devices. */
 function previousKeyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks.previous`;
 }
 
-/** What an interrupted rotation leaves: these open the disk, too, and Ceph does not remove them with the OSD. */
+/**
+ * The paths of the keys that an interrupted rotation leaves. These keys open the disk too, and Ceph does not
+ * remove them with the OSD.
+ */
 export function rotationKeyPaths(uuid: string): string[] {
   return [nextKeyPath(uuid), previousKeyPath(uuid)];
 }
 
-/** The key of an OSD, made and stored before anything is encrypted with it: no data without a key in the store. */
+/**
+ * Returns an OSD's key, and creates it if necessary. The key is stored in the monitors before anything is
+ * encrypted with it.
+ */
 export async function ensureKey(store: KeyStore, uuid: string, makeKey: () => string): Promise<string> {
   const stored = await store.secret(keyPath(uuid));
-  // An empty one was never a key: nothing is encrypted before the monitors have shown a whole one.
+  // An empty value can safely be replaced, because nothing is encrypted until the monitors have returned a
+  // complete key.
   if (stored !== undefined && stored !== "") return checked(stored);
   await store.setSecret(keyPath(uuid), makeKey());
-  // What the monitors say afterwards counts, not what was sent.
+  // The key is read back, so that the key in use is certainly the key that the monitors have stored.
   return checked((await store.secret(keyPath(uuid))) ?? "");
 }
 
 /**
- * Encrypt a device that holds nothing, and map it; the path to use in its place. Run again after a crash, what
- * opens with our key is taken as it is. Throws DISK_IN_USE when it holds anything else.
+ * Encrypts an empty device, opens it, and returns the path of the mapping. A device that the key already opens,
+ * as after a crash, is not formatted again. Throws DISK_IN_USE if the device holds anything else.
  */
 export async function makeEncrypted(
   deps: LuksDeps & { readonly guard: Pick<WriteGuard, "toFill"> },
@@ -97,7 +105,7 @@ export async function isUnlocked({ osd, devices }: EncryptedOsd): Promise<boolea
   return mapped.every(Boolean);
 }
 
-/** Map the devices of an OSD with the key that the monitors keep. Throws ENCRYPTION_KEY_WRONG, NOT_FOUND. */
+/** Opens an OSD's devices with the key that the monitors store. Throws ENCRYPTION_KEY_WRONG, NOT_FOUND. */
 export async function unlock(deps: LuksDeps, store: KeyStore, target: EncryptedOsd): Promise<void> {
   if (await isUnlocked(target)) return;
   const keys = await keysOf(store, target.uuid);
@@ -107,7 +115,8 @@ export async function unlock(deps: LuksDeps, store: KeyStore, target: EncryptedO
     });
   }
   for (const { role, path } of target.devices) {
-    // One whose device is gone would be taken for the one that is there.
+    // A stale mapping whose device has disappeared must be closed first, or it would be mistaken for a working
+    // mapping.
     if (!(await isMapped(mappingName(role, target.osd))))
       await luksClose(deps, mappingName(role, target.osd));
     // If no key fits, the first one produces the error.
@@ -146,14 +155,14 @@ export async function restoreKey(store: KeyStore, uuid: string, key: string): Pr
   await store.setSecret(keyPath(uuid), key);
 }
 
-/** Take the mappings away; the OSD must be stopped. Idempotent. */
+/** Closes an OSD's dm-crypt mappings. The OSD must be stopped. Idempotent. */
 export async function lock(deps: LuksDeps, { osd, devices }: EncryptedOsd): Promise<void> {
   for (const { role } of devices) await luksClose(deps, mappingName(role, osd));
 }
 
 /**
- * Give an OSD another key while it runs. At each moment every device opens with a key that the monitors keep, so
- * a crash at any step loses nothing, and running it again completes it.
+ * Rotates an OSD's key, even while the OSD runs. At every moment each device opens with a key that the monitors
+ * store, so a crash loses nothing, and calling this again completes the rotation.
  */
 export async function rotateKey(
   deps: LuksDeps,
@@ -171,7 +180,8 @@ export async function rotateKey(
   if (begun === undefined) await store.setSecret(nextKeyPath(uuid), makeKey());
   const next = checked(begun ?? (await store.secret(nextKeyPath(uuid))) ?? "");
   const old = checked(current);
-  // Taken up after the monitors' key was changed, only the old key's slots may be left: `old` is `next` then.
+  // If a resumed run had already replaced the stored key, `old` equals `next`, and only the removal of the old
+  // key's slots remains.
   for (const { path } of devices) await luksAddKey(deps, path, old, next);
   if (old !== next) await store.setSecret(previousKeyPath(uuid), old);
   await store.setSecret(keyPath(uuid), next);
@@ -179,14 +189,15 @@ export async function rotateKey(
   if (previous !== undefined && previous !== next) {
     for (const { path } of devices) await luksRemoveKey(deps, path, checked(previous));
   }
-  // In this order: a run that finds the next key in place, and no previous one, has nothing left to change.
+  // The order matters: after a crash in between, the next run finds the new key in use and no previous key, and
+  // changes nothing.
   await store.removeSecret(previousKeyPath(uuid));
   await store.removeSecret(nextKeyPath(uuid));
 }
 
 async function keysOf(store: KeyStore, uuid: string): Promise<string[]> {
   const keys: string[] = [];
-  // During a change of keys a device may open with either.
+  // During a rotation, a device may open with any of these keys.
   for (const path of [keyPath(uuid), nextKeyPath(uuid), previousKeyPath(uuid)]) {
     const key = await store.secret(path);
     if (key !== undefined) keys.push(checked(key));

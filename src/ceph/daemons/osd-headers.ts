@@ -13,9 +13,9 @@ const links: Readonly<Record<LuksRole, string>> = {
 };
 
 /**
- * Write down by which LUKS headers the devices of an OSD are known, where an earlier version left those to chance.
- * Only while a device is open, and the OSD's own store is read in it: then the kernel knows which header it was
- * opened by, and whose it is is certain. Idempotent.
+ * Records the UUIDs of an OSD's LUKS headers, which earlier versions chose at random. A UUID is recorded only
+ * while the device is open and its mapping contains this OSD's store. The kernel then reports the mapping's
+ * header, so the owner is certain. Idempotent.
  */
 export async function learnHeaders(
   deps: Pick<DaemonDeps, "paths" | "run">,
@@ -26,7 +26,7 @@ export async function learnHeaders(
   const home = deps.paths.dataDir("osd", osd);
   const learned: Partial<Record<LuksRole, string>> = {};
   for (const { role, header } of encryptedDevices(uuid, parts)) {
-    // Where nobody can say it, it is not known.
+    // If the header cannot be determined, the device is skipped.
     const open = await mappedHeader(deps, mappingName(role, osd)).catch(() => null);
     if (open === null || open === header) continue;
     const { label, isCopy } = await identifyStore(join(home, links[role]));

@@ -21,14 +21,14 @@ import { auxSchema, encryptedDevices, type OsdAux, type OsdParts, ownStore, part
 import { checkOsdSize } from "./osd-size.ts";
 import { waitOsdStarted } from "./osd-start-wait.ts";
 
-/** What an OSD is made of. A device is named by a path that stays the same over reboots. */
+/** The storage of an OSD: a loop file, or a device. A device's path must be stable across reboots. */
 export type OsdSource =
   | { readonly kind: "loop"; readonly bytes: number }
   | {
       readonly kind: "device";
       readonly path: string;
       readonly bytes: number;
-      /** The file behind a loop device: it is attached again after a boot. */
+      /** The backing file of a loop device, which is attached again after a reboot. */
       readonly backingFile?: string | null | undefined;
     };
 
@@ -37,7 +37,7 @@ const planSchema = z.object({
   uuid: z.uuid(),
   wal: auxSchema.nullish(),
   db: auxSchema.nullish(),
-  /** Whether what its own device holds is encrypted. The key is never here: the monitors keep it. */
+  /** Whether the main device is encrypted. The key is never in the plan, because only the monitors store it. */
   encrypt: z.boolean().optional(),
   source: z.discriminatedUnion("kind", [
     z.object({ kind: z.literal("loop"), bytes: z.int().positive() }),
@@ -50,16 +50,16 @@ const planSchema = z.object({
   ]),
 });
 
-/** An OSD that is being made, as it is kept on disk until it is finished. No key of it is there. */
+/** The plan of an OSD that is being created. It is stored on disk until the OSD is finished, and contains no keys. */
 export type OsdPlan = Readonly<z.infer<typeof planSchema>>;
 
 export type OsdStep = "registering" | "formatting" | "starting" | "up";
 
 export interface MakeOsdOptions {
   readonly uuid: string;
-  /** `CephCommands.osdNew`: gives the same for the same uuid. */
+  /** Registers the OSD, like `CephCommands.osdNew`. The same UUID must give the same OSD. */
   readonly register: (uuid: string) => Promise<NewOsd>;
-  /** Awaited before the device is written to; what it throws ends the run with nothing written. */
+  /** Runs before the first write to the device. If it throws, the run ends and nothing is written. */
   readonly confirm?: () => Promise<void>;
   /** Awaited when the store is finished, before the OSD starts. */
   readonly beforeStart?: (() => Promise<void>) | undefined;
@@ -78,10 +78,10 @@ export interface PlannedDevice {
 }
 
 /**
- * Choose and persist what an OSD is to be, before anything of it exists: from here on it is completed by
- * `makeOsd`, however often that is interrupted. The same uuid gives the same plan. `makeReady` is
- * called once, with all devices, before anything is kept; until it ends nobody else gets them. Throws
- * DISK_TOO_SMALL, DISK_FULL, DISK_IN_USE.
+ * Stores the plan of a new OSD before anything is created. From then on, `makeOsd` can complete the OSD however
+ * often it is interrupted. The same UUID gives the same plan. `makeReady` is called once with all devices,
+ * before the plan is stored, and no other request gets those devices until it returns. Throws DISK_TOO_SMALL,
+ * DISK_FULL, DISK_IN_USE.
  */
 export function planOsd(
   deps: DaemonDeps,
@@ -112,7 +112,7 @@ export function planOsd(
     await mkdir(work, { recursive: true, mode: 0o700 });
     await writeFileAtomic(join(work, planFile), `${JSON.stringify(plan)}\n`);
     await syncDirectory(dirname(work));
-    // Once more: of plans that are made at the same time, no two may both find the same room free.
+    // Check again, so that two concurrent plans cannot both take the same device or free space.
     await checkNotTaken(deps, uuid, parts).catch(async (error: unknown) => {
       await abandonOsdPlan(deps, uuid);
       throw error;
@@ -121,7 +121,7 @@ export function planOsd(
   });
 }
 
-/** Throws DISK_FULL or DISK_IN_USE when other OSDs and other plans leave no room, or have the device already. */
+/** Throws DISK_FULL if other OSDs and plans leave too little space, and DISK_IN_USE if one of them has the device. */
 async function checkNotTaken(
   deps: DaemonDeps,
   uuid: string,
@@ -144,7 +144,7 @@ async function checkNotTaken(
   checkLoopSpace({ ...space, promisedBytes }, source.bytes);
 }
 
-/** Who of this node's OSDs, finished or being made, has which device. */
+/** The devices that this node's OSDs own, including OSDs that are still being created. */
 export async function diskOwners(deps: Pick<DaemonDeps, "paths">): Promise<DeviceOwner[]> {
   const plans = (await listOsdPlans(deps)).map((plan) => ({
     uuid: plan.uuid,
@@ -154,7 +154,7 @@ export async function diskOwners(deps: Pick<DaemonDeps, "paths">): Promise<Devic
   return ownersOf(deps, plans);
 }
 
-/** Plans that are not finished: after a crash each is to be given to `makeOsd` again. */
+/** The unfinished plans. After a crash, each of them must be passed to `makeOsd` again. */
 export async function listOsdPlans(deps: Pick<DaemonDeps, "paths">): Promise<OsdPlan[]> {
   const plans: OsdPlan[] = [];
   for (const name of await readdir(join(deps.paths.data, "osd")).catch(() => [])) {
@@ -165,15 +165,15 @@ export async function listOsdPlans(deps: Pick<DaemonDeps, "paths">): Promise<Osd
   return plans.sort((a, b) => (a.uuid < b.uuid ? -1 : 1));
 }
 
-/** Give up a plan that was not finished. Touches no device and no finished OSD. Idempotent. */
+/** Deletes an unfinished plan. It touches no device and no finished OSD. Idempotent. */
 export async function abandonOsdPlan(deps: Pick<DaemonDeps, "paths">, uuid: string): Promise<void> {
   await rm(workDirectory(deps, uuid), { recursive: true, force: true });
 }
 
 /**
- * Carry out a plan to the end: register, format, start, up. Idempotent; a run that was killed at any step is
- * completed by the next one. All is made in a folder of the plan's own, which becomes `ceph-<id>` in one
- * rename when it is finished. Throws NOT_FOUND without a plan, and what `register` throws.
+ * Executes a plan: registers, formats and starts the OSD, and waits until it is up. Idempotent: the next run
+ * completes a run that was killed at any step. The files are written to the plan's directory, which one rename
+ * turns into `ceph-<id>`. Throws NOT_FOUND if there is no plan, and the errors of `register`.
  */
 export async function makeOsd(deps: DaemonDeps, options: MakeOsdOptions): Promise<OsdId> {
   const { uuid, onStep = () => undefined } = options;
@@ -196,7 +196,7 @@ async function registerAndFormat(deps: DaemonDeps, options: MakeOsdOptions): Pro
   try {
     await orDiskFull(`osd.${osd}`, () => format(deps, uuid, registered, signal));
   } catch (error) {
-    // A mapping that nobody uses would keep the device from being used for anything else.
+    // Close the mappings, because an unused mapping would keep the device busy.
     const devices = encryptedDevices(uuid, partsOf(await requirePlan(deps, uuid)));
     await lock(deps, { osd, uuid, devices }).catch(() => undefined);
     throw error;
@@ -232,7 +232,8 @@ async function format(
   const make = (): Promise<void> => makeStore(deps, { ...registered, uuid, folder: directory }, signal);
   await layOut(deps, plan, registered);
   await make().catch(async (error: unknown) => {
-    // It claims its devices anew several times, and gives up where a look at them has one at that moment.
+    // `ceph-osd` opens its devices exclusively several times, and fails if a disk scan has one open at that
+    // moment. Retry once.
     if (!isMicrocephError(error, "PROGRAM_FAILED") || !error.message.includes("Device or resource busy"))
       throw error;
     await layOut(deps, plan, registered);
@@ -244,12 +245,16 @@ async function format(
   await rm(join(home, planFile), { force: true });
 }
 
-/** Fill the plan's folder anew with what the store is made from. Throws DISK_IN_USE. */
+/**
+ * Clears the plan's directory, and fills it with the links and files from which the store is created. Throws
+ * DISK_IN_USE.
+ */
 async function layOut(deps: DaemonDeps, plan: OsdPlan, { osd, key }: NewOsd): Promise<void> {
   const { uuid } = plan;
   const work = workDirectory(deps, uuid);
   await emptyDirectory(work);
-  // Since the plan was made this node may have started anew, and given other disks these names.
+  // The devices are checked again, because a reboot since the plan was stored may have given their paths to
+  // other disks.
   const plain = [
     plan.source.kind === "device" && !plan.encrypt ? plan.source.path : null,
     ...[plan.wal, plan.db].map((aux) => (aux && !aux.encrypted ? aux.path : null)),
@@ -257,7 +262,7 @@ async function layOut(deps: DaemonDeps, plan: OsdPlan, { osd, key }: NewOsd): Pr
   for (const path of plain) if (path !== null) await deps.guard.toFill(path, ownStore(uuid, partsOf(plan)));
   const mapped = await encryptParts(deps, osd, plan);
   if (plan.source.kind === "loop") await makeSparseFile(join(work, backingFile), plan.source.bytes);
-  // Relative for the loop file, so that the state directory can be moved.
+  // The link to a loop file is relative, so that the state directory can be moved.
   const own = plan.source.kind === "loop" ? backingFile : plan.source.path;
   await symlink(mapped.get("osd") ?? own, join(work, "block"));
   if (plan.wal) await symlink(mapped.get("osd.wal") ?? plan.wal.path, join(work, "block.wal"));
@@ -266,7 +271,7 @@ async function layOut(deps: DaemonDeps, plan: OsdPlan, { osd, key }: NewOsd): Pr
   await writeFileAtomic(join(work, "keyring"), renderKeyring([{ entity: `osd.${osd}`, key }]));
 }
 
-/** Encrypt what the plan says, and map it; the paths to use, by role. */
+/** Encrypts and opens the devices that the plan marks as encrypted. Returns the paths of the mappings, by role. */
 async function encryptParts(deps: DaemonDeps, osd: OsdId, plan: OsdPlan): Promise<Map<LuksRole, string>> {
   const mapped = new Map<LuksRole, string>();
   const parts = partsOf(plan);
@@ -280,7 +285,7 @@ async function encryptParts(deps: DaemonDeps, osd: OsdId, plan: OsdPlan): Promis
   return mapped;
 }
 
-/** What the OSD of a plan will be made of. */
+/** The devices that the planned OSD will have. */
 export function partsOf({ source, wal, db, encrypt }: OsdPlan): OsdParts {
   return {
     v: 1,
@@ -291,7 +296,7 @@ export function partsOf({ source, wal, db, encrypt }: OsdPlan): OsdParts {
   };
 }
 
-/** What an interrupted run left beside the plan: all of it is ours and is made again. */
+/** Deletes everything except the plan. An interrupted run created those files, and they are created again. */
 async function emptyDirectory(work: string): Promise<void> {
   for (const name of await readdir(work)) {
     if (name !== planFile) await rm(join(work, name), { recursive: true, force: true });

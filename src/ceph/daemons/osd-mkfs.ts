@@ -6,10 +6,16 @@ import type { DaemonDeps } from "./deps.ts";
 import { runBound } from "./run-bound.ts";
 
 const deadlineMs = 300_000;
-/** After an error it dumps its recent events and a stack, which say nothing of the cause. */
+/**
+ * Matches the line with the cause of a failure. `ceph-osd` follows it with recent events and a stack trace,
+ * which do not help.
+ */
 const cause = /ERROR: error creating empty object store[ -~]*|FAILED ceph_assert.*|Caught signal \(.*\)/;
 
-/** Have `ceph-osd` make the store in a folder with links to its devices. Throws PROGRAM_FAILED, and as `runProgram`. */
+/**
+ * Runs `ceph-osd --mkfs` in a directory that has links to the OSD's devices. Throws PROGRAM_FAILED, and the
+ * errors of `runProgram`.
+ */
 export async function makeStore(
   deps: Pick<DaemonDeps, "run" | "paths">,
   { osd, key, uuid, folder }: NewOsd & { readonly uuid: string; readonly folder: string },
@@ -19,14 +25,16 @@ export async function makeStore(
     deps,
     "ceph-osd",
     [
-      // Without -f it forks, also for this, and the child goes on writing when we are killed, or end it.
+      // Without -f, `ceph-osd` forks even for --mkfs, and its child would keep writing after the parent or
+      // microcephd is killed.
       ...["--mkfs", "-f"],
       ...["-i", String(osd), "--osd-uuid", uuid, "-c", deps.paths.cephConf],
       ...["--osd-data", folder, "--osd-objectstore", "bluestore", "--no-mon-config"],
-      // Checking an empty store takes as long as making it, and the OSD opens it next anyway.
+      // Checking an empty store takes as long as creating it, and the OSD opens the store next anyway.
       "--bluestore-fsck-on-mkfs=false",
-      // It closes its devices several times, and waits as long each time. Not `--bdev-ioring`, which would close them at
-      // once: with it 20.2.4 damages its heap in one run of ten on a busy machine.
+      // `ceph-osd` closes its devices several times, and each close waits for one poll interval.
+      // `--bdev-ioring` would avoid the wait, but with it Ceph 20.2.4 corrupts its heap in one of ten runs on a
+      // busy machine.
       "--bdev-aio-poll-ms=1",
     ],
     { deadlineMs, secrets: [key], cause, ...(signal ? { signal } : {}) },

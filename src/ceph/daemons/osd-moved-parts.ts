@@ -9,16 +9,16 @@ import { identifyStore, type StoreIdentity } from "../disks/store-identity.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { encryptedDevices, type OsdAux, type OsdParts, osdParts, partsFile } from "./osd-parts.ts";
 
-/** A part of an OSD that is on another device than the one on record: the kernel gave the names anew. */
+/** A device of an OSD whose path differs from the recorded path, because the kernel has renamed the devices. */
 export interface MovedPart {
   readonly role: LuksRole;
   readonly from: string;
   readonly to: string;
-  /** Of a partition: its disk. */
+  /** If the device is a partition, the path of its disk. */
   readonly carrier: string | null;
 }
 
-/** Name of the link in the OSD's data directory, and of the part in BlueStore's label. */
+/** For each role, the name of the link in the OSD's data directory, and the name in BlueStore's label. */
 const partsOfOsd: readonly { readonly role: LuksRole; readonly link: string; readonly part: string }[] = [
   { role: "osd", link: "block", part: "main" },
   { role: "osd.wal", link: "block.wal", part: "bluefs wal" },
@@ -26,8 +26,9 @@ const partsOfOsd: readonly { readonly role: LuksRole; readonly link: string; rea
 ];
 
 /**
- * Where the parts of an OSD are that are not where they were, by what stands on the devices. A part that is nowhere, or
- * in two places, is not among them. All devices are read only when one is missed. Nothing is written.
+ * Finds the devices of an OSD that are no longer at their recorded paths, by their labels. A device that is
+ * found nowhere, or twice, is omitted. The other devices are scanned only if a recorded path is wrong. Nothing
+ * is written.
  */
 export async function movedParts(
   deps: Pick<DaemonDeps, "paths">,
@@ -42,7 +43,7 @@ export async function movedParts(
   for (const { role, link, part } of partsOfOsd) {
     const locked = encrypted.find((one) => one.role === role);
     const from = locked?.path ?? (await readlink(join(home, link)).catch(() => undefined));
-    // A loop file lies in the directory itself.
+    // A loop file is in the data directory itself, so it cannot move.
     if (from === undefined || !isAbsolute(from)) continue;
     const isIt = ({ label, luks }: StoreIdentity): boolean =>
       locked ? luks === locked.header : label?.osdUuid === uuid && label.part === part;
@@ -64,7 +65,10 @@ async function identifyAll(
   return Promise.all(free.map(async (device) => [device, await identifyStore(device.path)] as const));
 }
 
-/** Lead an OSD to where its parts are now. Idempotent; the devices are not written to. */
+/**
+ * Updates an OSD's links and records to the current paths of its devices. Idempotent. The devices are not
+ * written to.
+ */
 export async function relinkParts(
   deps: Pick<DaemonDeps, "paths" | "log">,
   osd: OsdId,
@@ -84,13 +88,13 @@ export async function relinkParts(
     const isEncrypted = role === "osd" ? parts.encrypted != null : aux?.encrypted === true;
     if (role === "osd" && isEncrypted) parts = { ...parts, encrypted: to };
     const link = partsOfOsd.find((one) => one.role === role)?.link ?? "block";
-    // An encrypted one is led to its mapping, whatever lies beneath.
+    // The link of an encrypted device points to its mapping, whose name does not change.
     if (!isEncrypted) await relink(join(home, link), to);
   }
   await writeFileAtomic(join(home, partsFile), `${JSON.stringify(parts)}\n`);
 }
 
-/** Let a link lead elsewhere, in one step. */
+/** Points a symbolic link to a new target, atomically. */
 export async function relink(link: string, target: string): Promise<void> {
   if ((await readlink(link).catch(() => undefined)) === target) return;
   await rm(`${link}.new`, { force: true });

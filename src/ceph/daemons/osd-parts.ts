@@ -8,30 +8,36 @@ import type { OwnStore } from "../disks/store-identity.ts";
 import type { DaemonDeps } from "./deps.ts";
 import type { EncryptedDevice } from "./osd-encryption.ts";
 
-/** A device of an OSD beside its own: for its write-ahead log or its database. */
+/** A separate device for an OSD's write-ahead log or database. */
 export const auxSchema = z.object({
   path: z.string().min(1).max(4096),
-  /** Set when it is a partition that was made for this OSD, and goes with it. */
+  /**
+   * Set if the device is a partition that was created for this OSD and is deleted with it. `carrier` is the
+   * partition's disk.
+   */
   partition: z.object({ carrier: z.string().min(1).max(4096), uuid: z.uuid() }).nullable(),
-  /** The file behind the loop device that it is, or lies on: it is attached again after a boot. */
+  /** The backing file, if the device is a loop device or a partition of one. It is attached again after a reboot. */
   backingFile: z.string().max(4096).nullable(),
-  /** What it holds is encrypted: the OSD uses its mapping. Absent in what an earlier version wrote. */
+  /**
+   * Whether the device is encrypted, so that the OSD uses its mapping. Absent in files that earlier versions
+   * wrote.
+   */
   encrypted: z.boolean().optional(),
 });
 export type OsdAux = Readonly<z.infer<typeof auxSchema>>;
 
 const partsSchema = z.object({
   v: z.literal(1),
-  /** The file behind the loop device that it is on. */
+  /** The backing file, if the main device is a loop device. */
   backingFile: z.string().max(4096).nullable(),
   wal: auxSchema.nullable(),
   db: auxSchema.nullable(),
-  /** The device itself, where what it holds is encrypted and `block` leads to the mapping. */
+  /** The path of the main device if it is encrypted. The link `block` then points to the mapping. */
   encrypted: z.string().max(4096).nullish(),
-  /** UUIDs of LUKS headers that are not `luksUuidOf` the OSD: an earlier version left them to chance. */
+  /** The UUIDs of LUKS headers that differ from `luksUuidOf`, because an earlier version chose them at random. */
   luks: z.partialRecord(z.enum(luksRoles), z.uuid()).optional(),
 });
-/** What a finished OSD is made of, for whoever starts it, replaces it or takes it away. */
+/** The devices of a finished OSD, which are needed to start, replace or remove it. */
 export type OsdParts = Readonly<z.infer<typeof partsSchema>>;
 
 /** Name of the file in the OSD's data directory. */
@@ -45,24 +51,24 @@ export async function reserveParts(home: string): Promise<void> {
   if (!(await exists(path))) await writeFileAtomic(path, `${JSON.stringify(none)}\n`);
 }
 
-/** Of an OSD that was made before there was such a file: nothing beside its own device. */
+/** The recorded devices of an OSD. An OSD from before this file existed has only its main device. */
 export function osdParts(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<OsdParts> {
   return partsIn(deps.paths.dataDir("osd", osd));
 }
 
-/** The same by the OSD's data directory. */
+/** Like `osdParts`, but takes the OSD's data directory. */
 export async function partsIn(home: string): Promise<OsdParts> {
   const text = await readFileIfPresent(join(home, partsFile));
   if (text === undefined) return none;
   try {
     return partsSchema.parse(JSON.parse(text));
   } catch {
-    // It is started without: what it lacks then it says itself.
+    // The OSD is started without the unreadable record. If a device is then missing, the OSD reports that itself.
     return none;
   }
 }
 
-/** The devices of an OSD that are encrypted; its own first. */
+/** The encrypted devices of an OSD, with the main device first. */
 export function encryptedDevices(
   uuid: string,
   { encrypted, wal, db, luks }: Pick<OsdParts, "wal" | "db" | "encrypted" | "luks">,
@@ -78,7 +84,7 @@ export function encryptedDevices(
   ];
 }
 
-/** By what the devices of an OSD are known for its. */
+/** The UUIDs that identify a device as belonging to this OSD. */
 export function ownStore(uuid: string, parts: Parameters<typeof encryptedDevices>[1]): OwnStore {
   return { uuid, luks: encryptedDevices(uuid, parts).map(({ header }) => header) };
 }

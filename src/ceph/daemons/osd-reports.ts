@@ -3,22 +3,25 @@ import type { OsdId } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 
-/** Milliseconds between two requests to report. */
+/** The interval between two requests for a report. */
 const periodMs = 250;
-/** Requests after a change of the OSD map: placement groups have settled by then, or take longer anyway. */
+/**
+ * The number of requests after a change of the OSD map. By then, the placement groups have settled or will take
+ * much longer.
+ */
 const requests = 6;
 
 export interface OsdReportsDeps {
   readonly paths: () => Pick<CephPaths, "adminSocket">;
-  /** Those of this node. */
+  /** The OSDs of this node. */
   readonly osds: () => Promise<readonly OsdId[]>;
   readonly onError: (error: unknown) => void;
 }
 
 /**
- * Has the OSDs of this node report their placement groups for a while after each change of the OSD map
- * (flush_pg_stats). By themselves they report once a second at most, and while a cluster is built each step waits for
- * what the manager knows.
+ * Prompts this node's OSDs to report their placement groups (flush_pg_stats) for a while after each change of
+ * the OSD map. On their own they report at most once a second, and during a cluster's setup each step waits for
+ * those reports to reach the manager.
  */
 export class OsdReports {
   readonly #deps: OsdReportsDeps;
@@ -31,7 +34,7 @@ export class OsdReports {
     this.#deps = deps;
   }
 
-  /** Told of each epoch of the OSD map that is seen while a cluster is built. */
+  /** Call this with each epoch of the OSD map that is seen while the cluster is being set up. */
   mapSeen(epoch: number): void {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
@@ -61,7 +64,7 @@ export class OsdReports {
         const socket = paths().adminSocket("osd", osd);
         await askAdminSocket(socket, { prefix: "flush_pg_stats" }, { deadlineMs: periodMs });
       } catch (error) {
-        // One that is down, or starts, has nothing to report.
+        // An OSD that is down or still starting has nothing to report.
         if (!isMicrocephError(error)) throw error;
       }
     }

@@ -36,7 +36,7 @@ export async function waitOsdStarted(
   let reported = "";
   for (;;) {
     try {
-      // After the first seconds nobody gains from an answer that is 50 ms earlier.
+      // After the first few seconds, a 50 ms poll interval is no longer worth its cost.
       return await waitOsdUp(deps, osd, reported === "" ? wait : { ...wait, intervalMs: 500 });
     } catch (error) {
       if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;

@@ -27,16 +27,16 @@ const storeFiles: StoreFiles = {
   sharedFiles: ["fsid", backingFile],
 };
 
-/** An OSD of this node, as its data directory has it. */
+/** An OSD of this node, as its data directory describes it. */
 export interface LocalOsd {
   readonly osd: OsdId;
   readonly uuid: string;
   /** The device, or the loop file. */
   readonly path: string;
   readonly kind: "loop" | "device";
-  /** Whether what it holds on its own device is encrypted; `path` is the device, not the mapping. */
+  /** Whether the main device is encrypted. `path` is the device itself, not its mapping. */
   readonly encrypted: boolean;
-  /** Devices of its write-ahead log and its database, where it has some of their own. */
+  /** The devices of the write-ahead log and the database; null if they are on the main device. */
   readonly wal: string | null;
   readonly db: string | null;
   /** The parts of an encrypted OSD that are on an unencrypted device; absent if there are none. */
@@ -47,7 +47,7 @@ export interface LocalOsd {
   readonly bytes: number | null;
 }
 
-/** The finished OSDs on this node, sorted by id. Directories that are none are left out. */
+/** The finished OSDs on this node, sorted by ID. Other directories are ignored. */
 export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<LocalOsd[]> {
   const directory = join(deps.paths.data, "osd");
   const found: LocalOsd[] = [];
@@ -98,11 +98,13 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
   }
   const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
-  // Ceph 20 leaves it out where the device had the label of a formatting that was cut off, and does not start without it.
+  // Ceph 20 omits the file `type` if the device had a label from an interrupted formatting, and the OSD does
+  // not start without that file.
   if (!(await exists(join(home, "type")))) await writeFileAtomic(join(home, "type"), "bluestore\n");
   await reserveParts(home);
   await activateDevices(deps, osd, uuid);
-  // In a file it would measure a disk that it shares with others, and fill 400 MiB of it for good.
+  // On a loop file, the benchmark would measure a shared disk, and would permanently allocate 400 MiB of the
+  // sparse file.
   const args = (await exists(join(home, backingFile))) ? [skipBenchmark] : [];
   await startDaemon(deps, "osd", osd, { args, needs: { store: storeFiles } });
 }
@@ -112,7 +114,7 @@ export async function stopOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   await deps.runner.stop(unitName("osd", osd));
 }
 
-/** The OSD's own word on its state (`preboot`, `booting`, `active` …); undefined while it does not answer. */
+/** The state that the OSD itself reports (`preboot`, `booting`, `active` …); undefined if it does not answer. */
 export async function osdState(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<string | undefined> {
   try {
     const answer = await askAdminSocket(deps.paths.adminSocket("osd", osd), { prefix: "status" });
@@ -125,8 +127,8 @@ export async function osdState(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Pro
 }
 
 /**
- * Wait until the OSD is up in the cluster's map, by its own word. One that is starting has build timers meanwhile. Throws
- * DEADLINE_EXCEEDED.
+ * Waits until the OSD reports that it is up in the cluster's map. A starting OSD gets the short build timers
+ * meanwhile. Throws DEADLINE_EXCEEDED.
  */
 export async function waitOsdUp(
   deps: Pick<DaemonDeps, "paths">,

@@ -2,7 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import type { AdminRequest } from "../command/admin-socket.ts";
 
-/** This is also a build timer, so the next run of microcephd restores it after a crash. */
+/** This option is also one of the build timers, so the next run of microcephd restores it after a crash. */
 const option = "paxos_propose_interval";
 const shortSeconds = "0.1";
 

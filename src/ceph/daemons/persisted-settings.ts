@@ -2,7 +2,7 @@ import type { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
 
-/** What a daemon was told, as it is kept beside its key; null when it was told nothing. Throws STATE_CORRUPT. */
+/** Reads the configuration that is stored next to a daemon's key; null if there is none. Throws STATE_CORRUPT. */
 export async function readPersisted<T>(path: string, schema: z.ZodType<T>): Promise<T | null> {
   const text = await readFileIfPresent(path);
   if (text === undefined) return null;

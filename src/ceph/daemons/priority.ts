@@ -1,13 +1,13 @@
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 
-/** Nice values (setpriority(2)) that a program gets beyond our own while others are to go first. */
+/** The amount that is added to our own nice value to lower a process's priority (setpriority(2)). */
 const niceIncrement = 6;
 const lowest = 19;
 
 /**
- * Let a program that was just started go behind the others while there is too little processor time for all, until
- * `restorePriority`. Nothing is done where this process could not undo it (in a user namespace, or without CAP_SYS_NICE).
+ * Lowers the CPU priority of a process that was just started, until `restorePriority`. Does nothing if this
+ * process could not raise the priority again, as in a user namespace or without CAP_SYS_NICE.
  */
 export async function lowerPriority(pid: number): Promise<void> {
   if (!mayRaise()) return;
@@ -15,7 +15,7 @@ export async function lowerPriority(pid: number): Promise<void> {
   await setSessionNice(pid, niceIncrement);
 }
 
-/** Let it go beside the others again. Idempotent; nothing is done when it has ended. */
+/** Restores the CPU priority of a process. Idempotent. Does nothing if the process has exited. */
 export async function restorePriority(pid: number): Promise<void> {
   if (!mayRaise()) return;
   await setNice(pid, getPriority());
@@ -29,15 +29,18 @@ function mayRaise(): boolean {
   return true;
 }
 
-/** On Linux a priority is of one thread, and a new thread has that of its maker (setpriority(2), kernel differences). */
+/**
+ * On Linux, each thread has its own priority, and a new thread inherits its creator's (setpriority(2), kernel
+ * differences).
+ */
 async function setNice(pid: number, nice: number): Promise<void> {
   const threads = await readdir(`/proc/${pid}/task`).catch((): string[] => []);
   for (const thread of threads) setOf(Number(thread), nice);
 }
 
 /**
- * Outside of control groups Linux shares the processor among sessions first, and each supervisor has its own: there the
- * values of threads count for nothing (sched(7), the autogroup feature).
+ * Outside of control groups, Linux first divides CPU time among sessions, and each supervisor has its own
+ * session. The threads' nice values have no effect across sessions (sched(7), the autogroup feature).
  */
 async function setSessionNice(pid: number, nice: number): Promise<void> {
   const fileOf = (process: number | "self"): string => `/proc/${process}/autogroup`;
@@ -45,11 +48,11 @@ async function setSessionNice(pid: number, nice: number): Promise<void> {
     const [ours, theirs] = await Promise.all([readFile(fileOf("self")), readFile(fileOf(pid))]);
     if (!ours.equals(theirs)) await writeFile(fileOf(pid), String(nice));
   } catch {
-    // It has ended, or this kernel has no such groups.
+    // The process has exited, or this kernel has no autogroups.
   }
 }
 
-/** @returns whether it was done: what has ended, or is not ours to change, is left */
+/** @returns whether the priority was set; false if the thread has exited or permission was denied */
 function setOf(thread: number, nice: number): boolean {
   try {
     setPriority(thread, nice);

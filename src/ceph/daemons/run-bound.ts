@@ -2,8 +2,8 @@ import type { RunOptions, RunResult } from "../../process/run-program.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /**
- * Run a program that is killed by the kernel when this process dies, so that a next run never meets it still
- * writing (prctl(2), PR_SET_PDEATHSIG). Throws as `runProgram`.
+ * Runs a program that the kernel kills when this process dies, so that it cannot still be writing during the
+ * next run (prctl(2), PR_SET_PDEATHSIG). Throws the errors of `runProgram`.
  */
 export function runBound(
   deps: Pick<DaemonDeps, "run">,

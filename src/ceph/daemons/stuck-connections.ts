@@ -3,19 +3,27 @@ import { monitorPorts } from "../config/monitor-address.ts";
 import { hostOf } from "../plan/moves.ts";
 import type { DaemonDeps } from "./deps.ts";
 
-/** After so many retransmissions in a row TCP pauses for three seconds, and twice as long after each further one. */
+/**
+ * After this many consecutive retransmissions, TCP pauses for three seconds, and each further pause is twice as
+ * long.
+ */
 const manyRetransmissions = 4;
-/** Where OSDs, managers and metadata servers listen (ms_bind_port_min, ms_bind_port_max). */
+/** The ports on which OSDs, managers and metadata servers listen (ms_bind_port_min, ms_bind_port_max). */
 const daemonPorts = { first: 6800, last: 7568 };
 const deadlineMs = 5_000;
 
-/** A line of `ss` about a socket whose retransmission timer runs: its two ends, and how often it has tried. */
+/**
+ * Matches the line of `ss` for a socket that is retransmitting. It captures both endpoints and the number of
+ * attempts.
+ */
 const retransmitting = /^\s*\d+\s+\d+\s+(\S+)\s+(\S+)\s+timer:\(on,[^,]*,(\d+)\)/;
 
 /**
- * Reset the connections of Ceph on which this host still waits for one that is back. TCP would try them again after
- * up to two minutes (RFC 6298, section 5.5), and until then monitors elect in vain and writes wait; Ceph connects anew and
- * sends again what was not acknowledged. A kernel without INET_DIAG_DESTROY leaves them. @returns how many were stuck
+ * Resets Ceph's connections to a host that is back online but for which TCP is still backing off. TCP would
+ * retry only after up to two minutes (RFC 6298, section 5.5), and until then elections fail and writes block.
+ * After a reset, Ceph reconnects and resends unacknowledged messages. A kernel without INET_DIAG_DESTROY
+ * ignores the reset.
+ * @returns the number of stuck connections
  */
 export async function resetStuckConnections(
   { run }: Pick<DaemonDeps, "run">,

@@ -4,14 +4,14 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 export interface WaitOptions {
   /** Milliseconds until DEADLINE_EXCEEDED. */
   readonly deadlineMs: number;
-  /** Milliseconds between two looks; default 50. */
+  /** The poll interval in milliseconds; default 50. */
   readonly intervalMs?: number;
   readonly signal?: AbortSignal;
 }
 
 /**
- * Look until `look` gives something other than undefined. Errors of `look` end it. Throws DEADLINE_EXCEEDED
- * with `what` in the message, CANCELLED when the signal fires.
+ * Polls until `check` returns something other than undefined. An error from `check` ends the wait. Throws
+ * DEADLINE_EXCEEDED with `what` in the message, or CANCELLED when the signal aborts.
  */
 export async function waitUntil<T>(
   what: string,

@@ -1,20 +1,23 @@
 import type { BlockDevice } from "./inventory.ts";
 
-/** What is known of a device besides what the kernel lists. */
+/** What is known about a device in addition to the kernel's listing. */
 export interface DeviceFindings {
-  /** Why it belongs to an OSD: `is osd.3 already`, `sdb1 is the DB of osd.3 already`. */
+  /**
+   * The reasons why the device belongs to an OSD, such as `is osd.3 already` or
+   * `sdb1 is the DB of osd.3 already`.
+   */
   readonly osds: readonly string[];
-  /** Something has it open for itself, in whatever namespace. */
+  /** Whether the device is open exclusively, in any namespace. */
   readonly claimed: boolean;
-  /** What is on it: `ext4`, `data at byte 512`; null when it is empty. */
+  /** The device's content, such as `ext4` or `data at byte 512`; null if it is empty. */
   readonly content: string | null;
-  /** It could not be read in the time allowed, or at all. */
+  /** Why the device could not be read, or not in time; null if it was read. */
   readonly unreadable: string | null;
 }
 
 /**
- * Why a device cannot be made an OSD as it is, in words; none when it can. `wipeable`: with --wipe it could.
- * `leastBytes` is 0 for a device that is to hold a log or a database.
+ * The reasons why a device cannot become an OSD in its current state; empty if it can. `wipeable` is true if
+ * --wipe would make it usable. `leastBytes` is 0 for a WAL or DB device.
  */
 export function unavailability(
   device: BlockDevice,

@@ -1,31 +1,41 @@
 import type { Buffer } from "node:buffer";
 
-/** Bytes of a device that its label lies in, from the start (BDEV_LABEL_BLOCK_SIZE in Ceph). */
+/** The size of the label at the start of a device (BDEV_LABEL_BLOCK_SIZE in Ceph). */
 export const labelBytes = 4096;
 
-/** Where Ceph 20 keeps further copies, in bytes from the start, on devices that reach there (bdev_label_positions). */
+/**
+ * The byte offsets at which Ceph 20 stores further copies of the label, if the device is large enough
+ * (bdev_label_positions).
+ */
 export const labelOffsets: readonly number[] = [1, 10, 100, 1000].map((count) => count * 1024 ** 3);
 
-/** What BlueStore writes at the start of each device of an OSD. It also holds the OSD's key, which stays where it is. */
+/**
+ * The label that BlueStore writes at the start of each device of an OSD. It also contains the OSD's key, which
+ * is deliberately not returned.
+ */
 export interface BluestoreLabel {
   readonly osdUuid: string;
-  /** `main`; `bluefs wal` and `bluefs db` on devices of their own. */
+  /** `main`, or `bluefs wal` or `bluefs db` for a separate device. */
   readonly part: string;
-  /** Which cluster's and which number; null on devices for WAL and DB, and before the OSD was finished. */
+  /** The cluster's fsid and the OSD's ID. Both are null on WAL and DB devices, and before the OSD was finished. */
   readonly cephFsid: string | null;
   readonly osd: number | null;
 }
 
 const uuidText = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-/** `bluestore block device`, a line; the uuid, a line. */
+/** The length of the first two lines: `bluestore block device`, and the UUID. */
 const headLength = 60;
-/** Version, oldest version that can read it, length (ENCODE_START in Ceph). */
+/**
+ * The length of the encoding header: the version, the oldest compatible version and the length (ENCODE_START in
+ * Ceph).
+ */
 const frameLength = 6;
 const maxEntries = 64;
 
 /**
- * The label in the first bytes of a device (bluestore_bdev_label_t in Ceph); undefined when it is none or is
- * damaged. It is whatever somebody wrote on a disk, so every length is checked and only known forms come out.
+ * Parses the label in the first bytes of a device (bluestore_bdev_label_t in Ceph); undefined if there is no
+ * valid label. A disk's content is untrusted, so every length is checked and only values of the expected form
+ * are returned.
  */
 export function parseBluestoreLabel(bytes: Buffer): BluestoreLabel | undefined {
   const [title, osdUuid = ""] = bytes.toString("latin1", 0, headLength).split("\n");
@@ -36,7 +46,7 @@ export function parseBluestoreLabel(bytes: Buffer): BluestoreLabel | undefined {
     if (end > bytes.length) return undefined;
     const body = bytes.subarray(start, end);
     if (body.toString("hex", 0, 16) !== osdUuid.replaceAll("-", "")) return undefined;
-    // The size and the time it was made: eight bytes each.
+    // Skip the UUID (16 bytes), the size and the creation time (8 bytes each).
     let at = 32;
     const text = (): string => {
       const length = body.readUInt32LE(at);
@@ -68,7 +78,7 @@ export function parseBluestoreLabel(bytes: Buffer): BluestoreLabel | undefined {
   }
 }
 
-/** The OSD that a label tells of, in words: `osd.3 of the Ceph cluster …`. */
+/** Describes the OSD of a label, as in `osd.3 of the Ceph cluster …`. */
 export function describeLabel({ osdUuid, part, cephFsid, osd }: BluestoreLabel): string {
   if (osd !== null && cephFsid !== null) return `osd.${osd} of the Ceph cluster ${cephFsid}`;
   const what = { "bluefs wal": "the WAL of ", "bluefs db": "the DB of " }[part] ?? "";

@@ -9,13 +9,13 @@ import { identifyStore, isOwn, type OwnStore } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";
 
 export interface GuardDeps extends DiskDeps {
-  /** The OSDs of this node with their devices, finished or being made. */
+  /** This node's OSDs with their devices, including OSDs that are still being created. */
   readonly owners: () => Promise<readonly DeviceOwner[]>;
-  /** All OSDs that Ceph has in its map: the disk of one may be here without this node knowing of it. */
+  /** All OSDs in Ceph's map. The disk of such an OSD may be attached here although this node has no record of it. */
   readonly registered: () => Promise<readonly RegisteredOsd[]>;
 }
 
-/** What the guard is asked. */
+/** The checks of `DeviceGuard` that other code uses. */
 export type WriteGuard = Pick<
   DeviceGuard,
   "ownerOf" | "toWipe" | "toFill" | "toErase" | "toPartition" | "toClear"
@@ -24,26 +24,32 @@ export type WriteGuard = Pick<
 const programDeadlineMs = 30_000;
 
 /**
- * Stands before every write to a block device and says who uses it, by whatever name it was called: its partitions,
- * what it is made of and what is made of it, and the OSDs, running or not, by what this node has on record and by
- * what stands on the disk itself.
+ * Authorises every write to a block device. It finds all users of the device under any of its names: its
+ * partitions, the devices above and below it, and running or stopped OSDs. It identifies OSDs both from this
+ * node's records and from the labels on the disk.
  */
 export class DeviceGuard {
   readonly #deps: GuardDeps;
-  /** Many disks are asked about at once, and each answer needs all devices. */
+  /** Concurrent checks share one listing, because each check needs the list of all devices. */
   readonly #devices = sharedLook(() => listBlockDevices(this.#deps.roots));
 
   constructor(deps: GuardDeps) {
     this.#deps = deps;
   }
 
-  /** Which OSD of this node this very device is on record for; null when it is none's. Throws NOT_FOUND, USAGE. */
+  /**
+   * The OSD of this node that is recorded for exactly this device; null if there is none. Throws NOT_FOUND,
+   * USAGE.
+   */
   async ownerOf(path: string): Promise<string | null> {
     const { device, around } = await this.#find(path);
     return around.owners.find((one) => one.device === device.device)?.who ?? null;
   }
 
-  /** To be erased on the user's word, whatever it holds. Throws DISK_IN_USE with every reason while anything uses it. */
+  /**
+   * Authorises a wipe that the user has requested, whatever the device contains. Throws DISK_IN_USE with all
+   * reasons if the device is in use.
+   */
   async toWipe(path: string): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
     const elsewhere = ownersElsewhere(await this.#deps.registered(), around.owners);
@@ -55,8 +61,8 @@ export class DeviceGuard {
   }
 
   /**
-   * To be made a part of an OSD: it is empty, or holds what an earlier run left of `own`, which was cut off. Throws
-   * DISK_IN_USE with every reason.
+   * Authorises the use of a device for an OSD. The device must be empty, or hold only what an interrupted run
+   * left of the OSD `own`. Throws DISK_IN_USE with all reasons.
    */
   async toFill(path: string, own?: OwnStore): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
@@ -72,8 +78,8 @@ export class DeviceGuard {
   }
 
   /**
-   * To be emptied because the OSD that it holds is gone for good; null when it holds anything else: names change, and
-   * disks are swapped. Throws NOT_FOUND, and DISK_IN_USE while it is in use.
+   * Authorises erasing the device of a purged OSD. Returns null if the device holds anything else, because
+   * paths change and disks are swapped. Throws NOT_FOUND, and DISK_IN_USE if the device is in use.
    */
   async toErase(path: string, own: OwnStore): Promise<WritableDevice | null> {
     const { device, around } = await this.#find(path);
@@ -85,8 +91,9 @@ export class DeviceGuard {
   }
 
   /**
-   * To get or to lose a partition of ours while others on it are in use. Whose the partitions are is for the caller
-   * to see in the table. Throws DISK_IN_USE when the disk itself is somebody's.
+   * Authorises adding or deleting one of our partitions while other partitions of the disk are in use. The
+   * caller must check the partition table for the partitions' owners. Throws DISK_IN_USE if the whole disk is
+   * in use.
    */
   async toPartition(path: string): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
@@ -101,8 +108,8 @@ export class DeviceGuard {
   }
 
   /**
-   * A partition that was made a moment ago in room that was free: what it holds was given up with whatever lay there
-   * before. Throws DISK_IN_USE when it is used already.
+   * Authorises clearing a partition that was just created in free space, and so contains only discarded data.
+   * Throws DISK_IN_USE if the partition is already in use.
    */
   async toClear(path: string): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
@@ -114,7 +121,10 @@ export class DeviceGuard {
     return writable(device);
   }
 
-  /** A running OSD holds this lock on what it uses (KernelDevice::_lock in Ceph). */
+  /**
+   * Throws DISK_IN_USE if the device or one of its partitions is locked. A running OSD locks its devices
+   * (KernelDevice::_lock in Ceph).
+   */
   async #refuseLocked(path: string, device: BlockDevice, devices: readonly BlockDevice[]): Promise<void> {
     const parts = devices.filter(({ name }) => device.partitions.includes(name));
     for (const one of [device, ...parts]) {
@@ -134,14 +144,17 @@ export class DeviceGuard {
   }
 }
 
-/** Of one device the answer is waited for: a disk that sleeps needs seconds. A log may be smaller than an OSD. */
+/**
+ * A check of one device uses the long timeout, because a sleeping disk needs seconds to answer. There is no
+ * minimum size, because a WAL may be smaller than an OSD.
+ */
 const judgeOptions = { readTimeoutMs: diskTimeoutMs, leastBytes: 0 };
 
 function writable(device: BlockDevice): WritableDevice {
   return device as BlockDevice & WritableDevice;
 }
 
-/** A block device by any of its names. Throws NOT_FOUND, USAGE. */
+/** Finds a block device by any of its paths. Throws NOT_FOUND, USAGE. */
 export async function findDevice(path: string, devices: readonly BlockDevice[]): Promise<BlockDevice> {
   const real = await realpath(path).catch(() => undefined);
   const found = real === undefined ? undefined : await stat(real).catch(() => undefined);

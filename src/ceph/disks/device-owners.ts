@@ -4,11 +4,14 @@ import { type BlockDevice, deviceNumber } from "./inventory.ts";
 import { markOf } from "./luks.ts";
 import type { OwnStore, StoreIdentity } from "./store-identity.ts";
 
-/** An OSD or a part of one, finished or being made: nobody else writes to where it lies, whether or not it runs. */
+/**
+ * An OSD, or its WAL or DB, that is finished or being created. Nothing else may write to its device, whether or
+ * not the OSD runs.
+ */
 export interface DeviceOwner extends OwnStore {
-  /** `osd.3`, `the DB of osd.3`, `being made an OSD`. */
+  /** A description such as `osd.3`, `the DB of osd.3` or `being set up as an OSD`. */
   readonly who: string;
-  /** Where it lies, as this node has it on record; null for one that only Ceph's map knows. */
+  /** The device's path in this node's records; null for an OSD that is known only from Ceph's map. */
   readonly path: string | null;
 }
 
@@ -17,7 +20,7 @@ export interface RegisteredOsd {
   readonly uuid: string;
 }
 
-/** OSDs of the cluster that this node has nothing on record of: a disk of theirs may be here all the same. */
+/** The cluster's OSDs of which this node has no record. Their disks may nevertheless be attached to this node. */
 export function ownersElsewhere(
   registered: readonly RegisteredOsd[],
   here: readonly DeviceOwner[],
@@ -31,7 +34,7 @@ export function ownersElsewhere(
     }));
 }
 
-/** What a device is under and on: itself, its partitions, and the devices beneath it down to the disks. */
+/** The devices related to a device: its partitions, and the devices beneath it down to the physical disks. */
 export interface Relatives {
   readonly partitions: readonly BlockDevice[];
   readonly beneath: readonly BlockDevice[];
@@ -51,7 +54,7 @@ export function relativesOf(device: BlockDevice, devices: readonly BlockDevice[]
   return { partitions: device.partitions.flatMap(named), beneath };
 }
 
-/** Where the owners' devices are now, by `major:minor`: every name of a device leads to the same number. */
+/** Resolves the owners' paths to `major:minor`, which is the same for all names of a device. */
 export async function locateOwners(owners: readonly DeviceOwner[]): Promise<LocatedOwner[]> {
   return Promise.all(
     owners.map(async (owner): Promise<LocatedOwner> => {
@@ -66,12 +69,12 @@ export interface LocatedOwner extends DeviceOwner {
   readonly device: string | null;
 }
 
-/** Volumes that lie on other devices, and are not there before somebody activates them. */
+/** Matches the paths of LVM, RAID and other volumes, which exist only after they have been activated. */
 const volume = /^\/dev\/(?:mapper\/|dm-|md|disk\/by-id\/(?:dm|md)-|(?!disk\/|mapper\/)[^/]+\/[^/]+$)/;
-/** What may hold such a volume, as `contentOf` names it. */
+/** Matches the descriptions from `contentOf` for a device that may contain such a volume. */
 const container = /LVM|RAID/;
 
-/** A device with what it says of itself. */
+/** A device together with the identity and content that were read from it. */
 export interface ReadDevice {
   readonly device: BlockDevice;
   readonly store: StoreIdentity;
@@ -79,8 +82,8 @@ export interface ReadDevice {
 }
 
 /**
- * Why a device belongs to an OSD, by what is on record and by what it and its partitions say themselves: names
- * change over a boot, and a stopped OSD holds no device. Empty when no OSD has it.
+ * The reasons why a device belongs to an OSD; empty if it does not. This uses both the records and the labels
+ * of the device and its partitions, because paths change in a reboot and a stopped OSD keeps no device open.
  */
 export function osdsOn(
   { device, store, content }: ReadDevice,
@@ -108,7 +111,7 @@ export function osdsOn(
   for (const part of partitions) {
     const owner = at(part.device) ?? marked(part.store);
     if (owner !== undefined) reasons.push(`${part.device.name} is ${owner.who} already`);
-    // Another cluster's, or its DB: who names the whole disk need not know of it.
+    // The partition holds an OSD or a DB of another cluster. A user who names the whole disk may not know that.
     else if (part.store.label !== null)
       reasons.push(`${part.device.name} holds ${describeLabel(part.store.label)}`);
   }

@@ -3,14 +3,14 @@ import { join } from "node:path";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 
-/** Folders of /dev in which devices and their stable names come and go. */
+/** The directories of /dev in which devices and their stable names appear and disappear. */
 const directories = ["", "disk", "disk/by-id", "disk/by-path", "mapper"];
-/** Milliseconds that a burst of changes is given to end: udev makes a disk's names one after the other. */
+/** The delay that lets a burst of changes finish, because udev creates a disk's names one after another. */
 const settleMs = 200;
 
 /**
- * Tells when a device node or a stable name has come or gone: the kernel (devtmpfs) and udev write both into
- * /dev, and inotify tells of it. A hint: what is there is read anew.
+ * Reports when a device node or a stable name appears or disappears. The kernel (devtmpfs) and udev create both
+ * in /dev, which is watched with inotify. A report is only a hint, so the listener must scan the devices again.
  */
 export class DiskWatch {
   readonly #dev: string;
@@ -53,12 +53,12 @@ export class DiskWatch {
           watcher.close();
           if (this.#watchers.get(path) === watcher) this.#watchers.delete(path);
         };
-        // A folder that goes takes its watch with it; it is watched again when it is back.
+        // A watch ends when its directory is deleted. The directory is watched again when it reappears.
         watcher.on("error", drop);
         watcher.on("close", drop);
         this.#watchers.set(path, watcher);
       } catch (error) {
-        // Most have no /dev/disk until the first disk with a name.
+        // On most hosts, /dev/disk does not exist until the first disk with a stable name appears.
         if ((error as NodeJS.ErrnoException).code === "ENOENT") continue;
         this.#log.warn({ path, error: messageOf(error) }, "cannot watch a device directory for changes");
       }

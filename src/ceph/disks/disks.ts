@@ -13,17 +13,20 @@ import type { WritableDevice } from "./writable-device.ts";
 import { endOfDevice, startOfDevice, writeZeros } from "./zeros.ts";
 
 export const systemDeps: DiskDeps = { roots: systemRoots, run: runProgram };
-/** Milliseconds that one disk may take before it is left out of the list: a dead disk must not hold up a read. */
+/**
+ * How long a survey waits for one disk before it reports the disk as unreadable. A dead disk must not delay the
+ * list.
+ */
 const defaultReadTimeoutMs = 1000;
 
-/** A whole disk of this node with what keeps it from being made an OSD. */
+/** A whole disk of this node, with the reasons why it cannot become an OSD. */
 export interface SurveyedDisk extends Judgement {
   readonly device: BlockDevice;
 }
 
 /**
- * Every whole disk of this node, sorted by name, and what keeps each from being chosen for an OSD. A disk that does not
- * answer within `lookMs` counts as unreadable.
+ * Every whole disk of this node, sorted by name, with the reasons why it cannot become an OSD. A disk that does
+ * not answer within `readTimeoutMs` counts as unreadable.
  */
 export async function surveyDisks(
   owners: readonly DeviceOwner[] = [],
@@ -52,18 +55,18 @@ export async function surveyDisks(
   return surveyed.sort((a, b) => byName(a.device.path, b.device.path));
 }
 
-/** A block device as `disk add` needs to know it. */
+/** The properties of a block device that `disk add` needs. */
 export interface DiskInfo {
   /** Its stable path. */
   readonly path: string;
   readonly bytes: number;
-  /** The kernel's name of the whole disk it is or is a part of: what is one at a time for each disk has it as its key. */
+  /** The kernel's name of the whole disk, also for a partition. Operations on a disk are serialised by this key. */
   readonly disk: string;
   /** The file behind a loop device. */
   readonly backingFile: string | null;
 }
 
-/** A block device, or what links to it. Throws NOT_FOUND, USAGE. */
+/** Describes the block device at a path, which may be a symbolic link. Throws NOT_FOUND, USAGE. */
 export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promise<DiskInfo> {
   const device = deviceNumber((await stat(path).catch(() => undefined))?.rdev ?? 0);
   const listed = await listBlockDevices(deps.roots, { device });
@@ -72,14 +75,14 @@ export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promi
 }
 
 /**
- * Erase what says that a device has content: signatures of it and its partitions, both ends, and the places
- * of BlueStore's labels.
+ * Erases everything that marks a device as used: the signatures of the device and its partitions, both ends,
+ * and the copies of BlueStore's label.
  */
 export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDeps): Promise<void> {
   const partitions = (await listBlockDevices(deps.roots)).filter(({ name }) =>
     device.partitions.includes(name),
   );
-  // The label at the start goes last: a run that was interrupted is known by it, and is done again.
+  // The label at the start is erased last, so that an interrupted wipe can still be identified and repeated.
   await writeZeros(device, [endOfDevice(device.bytes), ...labelCopies]);
   for (const each of [...partitions, device]) {
     const spared = each === device ? ["--types", "noceph_bluestore"] : [];

@@ -1,6 +1,6 @@
 /**
- * One at a time for each key: of two requests for one disk the second looks only when the first has written
- * down what it takes. Several keys are taken together, in one order, so that two never wait for each other.
+ * A mutex for each key. Of two requests for one disk, the second checks the disk only after the first has
+ * recorded its use. Several keys are always acquired in sorted order, which prevents deadlocks.
  */
 export class Exclusive {
   readonly #last = new Map<string, Promise<void>>();

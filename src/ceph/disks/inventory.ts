@@ -3,9 +3,12 @@ import { type FileHandle, lstat, open, readdir, readFile, realpath, stat } from 
 import { basename, dirname, join } from "node:path";
 import { type DeviceUse, parseMountInfo, parseSwaps } from "./mounts.ts";
 
-/** Where to look; other places in tests. */
+/** The system directories that are read. Tests use other directories. */
 export interface DiskRoots {
-  /** `/sys/class/block`: every block device of the kernel, whoever may use it. */
+  /**
+   * `/sys/class/block`, which lists every block device of the kernel, including devices that this node cannot
+   * access.
+   */
   readonly sys: string;
   /** `/dev`: the devices that this node has. */
   readonly dev: string;
@@ -15,7 +18,7 @@ export interface DiskRoots {
 
 export const systemRoots: DiskRoots = { sys: "/sys/class/block", dev: "/dev", proc: "/proc" };
 
-/** By the bus, else by what it is; a volume is one of the device mapper or of an array. */
+/** The device's bus if it is known, and otherwise its kind. A `volume` is a device-mapper device or a RAID array. */
 export type DeviceType =
   | ("nvme" | "scsi" | "sata" | "usb" | "virtio" | "mmc" | "loop")
   | ("multipath" | "volume" | "partition" | "other");
@@ -28,7 +31,7 @@ export interface BlockDevice {
   readonly device: string;
   /** Its node in /dev. */
   readonly path: string;
-  /** A name that is the same after a reboot where there is one (by-id, else by-path), else `path`. */
+  /** A path that is stable across reboots (by-id, or else by-path). If there is none, this equals `path`. */
   readonly stablePath: string;
   /** Its link in /dev/disk/by-id and in /dev/disk/by-path, where there is one. */
   readonly byId: string | null;
@@ -41,20 +44,20 @@ export interface BlockDevice {
   readonly readOnly: boolean;
   /** Names of its partitions. */
   readonly partitions: readonly string[];
-  /** Of a partition: the name of its disk, and its number. */
+  /** For a partition, the name of its disk and its number; otherwise null. */
   readonly partOf: { readonly disk: string; readonly number: number } | null;
-  /** Names of the devices that a volume is made of. */
+  /** The names of the devices beneath a volume. */
   readonly madeOf: readonly string[];
-  /** The file behind a loop device, as the kernel has it; null for anything else. */
+  /** The backing file of a loop device, as the kernel reports it; null for other devices. */
   readonly backingFile: string | null;
   /** Why it is in use; empty when it is not. */
   readonly usedBy: readonly string[];
 }
 
 /**
- * The block devices that the kernel knows and whose node is in this node's own /dev. What the kernel says is
- * taken as text from outside: lengths are bounded, unprintable characters dropped. With `only` it is no more than
- * the one of that number.
+ * The block devices that the kernel knows and that have a device node in this node's /dev. Text from the kernel
+ * is treated as untrusted: lengths are limited, and unprintable characters are dropped. `only` restricts the
+ * list to one device number.
  */
 export async function listBlockDevices(
   roots: DiskRoots = systemRoots,
@@ -94,7 +97,7 @@ export async function listBlockDevices(
       stablePath: byId ?? byPath ?? path,
       byId,
       byPath,
-      // Sectors of 512 bytes, whatever the device's own are.
+      // sysfs counts in sectors of 512 bytes, whatever the device's own sector size is.
       bytes: sectors * 512,
       vendor: await vendorOf(directory),
       model: await modelOf(directory),
@@ -111,7 +114,7 @@ export async function listBlockDevices(
   return found;
 }
 
-/** Whether something has claimed it, in whatever namespace: a mount, a mapping, a swap. */
+/** Whether a device is open exclusively in any namespace, for example by a mount, a mapping or swap. */
 export async function isClaimed(path: string): Promise<boolean> {
   try {
     const file = await openClaimed(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -122,14 +125,13 @@ export async function isClaimed(path: string): Promise<boolean> {
   }
 }
 
-/** Times that a claimed device is looked at, and milliseconds between two looks. */
+/** The number of attempts to open a busy device, and the delay between them. */
 const claimAttempts = 5;
 const claimRetryMs = 50;
 
 /**
- * Open a block device and claim it until it is closed. A look at a disk, ours at its inventory among them, claims
- * it and its partitions for a moment: who has it only for that long is waited for. Throws EBUSY when it stays
- * claimed.
+ * Opens a block device exclusively. Disk scans, including our own, open a disk and its partitions exclusively
+ * for a moment, so this retries briefly. Throws EBUSY if the device stays busy.
  */
 export async function openClaimed(path: string, flags: number): Promise<FileHandle> {
   for (let attempt = 1; ; attempt += 1) {
@@ -147,13 +149,16 @@ async function attribute(directory: string, name: string): Promise<string> {
   return text.slice(0, 4096).trim();
 }
 
-/** Block device nodes by `major:minor`; of several the first by name. */
+/**
+ * The paths of the block device nodes, by `major:minor`. If a device has several nodes, the first by name is
+ * used.
+ */
 async function deviceNodes(dev: string): Promise<Map<string, string>> {
   const nodes = new Map<string, string>();
   for (const directory of [dev, join(dev, "mapper")]) {
     for (const name of (await readdir(directory).catch(() => [])).sort()) {
       const path = join(directory, name);
-      // Links are left out: the node itself is listed too.
+      // Symbolic links are skipped, because their targets are listed too.
       const found = await lstat(path).catch(() => undefined);
       if (!found?.isBlockDevice()) continue;
       const number = deviceNumber(found.rdev);
@@ -175,13 +180,13 @@ interface StableNames {
   byPath?: string;
 }
 
-/** Real path → stable names. */
+/** The stable names of each device, by its real path. */
 async function stableNames(dev: string): Promise<Map<string, StableNames>> {
   const names = new Map<string, StableNames>();
   for (const kind of ["byId", "byPath"] as const) {
     const directory = join(dev, "disk", kind === "byId" ? "by-id" : "by-path");
     const links = (await readdir(directory).catch(() => [])).sort(
-      // A maker's name says more than a number.
+      // A name with the vendor and model is preferred to a WWN, because people can recognise it.
       (a, b) => Number(a.startsWith("wwn-")) - Number(b.startsWith("wwn-")) || (a < b ? -1 : 1),
     );
     for (const link of links) {
@@ -217,7 +222,10 @@ async function partitionNames(directory: string, name: string): Promise<string[]
   return names.sort();
 }
 
-/** What has opened it for itself, in words: multipath, LVM and encryption by the device mapper's own names. */
+/**
+ * Describes the devices that hold a device open. Multipath, LVM and dm-crypt are recognised by their
+ * device-mapper UUIDs.
+ */
 async function holdersOf(roots: DiskRoots, name: string): Promise<string[]> {
   const holders = await readdir(join(roots.sys, name, "holders")).catch(() => []);
   return Promise.all(
@@ -245,7 +253,7 @@ async function vendorOf(directory: string): Promise<string> {
   const vendor = await attribute(directory, "device/vendor");
   // virtio's vendor is a PCI number.
   if (vendor !== "" && !vendor.startsWith("0x")) return printable(vendor);
-  // MicroCeph's way: the first word of the model.
+  // As in MicroCeph, the fallback is the first word of the model.
   return printable(await attribute(directory, "device/model")).split(/[ _]/)[0] ?? "";
 }
 
@@ -255,7 +263,7 @@ async function modelOf(directory: string): Promise<string> {
   return printable(`${vendor.startsWith("0x") ? "" : vendor} ${model}`);
 }
 
-/** What the kernel passes on from a device, fit to be shown. */
+/** Makes text from a device safe to display. */
 function printable(text: string): string {
   return text
     .replace(/[^\x20-\x7e]/g, " ")

@@ -8,7 +8,7 @@ import { type BlockDevice, type DiskRoots, isClaimed } from "./inventory.ts";
 import { contentOf, hasEmptyEnds } from "./pristine.ts";
 import { isOwn, type OwnStore, readIdentity, unidentified } from "./store-identity.ts";
 
-/** What is handed in; the defaults are the real system. */
+/** The system access that disk checks need. `systemDeps` is the real system. */
 export interface DiskDeps {
   readonly roots: DiskRoots;
   readonly run: typeof runProgram;
@@ -18,22 +18,22 @@ export interface Surroundings {
   /** All block devices of this node. */
   readonly devices: readonly BlockDevice[];
   readonly owners: readonly LocatedOwner[];
-  /** What is on the device already may be this OSD's: a run that was cut off left it. */
+  /** The OSD whose data may already be on the device, because an interrupted run left it there. */
   readonly own?: OwnStore;
 }
 
 export interface Judgement {
-  /** Why it cannot be an OSD as it is, in words; none when it can. */
+  /** The reasons why the device cannot become an OSD in its current state; empty if it can. */
   readonly reasons: readonly string[];
-  /** Only its content is in the way: with the user's word to wipe it could be one. */
+  /** True if only the device's content is in the way, so that a wipe would make it usable. */
   readonly wipeable: boolean;
-  /** It holds a partition table; whose partitions they are is asked of the table itself. */
+  /** True if the device has a partition table. Only that table shows who owns the partitions. */
   readonly partitioned: boolean;
 }
 
 /**
- * Whether a device may be written to: the one answer for the list of disks, for `disk add` and for the guard before
- * each write. Only read. `lookMs`: milliseconds that it may take to answer.
+ * Decides whether a device may be written to. The list of disks, `disk add` and the guard before each write all
+ * use this function. It only reads. `readTimeoutMs` limits how long the device may take to answer.
  */
 export async function judge(
   device: BlockDevice,
@@ -56,7 +56,7 @@ export async function judge(
       unreadable: "is a mapped RBD image or part of one, and an OSD cannot be stored inside Ceph",
     });
   }
-  // What is in use anyway is not read: a disk that hangs would only be asked once more.
+  // A device that is unusable anyway is not read, which avoids another request to a disk that may hang.
   if (onRecord.length > 0 || device.usedBy.length > 0 || device.bytes < leastBytes) return judged(found);
   const read = async (): Promise<{ claimed: boolean; self: ReadDevice; parts: ReadDevice[] }> => {
     const claimed = await isClaimed(device.path);
@@ -85,19 +85,24 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   const { path, bytes } = device;
   const store = await readIdentity(path);
   const found = await contentOf(path, bytes);
-  // A disk whose first label was lost still holds its OSD (`ceph-bluestore-tool repair` writes the label anew).
+  // A disk whose first label was lost still holds its OSD, because `ceph-bluestore-tool repair` can write the
+  // label again.
   if (store.label !== null && store.isCopy && (found === undefined || /^data at/.test(found))) {
     const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
     return { device, store, content };
   }
-  // A program for each disk takes longer than a look that says that there is nothing to find.
+  // blkid is skipped for a disk whose ends are all zeros, because reading them is faster than starting a
+  // process for each disk.
   const isEmpty = found === undefined && (await hasEmptyEnds(path, bytes));
   const known = found !== undefined && !/^data at/.test(found);
   const content = isEmpty || known ? found : ((await signatureOf(path, deps)) ?? found);
   return { device, store, content: content ?? null };
 }
 
-/** What blkid finds; it exits with 2 for nothing, and with 8 when several kinds are likely. */
+/**
+ * The signature that blkid finds. blkid exits with 2 if it finds none, and with 8 if it finds several
+ * conflicting signatures.
+ */
 async function signatureOf(path: string, deps: DiskDeps): Promise<string | undefined> {
   const { exitCode, stdout } = await deps.run("blkid", ["--probe", "--output", "export", path], {
     deadlineMs: diskTimeoutMs,
@@ -105,7 +110,7 @@ async function signatureOf(path: string, deps: DiskDeps): Promise<string | undef
   });
   if (exitCode === 2) return undefined;
   if (exitCode === 8) return "several signatures";
-  // Of a partition it also tells the entry in its disk's table, which is no content.
+  // For a partition, blkid also prints its entry in the partition table, which does not count as content.
   const found = stdout
     .split("\n")
     .filter((line) => line !== "" && !/^(?:DEVNAME|PART_ENTRY_[A-Z]+)=/.test(line));
@@ -114,7 +119,7 @@ async function signatureOf(path: string, deps: DiskDeps): Promise<string | undef
   return type === undefined ? "a signature" : (descriptions[type] ?? type);
 }
 
-/** What `blkid` calls in a way that only who knows it understands. */
+/** Readable descriptions for the obscure type names of `blkid`. */
 const descriptions: Readonly<Record<string, string>> = {
   linux_raid_member: "a member of a RAID array",
   zfs_member: "a member of a ZFS pool",

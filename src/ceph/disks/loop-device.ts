@@ -7,8 +7,9 @@ import { type DiskRoots, listBlockDevices } from "./inventory.ts";
 const programMs = 30_000;
 
 /**
- * A loop device with this file behind it: the one that there is, else the one of this path if it is free, else
- * another. Loop devices are gone after a boot; their files are not. Its path now. Throws PROGRAM_FAILED.
+ * Returns a loop device for this backing file, because loop devices do not survive a reboot. It uses the device
+ * that is already attached, or else the device at `path` if that is free, or else any free device. Throws
+ * PROGRAM_FAILED.
  */
 export async function attachLoop(
   { path, file }: { readonly path: string; readonly file: string },
@@ -27,7 +28,7 @@ export async function attachLoop(
   if (other !== undefined) return other.stablePath;
   if (present === "") {
     const { exitCode } = await run("losetup", [path, file], { deadlineMs: programMs, okCodes: [0, 1] });
-    // Another may have taken it in between.
+    // This can fail if another process has taken the device in the meantime.
     if (exitCode === 0) return path;
   }
   const { stdout } = await run("losetup", ["--find", "--show", file], { deadlineMs: programMs });

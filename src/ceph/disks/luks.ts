@@ -12,7 +12,7 @@ export interface LuksDeps {
   readonly run: typeof runProgram;
 }
 
-/** What the mapping of a device is called, as in MicroCeph. */
+/** The roles of an OSD's devices. They are part of the mappings' names, as in MicroCeph. */
 export const luksRoles = ["osd", "osd.wal", "osd.db"] as const;
 export type LuksRole = (typeof luksRoles)[number];
 
@@ -24,15 +24,15 @@ const programDeadlineMs = 60_000;
 /** Bytes of randomness in a key. */
 const keyBytes = 96;
 const keyText = /^[A-Za-z0-9+/]{128}$/;
-/** cryptsetup(8): no key slot is opened by this passphrase. */
+/** The exit code of cryptsetup(8) if the passphrase opens no key slot. */
 const wrongKey = 2;
 /**
- * The key is random and as long as the cipher asks for, so stretching it adds nothing; argon2's memory would be
- * taken from the OSDs, for each device at each boot.
+ * The key is random and long enough for the cipher, so key stretching adds no security. argon2 would take
+ * memory from the OSDs, for each device at each boot.
  */
 const keyDerivation = ["--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1000"];
 
-/** Both copies of the header by which LUKS2 is known: behind them come the key slots (LUKS2 specification, 2.1). */
+/** The size of the two copies of the LUKS2 header, which the key slots follow (LUKS2 specification, 2.1). */
 const headerBytes = 32 * 1024;
 
 /** A new key: 96 random bytes as 128 characters. */
@@ -44,7 +44,7 @@ export function isLuksKey(text: string): boolean {
   return keyText.test(text);
 }
 
-/** Name below /dev/mapper of what is on an encrypted device. */
+/** The name of an encrypted device's mapping in /dev/mapper. */
 export function mappingName(role: LuksRole, osd: number): string {
   return `luks${role}-${osd}`;
 }
@@ -53,7 +53,10 @@ export function mappingPath(name: string): string {
   return `/dev/mapper/${name}`;
 }
 
-/** Whether this node can encrypt now; asked anew each time, as what is missing can be loaded or installed. */
+/**
+ * Whether this node can encrypt devices. The result is not cached, because a missing module or package can be
+ * added at any time.
+ */
 export async function encryptionSupport({ run }: LuksDeps): Promise<EncryptionSupport> {
   const no = (reason: string): EncryptionSupport => ({ supported: false, reason });
   try {
@@ -62,7 +65,7 @@ export async function encryptionSupport({ run }: LuksDeps): Promise<EncryptionSu
     if (!isMicrocephError(error, "MISSING_PROGRAM")) throw error;
     return no("cryptsetup is not installed; install the package cryptsetup-bin");
   }
-  // Loads them where they are modules and may be loaded; where that fails the next look says what is missing.
+  // Try to load the kernel modules. If that fails, the next check reports what is missing.
   await run("modprobe", ["--quiet", "--all", "dm_mod", "dm_crypt"], {
     deadlineMs: programDeadlineMs,
     okCodes: [0, 1],
@@ -86,17 +89,17 @@ export async function encryptionSupport({ run }: LuksDeps): Promise<EncryptionSu
 }
 
 /**
- * The UUID in the LUKS header of an OSD's device, made of the OSD's own: so the device says whose it is to who has no
- * key, and keeps saying it under every name. Those that an earlier version formatted have one by chance.
+ * The UUID for the LUKS header of an OSD's device. It is derived from the OSD's UUID, so the device's owner can
+ * be identified without the key and under any path. Devices that earlier versions formatted have a random UUID.
  */
 export function luksUuidOf(osdUuid: string, role: LuksRole): string {
   const hex = createHash("sha256").update(`microceph ${role} ${osdUuid}`).digest("hex");
-  // Version 8 of RFC 9562: bits of our own.
+  // This is a version 8 UUID (RFC 9562), whose bits are application-defined.
   const variant = ((Number.parseInt(hex.slice(16, 17), 16) & 3) | 8).toString(16);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** By what the devices of an OSD that this version makes are known for its, whichever of them are encrypted. */
+/** The UUIDs that identify the devices of an OSD that this version creates, whichever of them are encrypted. */
 export function markOf(osdUuid: string): OwnStore {
   return { uuid: osdUuid, luks: luksRoles.map((role) => luksUuidOf(osdUuid, role)) };
 }
@@ -131,8 +134,8 @@ export async function isLuks({ run }: LuksDeps, device: string): Promise<boolean
 }
 
 /**
- * Whether a device is mapped under this name, and still there: a disk that dropped off its bus leaves the mapping behind,
- * and comes back as another device.
+ * Whether a mapping of this name exists and its underlying device is still present. A disk that drops off its
+ * bus leaves the mapping behind, and comes back as a different device.
  */
 export async function isMapped(name: string): Promise<boolean> {
   const node = await stat(mappingPath(name)).catch(() => undefined);
@@ -143,11 +146,14 @@ export async function isMapped(name: string): Promise<boolean> {
   return there.length > 0 && there.every(Boolean);
 }
 
-// As the kernel packs them for stat(2).
+// Decodes a device number from stat(2).
 const major = (device: number): number => (device >>> 8) & 0xfff;
 const minor = (device: number): number => (device & 0xff) | ((device >>> 12) & 0xfff00);
 
-/** UUID of the LUKS header by which a mapping was opened, as the kernel has it; null when there is none. */
+/**
+ * The UUID of the LUKS header from which a mapping was opened, according to the kernel; null if there is no
+ * such mapping.
+ */
 export async function mappedHeader({ run }: LuksDeps, name: string): Promise<string | null> {
   const ask = ["info", "--columns", "--noheadings", "--options", "uuid", name];
   const { stdout } = await run("dmsetup", ask, { deadlineMs: programDeadlineMs, okCodes: [0, 1] });
@@ -157,8 +163,9 @@ export async function mappedHeader({ run }: LuksDeps, name: string): Promise<str
 }
 
 /**
- * Map the device; it stays as it is where it is mapped under this name already. Throws ENCRYPTION_KEY_WRONG, and
- * DISK_IN_USE while the name leads to another device: what is made there would destroy that one's content.
+ * Opens the device under this name, unless it is already open under that name. Throws ENCRYPTION_KEY_WRONG.
+ * Throws DISK_IN_USE if the name maps to another device, because writes to the mapping would destroy that
+ * device's content.
  */
 export async function luksOpen({ run }: LuksDeps, device: string, name: string, key: string): Promise<void> {
   const open = await mappedHeader({ run }, name);
@@ -172,7 +179,7 @@ export async function luksOpen({ run }: LuksDeps, device: string, name: string, 
   }
   const { exitCode } = await run(
     "cryptsetup",
-    // As ceph-volume does: a freed block is told to the disk beneath.
+    // As with ceph-volume, discards are passed through to the disk.
     ["open", "--type", "luks", "--allow-discards", "--key-file", "-", device, name],
     { ...withKey(key), okCodes: [0, wrongKey] },
   );
@@ -186,13 +193,13 @@ export async function luksOpen({ run }: LuksDeps, device: string, name: string, 
   );
 }
 
-/** Take the mapping away; idempotent. */
+/** Closes a mapping. Idempotent. */
 export async function luksClose({ run }: LuksDeps, name: string): Promise<void> {
   if ((await mappedHeader({ run }, name)) === null) return;
   await run("cryptsetup", ["close", name], { deadlineMs: programDeadlineMs });
 }
 
-/** Let a second key open the device; idempotent. */
+/** Adds a second key to the device. Idempotent. */
 export async function luksAddKey(
   deps: LuksDeps,
   device: string,
@@ -204,12 +211,13 @@ export async function luksAddKey(
   await deps.run(
     "cryptsetup",
     ["luksAddKey", "--batch-mode", "--force-password", ...keyDerivation, device],
-    // Without a terminal each is read up to the end of its line: no key is ever in a file or an argument.
+    // Without a terminal, cryptsetup reads one key from each line of its input, so no key appears in a file or
+    // an argument.
     { ...withKey(key), input: `${key}\n${another}\n${another}\n`, secrets: [key, another] },
   );
 }
 
-/** No longer let this key open the device; idempotent. */
+/** Removes a key from the device. Idempotent. */
 export async function luksRemoveKey(deps: LuksDeps, device: string, key: string): Promise<void> {
   if (!(await luksOpensWith(deps, device, key))) return;
   const remove = ["luksRemoveKey", "--batch-mode", "--key-file", "-", device];
@@ -217,9 +225,8 @@ export async function luksRemoveKey(deps: LuksDeps, device: string, key: string)
 }
 
 /**
- * Make what is on the device unreadable for good, whoever has a key: every key slot and the header go. Afterwards
- * it is an empty disk to whoever looks. The header is known until the last step, so a run that was cut off is made
- * again.
+ * Makes the device's data permanently unreadable, even with the key, by erasing all key slots and the header.
+ * The disk then appears empty. The header is erased last, so an interrupted run can be identified and repeated.
  */
 export async function luksErase(deps: LuksDeps, device: WritableDevice): Promise<void> {
   const { path, bytes } = device;
@@ -241,7 +248,7 @@ function checkKey(key: string): void {
   if (!isLuksKey(key)) throw new MicrocephError("STATE_CORRUPT", "the key of an encrypted OSD is damaged");
 }
 
-/** Why an encrypted device cannot be made or opened here, as an error. */
+/** The error for a node that cannot create or open encrypted devices. */
 export function notSupported(reason: string): MicrocephError {
   return new MicrocephError("ENCRYPTION_UNSUPPORTED", `Encryption is not supported on this node: ${reason}`);
 }

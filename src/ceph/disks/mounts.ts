@@ -5,7 +5,7 @@ export interface DeviceUse {
   readonly where: string;
 }
 
-/** Mounts of /proc/self/mountinfo (proc_pid_mountinfo(5)); lines of any other form are left out. */
+/** Parses /proc/self/mountinfo (proc_pid_mountinfo(5)). Malformed lines are skipped. */
 export function parseMountInfo(text: string): DeviceUse[] {
   return text.split("\n").flatMap((line): DeviceUse[] => {
     const match = /^\d+ \d+ (\d+:\d+) \S+ (\S+) /.exec(line);

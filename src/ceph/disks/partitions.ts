@@ -9,14 +9,14 @@ import type { AuxKind, Extent } from "./match/plan.ts";
 import type { WritableDevice } from "./writable-device.ts";
 import { writeZeros } from "./zeros.ts";
 
-/** GPT types of our own: no other program takes such a partition for one of its. */
+/** Our own GPT partition types, so that no other software mistakes these partitions for its own. */
 export const partitionTypes: Readonly<Record<AuxKind, string>> = {
   wal: "a5c3a0b6-1f0e-4a55-9b0c-6d6963726f77",
   db: "a5c3a0b6-1f0e-4a55-9b0c-6d6963726f64",
 };
 
 const programMs = 30_000;
-/** Milliseconds that udev, or whoever makes the files of devices, has to make that of a new partition. */
+/** How long udev, or another device manager, may take to create the device node of a new partition. */
 const deviceNodeTimeoutMs = 15_000;
 const pollIntervalMs = 50;
 
@@ -25,10 +25,10 @@ export interface PartitionDeps {
   readonly run: typeof runProgram;
 }
 
-/** One partition as the table has it, in bytes. */
+/** One entry of a partition table. Offsets and sizes are in bytes. */
 export interface TablePartition extends Extent {
   readonly number: number;
-  /** Lower-case. */
+  /** The partition type's GUID, in lower case. */
   readonly type: string;
   readonly uuid: string;
   readonly name: string;
@@ -66,7 +66,7 @@ export async function readTable(
   path: string,
   deps: Pick<PartitionDeps, "run">,
 ): Promise<PartitionTable | undefined> {
-  // 1: there is no table.
+  // Exit code 1 means that the disk has no partition table.
   const { exitCode, stdout } = await deps.run("sfdisk", ["--json", path], {
     deadlineMs: programMs,
     okCodes: [0, 1],
@@ -85,13 +85,16 @@ export async function readTable(
   return { id: id.toLowerCase(), partitions: inBytes };
 }
 
-/** Whether every partition of a table is one of ours; an empty table is nobody's. */
+/** Whether a table has at least one partition, and all of its partitions are ours. */
 export function allOurs({ partitions }: PartitionTable): boolean {
   const types = Object.values(partitionTypes);
   return partitions.length > 0 && partitions.every(({ type }) => types.includes(type));
 }
 
-/** Write a new, empty GPT. What was there is gone: only on an empty disk, or on the user's word. */
+/**
+ * Writes a new, empty GPT, which destroys the disk's content. Use this only on an empty disk, or at the user's
+ * request.
+ */
 export async function writeEmptyTable(
   { path }: WritableDevice,
   id: string,
@@ -104,8 +107,8 @@ export async function writeEmptyTable(
 }
 
 /**
- * Make one partition, unless the table has one with this uuid already. The kernel is told of it, and of no other:
- * those in use are not touched. The file in /dev is made by udev.
+ * Creates a partition, unless the table already has one with this UUID. Only the new partition is announced to
+ * the kernel, so partitions in use are not affected. udev creates the device node.
  */
 export async function makePartition(
   { path }: WritableDevice,
@@ -136,8 +139,8 @@ export async function makePartition(
 }
 
 /**
- * Take a partition of ours away again; one that is not there is no error. With the last of them goes the table,
- * which was ours too: the disk is empty again.
+ * Deletes one of our partitions, if it exists. Deleting the last partition also erases the table, which we
+ * created too, so the disk is empty again.
  */
 export async function deletePartition(
   device: WritableDevice,
@@ -166,12 +169,12 @@ export async function deletePartition(
   });
 }
 
-/** A GPT and its copy at the end. */
+/** The ranges of a disk that hold the GPT and its backup. */
 const tableEnds = (bytes: number) => [0, bytes - 2 ** 20].map((offset) => ({ offset, length: 2 ** 20 }));
 
 /**
- * Make the kernel know the partitions of the table that it does not know yet, or knows from before: one of the same
- * number somewhere else would be written to.
+ * Updates the kernel's partitions from the table. An outdated partition is replaced, because writes to it would
+ * go to the wrong part of the disk.
  */
 export async function syncKernelPartitions(path: string, deps: PartitionDeps): Promise<void> {
   const known = await kernelPartitions(path, deps.roots);
@@ -179,7 +182,7 @@ export async function syncKernelPartitions(path: string, deps: PartitionDeps): P
     const extent = known.get(number);
     if (extent?.start === start && extent.bytes === bytes) continue;
     if (extent !== undefined) await forgetPartition(path, number, deps);
-    // 1: another has just told it.
+    // Exit code 1 means that another process has just added the partition.
     await deps.run("partx", ["--add", "--nr", String(number), path], {
       deadlineMs: programMs,
       okCodes: [0, 1],
@@ -188,8 +191,9 @@ export async function syncKernelPartitions(path: string, deps: PartitionDeps): P
 }
 
 /**
- * The stable path of a partition of ours, once its file is there: /dev/disk/by-partuuid where udev makes it,
- * else its node. Throws NOT_FOUND when the table has none, DEADLINE_EXCEEDED when nobody makes the file.
+ * Waits for the device node of one of our partitions, and returns its path: the link in /dev/disk/by-partuuid
+ * if udev creates it, and otherwise the node. Throws NOT_FOUND if the table has no such partition, and
+ * DEADLINE_EXCEEDED if no node appears.
  */
 export async function partitionPath(path: string, uuid: string, deps: PartitionDeps): Promise<string> {
   const found = (await readTable(path, deps))?.partitions.find((one) => one.uuid === uuid);
@@ -221,7 +225,7 @@ async function nodeOf(path: string, number: number, roots: DiskRoots): Promise<B
   return devices.find(({ partOf }) => partOf?.disk === disk?.name && partOf?.number === number);
 }
 
-/** Where the kernel has the partitions of a disk, by their numbers. */
+/** The ranges of a disk's partitions according to the kernel, by partition number. */
 async function kernelPartitions(path: string, roots: DiskRoots): Promise<Map<number, Extent>> {
   const disk = (await listBlockDevices(roots)).find((one) => one.path === path || one.stablePath === path);
   const sectors = async (name: string, attribute: string): Promise<number> =>
@@ -234,8 +238,8 @@ async function kernelPartitions(path: string, roots: DiskRoots): Promise<Map<num
 }
 
 /**
- * Have the kernel forget a partition. It does not while anybody reads it, as udev does for a moment after each change.
- * Throws DISK_IN_USE when somebody goes on.
+ * Removes a partition from the kernel. The kernel refuses while the partition is open, and udev opens it
+ * briefly after each change, so this retries. Throws DISK_IN_USE if the partition stays open.
  */
 async function forgetPartition(path: string, number: number, deps: PartitionDeps): Promise<void> {
   const end = performance.now() + deviceNodeTimeoutMs;

@@ -6,12 +6,15 @@ import { signatureIn, signatureOffsets } from "./signature.ts";
 
 const sampleBytes = 512;
 
-/** Where the samples are taken, in bytes from the start: MicroCeph's, where partition tables and file systems begin. */
+/**
+ * The byte offsets of the samples, where partition tables and file systems begin. MicroCeph uses the same
+ * offsets.
+ */
 const sampleOffsets = [0, 512, 1024, 2048, 4096, 64 * 1024, 1024 * 1024];
 
 /**
- * What is on a device, going by samples at its start and its end; undefined when they are all zero. It is
- * opened for reading only.
+ * Describes a device's content from samples at its start and end; undefined if all samples are zero. The device
+ * is opened read-only.
  */
 export async function contentOf(path: string, bytes: number): Promise<string | undefined> {
   const device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -46,7 +49,7 @@ async function readAt(device: FileHandle, offset: number, length = sampleBytes):
 const endBytes = 1024 * 1024;
 const zeros = Buffer.alloc(endBytes);
 
-/** Whether the first and the last MiB are all zero: there is nothing for anybody to recognise. */
+/** Whether the first and the last MiB contain only zeros, so that no tool can find a signature there. */
 export async function hasEmptyEnds(path: string, bytes: number): Promise<boolean> {
   const device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {

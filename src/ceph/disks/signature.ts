@@ -1,17 +1,20 @@
 import type { Buffer } from "node:buffer";
 
-/** What the check has read: 512 bytes at each offset. */
+/** The samples that were read from a device: 512 bytes at each offset. */
 export type Samples = ReadonlyMap<number, Buffer>;
 
 interface Magic {
   readonly what: string;
-  /** Offset of the sample, offset in it, and the bytes. */
+  /** The offset of the sample, the offset within the sample, and the expected bytes. */
   readonly sample: number;
   readonly at: number;
   readonly bytes: string;
 }
 
-/** In the order of asking: what lies over the whole disk first. Offsets as in the formats' own documents. */
+/**
+ * The magic numbers in the order in which they are tested, with whole-disk formats first. The offsets are from
+ * each format's documentation.
+ */
 const magics: readonly Magic[] = [
   { what: "an OSD (BlueStore)", sample: 0, at: 0, bytes: "bluestore block device" },
   { what: "an encrypted device (LUKS)", sample: 0, at: 0, bytes: "LUKS\xba\xbe" },
@@ -28,7 +31,7 @@ const magics: readonly Magic[] = [
   { what: "an MBR partition table", sample: 0, at: 510, bytes: "\x55\xaa" },
 ];
 
-/** Samples that only these magics need. */
+/** The offsets of the samples that these magic numbers need. */
 export const signatureOffsets: readonly number[] = [...new Set(magics.map(({ sample }) => sample))];
 
 /** What a device holds, by its magic numbers; undefined when none is known. */

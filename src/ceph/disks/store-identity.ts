@@ -4,32 +4,32 @@ import { type FileHandle, open } from "node:fs/promises";
 import { type BluestoreLabel, labelBytes, labelOffsets, parseBluestoreLabel } from "./bluestore-label.ts";
 import { readInTurn } from "./device-reads.ts";
 
-/** The store of an OSD, or a part of it, as its device tells it. */
+/** The UUIDs by which the devices of one OSD can be identified. */
 export interface OwnStore {
-  /** The OSD's uuid, as BlueStore's label has it. */
+  /** The OSD's UUID, as it appears in BlueStore's label. */
   readonly uuid: string;
   /** UUIDs of the LUKS headers of this OSD, where it is encrypted. */
   readonly luks: readonly string[];
 }
 
-/** What a device says of whose it is. */
+/** The identity that was read from a device. */
 export interface StoreIdentity {
   readonly label: BluestoreLabel | null;
-  /** Only a copy of the label is left: the start of the device holds nothing that is known, or nothing at all. */
+  /** True if only a backup copy of the label was found, and the start of the device is empty or unrecognised. */
   readonly isCopy: boolean;
   /** UUID of its LUKS header. */
   readonly luks: string | null;
 }
 
-/** Of a device that does not say whose it is, or was not read. */
+/** The identity of a device that has no label or LUKS header, or that was not read. */
 export const unidentified: StoreIdentity = { label: null, isCopy: false, luks: null };
 
-/** Both versions have the UUID in the same place (LUKS1 specification, 2.3; LUKS2 specification, 2.2). */
+/** LUKS1 and LUKS2 have the UUID at the same offset (LUKS1 specification, 2.3; LUKS2 specification, 2.2). */
 const luksMagic = "LUKS\xba\xbe";
 const luksUuid = { at: 168, length: 40 };
 const uuidText = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** The UUID in the first bytes of a LUKS header; null when they are none. */
+/** The UUID from the first bytes of a device; null if they are not a LUKS header. */
 export function parseLuksUuid(bytes: Buffer): string | null {
   if (bytes.toString("latin1", 0, luksMagic.length) !== luksMagic) return null;
   const text = bytes.toString("latin1", luksUuid.at, luksUuid.at + luksUuid.length);
@@ -37,18 +37,18 @@ export function parseLuksUuid(bytes: Buffer): string | null {
   return uuidText.test(uuid) ? uuid : null;
 }
 
-/** Whose a device is by what stands on it; nobody's when it is gone or cannot be read. Nothing is written. */
+/** Reads a device's identity. A missing or unreadable device is `unidentified`. Nothing is written. */
 export async function identifyStore(path: string): Promise<StoreIdentity> {
   try {
     return await readInTurn(path, () => readIdentity(path));
   } catch (error) {
-    // Failing disks answer with many codes; what cannot be read says nothing, and is neither erased nor followed.
+    // Failing disks return many different error codes. An unidentified device is neither erased nor linked to an OSD.
     if ((error as NodeJS.ErrnoException).code !== undefined) return unidentified;
     throw error;
   }
 }
 
-/** As `identifyStore`, for a caller that has its turn already. Throws what the device fails with. */
+/** Like `identifyStore`, for a caller that is already inside `readInTurn`. I/O errors are thrown. */
 export async function readIdentity(path: string): Promise<StoreIdentity> {
   const device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
@@ -67,7 +67,10 @@ export async function readIdentity(path: string): Promise<StoreIdentity> {
   }
 }
 
-/** Whether a device bears the mark of this OSD at its start, where nothing else can have been written since. */
+/**
+ * Whether the start of a device has this OSD's label or LUKS header. A backup label does not count, because the
+ * device may have been reused since.
+ */
 export function isOwn({ label, isCopy, luks }: StoreIdentity, { uuid, luks: headers }: OwnStore): boolean {
   return (label !== null && !isCopy && label.osdUuid === uuid) || (luks !== null && headers.includes(luks));
 }

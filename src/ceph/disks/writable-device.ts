@@ -2,7 +2,10 @@ import type { BlockDevice } from "./inventory.ts";
 
 declare const guarded: unique symbol;
 
-/** A device that may be written to now. Whatever writes to one takes this, and only `DeviceGuard` gives it out. */
+/**
+ * A device that may be written to now. Every function that writes to a device takes this type, and only
+ * `DeviceGuard` creates it.
+ */
 export interface WritableDevice extends Pick<BlockDevice, "path" | "bytes" | "partitions"> {
   readonly [guarded]: true;
 }

@@ -10,13 +10,16 @@ export interface Extent {
 
 const mib = 1024 ** 2;
 
-/** Where tables, file systems, BlueStore and LUKS say what they are. */
+/** The range in which partition tables, file systems, BlueStore and LUKS store their signatures. */
 export const startOfDevice: Extent = { offset: 0, length: 2 * mib };
 
-/** Where further copies of tables and the superblocks of RAID lie. */
+/** The range that holds backup partition tables and RAID superblocks. */
 export const endOfDevice = (bytes: number): Extent => ({ offset: bytes - 2 * mib, length: 2 * mib });
 
-/** Overwrite parts of a device, in this order, as far as they lie within it. Throws EBUSY while it is in use. */
+/**
+ * Overwrites ranges of a device with zeros, in the given order, clipped to the device's size. Throws EBUSY if
+ * the device is in use.
+ */
 export async function writeZeros({ path, bytes }: WritableDevice, extents: readonly Extent[]): Promise<void> {
   const device = await openClaimed(path, constants.O_WRONLY);
   try {

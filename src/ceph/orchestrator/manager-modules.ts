@@ -10,7 +10,10 @@ export function cephsModules(): string {
   return join(activeRuntime(), "share/ceph/mgr");
 }
 
-/** Our files, by the names that Python looks for. A package without a module.py wraps Ceph's of its name. */
+/**
+ * Our Python files, by package and by the file name that Python imports. A package without a module.py wraps
+ * Ceph's package of the same name.
+ */
 const ours = {
   orchestrator: { "__init__.py": "orch-select.py" },
   nfs: { "__init__.py": "orch-nfs-select.py" },
@@ -25,13 +28,13 @@ const ours = {
 export interface ManagerModules {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** Where Python finds what the modules have in common; null: where it looks anyway. */
+  /** The directory of the Python code that Ceph's modules share; null if the manager's default path applies. */
   readonly common: string | null;
 }
 
 /**
- * A folder with Ceph's modules and ours, for a manager looks for them in one folder alone. Idempotent. Where Ceph's are
- * not found, the manager looks by itself.
+ * Builds one directory with Ceph's modules and ours, because a manager loads modules from only one directory.
+ * Idempotent. If Ceph's modules are not found, the manager keeps its default path.
  */
 export async function prepareManagerModules(
   paths: Pick<CephPaths, "dataDir" | "state">,
@@ -52,7 +55,7 @@ export async function prepareManagerModules(
   await Promise.all(links.map((name) => link(join(directory, name), join(system, name))));
   for (const [name, files] of Object.entries(ours)) {
     const wraps = !("module.py" in files);
-    // An older version linked to Ceph's folder, where our files must not go.
+    // An older version made this a link to Ceph's own directory, into which our files must not be written.
     if ((await lstat(join(directory, name)).catch(() => null))?.isSymbolicLink())
       await rm(join(directory, name));
     if (wraps && !names.includes(name)) continue;
@@ -74,7 +77,7 @@ export async function prepareManagerModules(
   };
 }
 
-/** Names of folders that a manager takes for modules. */
+/** The names of the subdirectories that a manager loads as modules. */
 async function modulesIn(directory: string): Promise<string[]> {
   const names = await readdir(directory).catch(() => []);
   const found = await Promise.all(

@@ -1,4 +1,7 @@
-/** The routes that the manager's module (orch-*.py) calls. Its socket refuses all others. A test compares the two. */
+/**
+ * The routes that our manager module (orch-*.py) calls. The manager's socket refuses all other routes. A test
+ * compares this list with the module.
+ */
 export const managerRoutes: readonly string[] = [
   "GET /1.0",
   "GET /1.0/status",

@@ -8,9 +8,9 @@ type OsdSet = readonly (number | null)[];
 type HostRacks = ReadonlyMap<string, string>;
 
 /**
- * The cluster right now, by the OSDs that serve each group and have all of its objects. The OSDs in `stopped` count as
- * down, and no data moves. This answers "what if these OSDs fail or restart now?" without running any program.
- * `racks` says in which rack a host really stands, whatever the CRUSH map says.
+ * Evaluates the cluster as it is now, from the OSDs that serve each group and have all of its objects. The OSDs
+ * in `stopped` count as down, and no data moves. This answers "what if these OSDs fail or restart now?" without
+ * running any program. `racks` gives each host's real rack, whatever the CRUSH map says.
  */
 export function evaluateNow(
   snapshot: PlacementSnapshot,

@@ -39,8 +39,8 @@ export interface PoolForecast {
   /** The OSDs that are in and among which the rule chooses, and the failure domains that they are in. */
   readonly candidates: { readonly osds: number; readonly domains: number };
   /**
-   * The hosts that the rule can draw although they are in no bucket of its failure domain, such as a host outside all
-   * racks. CRUSH skips a replica whenever it draws such a host.
+   * The hosts that the rule can choose although they are in no bucket of its failure domain, such as a host
+   * outside all racks. CRUSH skips a replica whenever it chooses such a host.
    */
   readonly strayHosts: readonly string[];
   /** The OSDs of each placement group, including OSDs that are down. Null is a shard without an OSD. */
@@ -55,9 +55,9 @@ export interface PoolForecast {
   readonly unreadable: number;
   /** Number of groups on which Ceph has no current report. The other figures may be too optimistic for them. */
   readonly unknown: number;
-  /** Further failures, in the worst combination, after which all I/O continues. */
+  /** How many further failures, in the worst combination, leave all I/O running. */
   readonly tolerates: Tolerance;
-  /** Further failures, in the worst combination, after which no data is lost. */
+  /** How many further failures, in the worst combination, lose no data. */
   readonly keepsData: Tolerance;
   /** The fullest OSD that holds a group of the pool; null if no such OSD has reported its size. */
   readonly fullest: OsdForecast | null;
@@ -71,13 +71,13 @@ export interface PoolForecast {
   readonly movedBytes: number;
 }
 
-/** The counts are -1 if the limit is already passed. */
+/** The numbers of OSDs, hosts or racks that can fail. A count is -1 if too many have failed already. */
 export interface Tolerance {
   readonly osds: number;
   readonly hosts: number;
   /** An OSD that is in no rack counts with its host. */
   readonly racks: number;
-  /** The OSDs, hosts and racks whose failure alone passes the limit. */
+  /** The OSDs, hosts and racks whose failure alone would exceed the tolerance. */
   readonly criticalOsds: readonly number[];
   readonly criticalHosts: readonly string[];
   readonly criticalRacks: readonly string[];

@@ -28,7 +28,7 @@ export interface ProposedChange {
 export interface Verdict {
   readonly before: Forecast;
   readonly after: Forecast;
-  /** Why the change must not be made. These and the losses are sentences without a final full stop. */
+  /** Why the change must not be made. The obstacles and the losses are sentences without a final full stop. */
   readonly obstacles: readonly string[];
   /** The failures that the cluster survives now and would no longer survive. They need the operator's confirmation. */
   readonly losses: readonly string[];
@@ -52,7 +52,7 @@ export async function judgeChange(
     down.length === 0
       ? [before, after]
       : [await predict([started, ...given]), await predict([started, ...given, ...changes])];
-  // Nor may a change take their place from OSDs that Ceph has marked out, because these may come back.
+  // OSDs that Ceph has marked out may come back, so the change must also be valid when they are in again.
   const returned: Change = { ...started, marksIn: true };
   const [full, fullAfter] = snapshot.osds.some(({ up, reweight }) => !up && reweight === 0)
     ? [await predict([returned, ...given]), await predict([returned, ...given, ...changes])]

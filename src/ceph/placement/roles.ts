@@ -22,7 +22,7 @@ export interface RoleTolerance extends Tolerance {
   readonly effect: string;
 }
 
-/** Hosts without a zone may well stand together, so they count as one rack. */
+/** Hosts without a zone may share a location, so they count as one rack. */
 const unknownRack = "(no zone)";
 
 export function majorityOf(count: number): number {
@@ -45,7 +45,10 @@ export function roleTolerances({ monitors, metadataServers, racks }: Roles): Rol
     });
 }
 
-/** The failure of a rack is a question only if every disk that holds data is in one, and there are several racks. */
+/**
+ * Whether rack failures are evaluated. That requires several racks, and every disk that holds data must be in a
+ * rack.
+ */
 export function hasRacks({ osds }: Pick<Forecast, "osds">): boolean {
   const racks = new Set(osds.flatMap(({ groups, rack }) => (groups > 0 ? [rack] : [])));
   return racks.size > 1 && !racks.has(null);

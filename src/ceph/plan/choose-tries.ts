@@ -2,17 +2,17 @@ import type { OsdNode } from "../command/commands.ts";
 import { twoHostRule } from "./failure-domain.ts";
 import { inClass } from "./rule-names.ts";
 
-/** How often CRUSH looks for a place of a copy unless it is told otherwise. */
+/** Ceph's default for `choose_total_tries`, the number of attempts that CRUSH makes to place a replica. */
 export const defaultTries = 50;
-/** What it is told instead: few values, so that few changes of the map follow as a cluster grows. */
+/** The higher values that are used. There are few, so that a growing cluster causes few changes of the CRUSH map. */
 const raised = [200, 1_000, 5_000] as const;
-/** One placement group in a million may stay without a copy. */
+/** The accepted probability that CRUSH fails to place a replica of a placement group. */
 const tolerated = 1e-6;
 
 type WeightedOsd = Pick<OsdNode, "name" | "host" | "rack" | "crushWeight" | "reweight"> &
   Partial<Pick<OsdNode, "deviceClass">>;
 
-/** Copies that lie in different places of one kind. */
+/** A pool whose replicas are spread over failure domains of one type. */
 export interface SpreadPool {
   readonly size: number;
   /** `osd`, `host` or `rack`. */
@@ -30,9 +30,9 @@ const twoHostSpreads: readonly SpreadPool[] = [
 ];
 
 /**
- * How often CRUSH must look for a place of each copy. It draws places by their weight and draws again when it meets
- * one that has a copy: of three hosts that weigh 10, 3 and 1, the small one is drawn once in fourteen times, and with
- * Ceph's fifty tries two groups of a hundred would never find it.
+ * The number of attempts that CRUSH needs to place every replica. CRUSH draws failure domains by weight, and
+ * draws again if the domain already has a replica. Of three hosts with the weights 10, 3 and 1, the small host
+ * is drawn once in fourteen attempts. With Ceph's 50 attempts, two groups in a hundred would never find it.
  */
 export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly SpreadPool[]): number {
   const spreads = pools.flatMap((pool) =>
@@ -48,7 +48,7 @@ export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly Spread
   return raised.find((tries) => tries >= needed) ?? raised[raised.length - 1] ?? defaultTries;
 }
 
-/** Weights of the places in which an OSD takes data, the heaviest first, and what all weigh. */
+/** The weights of the failure domains that can take data, heaviest first, and the total weight of all domains. */
 interface Places {
   readonly usable: readonly number[];
   readonly total: number;
@@ -61,16 +61,16 @@ function placesOf(osds: readonly WeightedOsd[], over: string | null): Places {
     const place = over === "host" ? osd.host : over === "rack" ? osd.rack : osd.name;
     if (place === null) continue;
     total += osd.crushWeight;
-    // One that is out is drawn, too, and refused.
+    // CRUSH also draws an OSD that is out, and then rejects it. Such an OSD counts only towards the total.
     const weight = osd.crushWeight * osd.reweight;
     if (weight > 0) usable.set(place, (usable.get(place) ?? 0) + weight);
   }
   return { usable: [...usable.values()].sort((a, b) => b - a), total };
 }
 
-/** In the worst case the other copies lie in the heaviest places. */
+/** In the worst case, the other replicas are in the heaviest failure domains. */
 function triesFor({ usable, total }: Places, copies: number): number {
-  // Where places are missing, no number of tries finds one.
+  // If there are too few failure domains, more attempts do not help.
   if (usable.length < copies) return 0;
   const left = usable.slice(copies - 1).reduce((sum, weight) => sum + weight, 0);
   return left >= total ? 1 : Math.ceil(Math.log(tolerated) / Math.log(1 - left / total));

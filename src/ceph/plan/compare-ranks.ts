@@ -1,4 +1,4 @@
-/** For sorting by several measures: the first that differs decides. */
+/** Compares two lists of sort keys. The first key that differs decides. */
 export function compareRanks(a: readonly number[], b: readonly number[]): number {
   for (const [index, value] of a.entries()) {
     const difference = value - (b[index] ?? 0);

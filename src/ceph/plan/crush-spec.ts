@@ -1,12 +1,15 @@
 import { z } from "zod";
 import type { FailureDomain } from "./failure-domain.ts";
 
-/** What operators want of the failure domain. */
+/** The failure domain that the operator has configured. */
 export interface DomainSpec {
   readonly level: FailureDomain | "auto";
-  /** Whether a step down was confirmed: it makes copies share what they did not share before. */
+  /** Whether the operator confirmed a narrower failure domain, which lets replicas share a host or a rack. */
   readonly downgrade: boolean;
-  /** OSDs, by uuid, with whose removal a step down was confirmed: for as long as they go, if it takes one. */
+  /**
+   * The UUIDs of the OSDs whose removal was confirmed together with a narrower failure domain. The confirmation
+   * applies only during that removal, and only if the removal needs it.
+   */
   readonly giveWayTo?: readonly string[] | undefined;
 }
 
@@ -22,18 +25,27 @@ const consentSchema = z.object({ bytes: z.number().nonnegative(), until: z.iso.d
 
 const automatic: DomainSpec = { level: "auto", downgrade: false };
 
-/** Anything that cannot be read counts as no spec, and so does a level that was only confirmed with a removal. */
+/**
+ * Parses the setting. An unreadable value counts as `auto`, and so does a level that was stored only for a
+ * removal.
+ */
 export function parseDomainSpec(text: string | undefined): DomainSpec {
   const spec = parsed(specSchema, text) ?? automatic;
   return spec.giveWayTo === undefined ? spec : { ...automatic, giveWayTo: spec.giveWayTo };
 }
 
-/** What is kept when a step down is confirmed with a removal. Members of an earlier version read the level alone. */
+/**
+ * The setting that is stored when a narrower failure domain is confirmed for a removal. Members of an earlier
+ * version read only the level.
+ */
 export function narrowingForRemoval(uuids: readonly string[]): DomainSpec {
   return { level: "osd", downgrade: true, giveWayTo: uuids };
 }
 
-/** Bytes that may be moved at a time (ms since the epoch): what always may, or more by a consent that has not lapsed. */
+/**
+ * How many bytes a change may move: `freeBytes` without consent, or more if the operator's consent has not
+ * expired. `now` is in milliseconds since the epoch.
+ */
 export function allowedBytes(freeBytes: number, consent: string | undefined, now: number): number {
   const given = parsed(consentSchema, consent);
   if (given === undefined || Date.parse(given.until) <= now) return freeBytes;

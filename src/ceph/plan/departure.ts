@@ -4,24 +4,24 @@ import type { QuorumMember } from "./quorum.ts";
 export interface DepartureFacts {
   readonly self: PeerId;
   readonly members: readonly QuorumMember[];
-  /** Members of etcd, learners too, by handle. */
+  /** The handles of etcd's members, including learners. */
   readonly etcd: readonly string[];
-  /** Monitors in the monmap; null while they are not known. Empty where there is no Ceph yet. */
+  /** The monitors in the monitor map; null while they are unknown. Empty if Ceph does not exist yet. */
   readonly monitors: readonly string[] | null;
   /** OSDs below each host bucket. */
   readonly osds: ReadonlyMap<string, readonly number[]>;
 }
 
 export interface DeparturePlan {
-  /** Members of which nothing is left to move: they may be forgotten now. */
+  /** The leaving members that have no roles or OSDs left, and can be removed now. */
   readonly ready: readonly { readonly peer: PeerId; readonly handle: Handle; readonly reason: string }[];
-  /** What each of the others waits for. */
+  /** What each of the other leaving members waits for. */
   readonly reasons: readonly string[];
 }
 
 /**
- * Who of those that leave has nothing left: no vote, no monitor, no OSD. The last member never leaves,
- * and one that was called dead and is alive is left alone.
+ * Finds the leaving members that no longer have a voter role, a monitor or an OSD. The last member never
+ * leaves, and a member that was declared dead but is online is not removed.
  */
 export function planDepartures(facts: DepartureFacts): DeparturePlan {
   const ready: DeparturePlan["ready"][number][] = [];

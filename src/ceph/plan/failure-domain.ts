@@ -1,7 +1,7 @@
 import { counted } from "../../ids/counted.ts";
 import type { DomainSpec } from "./crush-spec.ts";
 
-/** CRUSH levels over which replicas are spread, in growing order. */
+/** The CRUSH levels over which replicas are spread, from narrowest to widest. */
 export type FailureDomain = "osd" | "host" | "rack";
 
 /** The default rules. `rule-names.ts` describes the other managed rules. */
@@ -15,13 +15,13 @@ export const ourRules: Readonly<Record<FailureDomain, string>> = {
 export const twoHostRule = "microceph_two_hosts";
 
 export interface CrushFacts {
-  /** Name of the rule new pools get; null when Ceph's own choice is in force. */
+  /** The name of the rule for new pools; null if Ceph's own default applies. */
   readonly defaultRule: string | null;
   readonly spec: DomainSpec;
-  /** OSDs go now with whose removal a step down was confirmed. */
+  /** True while OSDs are being removed for which the operator confirmed a narrower failure domain. */
   readonly givesWay?: boolean;
   readonly pools: readonly { readonly name: string; readonly rule: string; readonly size: number }[];
-  /** OSDs that are up and in and stay, with their host and rack buckets. */
+  /** The OSDs that are up, in and not being removed, with their host and rack buckets. */
   readonly osds: readonly {
     readonly host: string;
     readonly rack: string | null;
@@ -33,14 +33,14 @@ export interface CrushFacts {
 }
 
 export interface CrushLimits {
-  /** Milliseconds the hosts must have been the same before a step up. */
+  /** How long the set of hosts must be unchanged before the failure domain is widened. */
   readonly settleMs: number;
 }
 
 export interface CrushStep {
   readonly from: FailureDomain;
   readonly to: FailureDomain;
-  /** Our pools that follow. */
+  /** The managed pools that change to the new failure domain. */
   readonly pools: readonly string[];
   readonly reason: string;
   /** True if only the listed pools change, and new pools keep their failure domain. */
@@ -54,20 +54,22 @@ export interface CrushPlan {
 }
 
 const levels: readonly FailureDomain[] = ["osd", "host", "rack"];
-/** Hosts or racks with OSDs from which on copies are spread over them. */
+/** Replicas are spread over hosts or racks once this many of them have OSDs. */
 export const minDomains = 3;
 
-/** How many hosts or racks must be left for copies to stay spread over them. */
+/** How many hosts or racks must remain for replicas to stay spread over them. `sizes` are the pools' sizes. */
 export function domainsToKeep(sizes: readonly number[]): number {
   return Math.min(minDomains, Math.max(1, ...sizes));
 }
 
 /**
- * Whether the failure domain is to change. By itself it only grows: osd to host once three hosts have OSDs, host
- * to rack once three racks have and every host is in one. The placement model checks that the data fits. A failed node,
- * which merely leaves the list of OSDs, never changes a rule. An operator's request names another level; a narrower
- * one needs a confirmation, which may have come with the removal of OSDs: then it lasts until there are hosts
- * enough again. A pool with more copies than there are places stays behind, and holds back no other.
+ * Plans the next change of the failure domain. Automatic changes only widen it: from osd to host once three
+ * hosts have OSDs, and from host to rack once three racks have OSDs and every host is in a rack. The placement
+ * model checks that the data fits. A failed node only drops out of the list of OSDs, and never changes a rule.
+ *
+ * An operator can request another level. A narrower level needs a confirmation. If that confirmation came with
+ * a removal of OSDs, the narrower level lasts until there are enough hosts again. A pool with more replicas
+ * than there are failure domains keeps its rule, and does not hold back other pools.
  */
 export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): CrushPlan {
   const current = domainOfRule(facts.defaultRule);
@@ -98,7 +100,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
         `an operator confirmed a disk removal that leaves OSDs on only ${counted(left, current)}`,
       );
   }
-  /** Pools that stayed behind, and have places enough now. */
+  /** Widens the pools that were skipped earlier and now have enough failure domains. */
   const late = (): CrushPlan | null => {
     const { size: count } = bucketsOf(facts.osds, current);
     const narrower = ours.filter(
@@ -139,7 +141,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return stay(
       `the set of ${to}s with OSDs has just changed; the failure domain is updated when that set has stopped changing`,
     );
-  // A pool that missed an earlier step is taken along. A pool that is already wider than the default is never narrowed.
+  // A pool that missed an earlier step is included. A pool that is already wider than the default is never narrowed.
   const pools = ours.filter(({ rule, size }) => isNarrower(domainOfRule(rule) ?? to, to) && size <= count);
   return step(to, pools, `OSDs are running on ${counted(count, to)}`);
 }

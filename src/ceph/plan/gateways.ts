@@ -1,17 +1,20 @@
 import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 
-/** What is wanted of a service that is placed by name or by number: S3 gateways, and the ingress before them. */
+/**
+ * The desired state of a service that is placed on named members or by count, such as the S3 gateways or the
+ * ingress.
+ */
 export interface ServiceSpec {
-  /** What each is told, in one word that is the same for the same. */
+  /** A fingerprint of the daemons' configuration. Equal configurations have equal fingerprints. */
   readonly settings: string;
-  /** Members that run one each. */
+  /** The members that must each run a daemon. */
   readonly targets: readonly PeerId[];
-  /** How many there are to be in all, wherever; 0: only the targets'. */
+  /** The total number of daemons. With 0, only the targets run one. */
   readonly count: number;
-  /** Only there are those that nobody named; undefined: anywhere. */
+  /** The zone for the automatically placed daemons; undefined means any zone. */
   readonly zone?: string | undefined;
-  /** One is removed where it is before another may run in its place. */
+  /** True if a daemon must be removed before its replacement may start. */
   readonly offFirst?: boolean;
 }
 
@@ -20,39 +23,42 @@ export interface GatewayHost {
   readonly handle: Handle;
   readonly zone: string | null;
   readonly alive: boolean;
-  /** It leaves the cluster. */
+  /** True if the member is leaving the cluster. */
   readonly leaving: boolean;
-  /** It has been away for longer than the grace time: another takes its place. */
+  /** True if the member has been offline for longer than the grace period, so its daemon is replaced. */
   readonly lost: boolean;
-  /** How often a gateway could not be placed there since one was: others come first. */
+  /**
+   * The number of failed deployments to this host since its last successful one. Hosts with fewer failures are
+   * preferred.
+   */
   readonly refusals: number;
   /** The bytes that the host lacks for one more daemon. Hosts that lack fewer come first. Default: 0. */
   readonly memoryShortfall?: number;
-  /** It is in maintenance, and is chosen last. */
+  /** True if the member is in maintenance. Such a member is chosen last. */
   readonly maintained?: boolean;
-  /** What its own is told, where that is not what the others are. */
+  /** The fingerprint of this host's configuration, if it differs from that of the other hosts. */
   readonly settings?: string;
 }
 
 export interface GatewayFacts {
-  /** Null: none is wanted. */
+  /** Null if the service is disabled. */
   readonly spec: ServiceSpec | null;
   readonly hosts: readonly GatewayHost[];
-  /** Decided, done or open. */
+  /** The daemons that have been decided. `open` is true while a deployment is unfinished. */
   readonly placed: readonly { readonly handle: Handle; readonly settings: string; readonly open: boolean }[];
 }
 
 export interface GatewayPlan {
   readonly place: readonly { readonly peer: PeerId; readonly handle: Handle; readonly reason: string }[];
   readonly remove: readonly { readonly handle: Handle; readonly reason: string }[];
-  /** Why they are where they are. */
+  /** The explanation of the placement. */
   readonly reasons: readonly string[];
 }
 
 /**
- * Where gateways are to be. One that runs is left where it is; a new one goes where no zone has one yet. One that is
- * no longer configured there is removed once those that are wanted have been placed, and of those that run already
- * one at a time is changed: there is always one that serves.
+ * Plans where a service's daemons run. A running daemon stays where it is, and a new daemon goes to the zone
+ * with the fewest daemons. An unwanted daemon is removed only after the desired daemons have been placed.
+ * Running daemons are reconfigured one at a time, so that one of them always serves.
  */
 export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan {
   const named = (chosen: readonly GatewayHost[]): string => chosen.map(({ handle }) => handle).join(", ");
@@ -68,7 +74,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const others = staying.filter((host) => !targets.includes(host) && isFree(host));
   const free = Math.max(0, spec.count - targets.length);
   const candidates = others.filter((host) => host.alive && !host.lost && !isPlaced(host));
-  // What must be removed first is left where it is lost, unless somebody can have it.
+  // With `offFirst`, a daemon on a lost host is not removed unless another host can replace it.
   const isLeft = spec.offFirst === true && candidates.length === 0;
   const kept = others
     .filter((host) => isPlaced(host) && (isLeft || !host.lost))
@@ -101,7 +107,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const changed = desired.filter(
     (host) => host.alive && isPlaced(host) && settingsOf(host) !== settingsFor(host),
   );
-  // One that is decided on for a host that died meanwhile is not waited for.
+  // An open deployment to a host that has since failed does not block other changes.
   const isChanging = placed.some(
     ({ handle, open }) => open && hosts.some((one) => one.alive && one.handle === handle),
   );
@@ -127,7 +133,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   return { place, remove, reasons };
 }
 
-/** So many of the candidates, each where its zone has fewest so far. */
+/** Chooses `count` of the candidates, each from the zone that has the fewest daemons so far. */
 function spread(
   candidates: readonly GatewayHost[],
   taken: readonly GatewayHost[],

@@ -1,10 +1,10 @@
 import type { Json } from "../../ids/json.ts";
 
-/** Services of the managers that people look at: the one that is active serves. */
+/** The manager modules that serve HTTP. Only the active manager serves them. */
 export const httpModules = ["dashboard", "prometheus"] as const;
 export type HttpModule = (typeof httpModules)[number];
 
-/** Ports on which managers serve, as the document wants it; the ingress listens on the next one. */
+/** The configured ports of these modules, from the document. The ingress listens on the next higher port. */
 export function httpModulePorts(
   services: Readonly<Record<string, Json>>,
 ): Partial<Record<HttpModule, number>> {

@@ -9,7 +9,10 @@ export const olderClientChecks: readonly string[] = [
 
 export interface HealthMute {
   readonly code: string;
-  /** A sticky mute outlasts its check. Ceph removes any other mute when the check clears or its count grows. */
+  /**
+   * A sticky mute remains after its check has cleared. Ceph removes any other mute when the check clears or its
+   * count grows.
+   */
   readonly sticky: boolean;
   /** False for a mute that an operator has set. */
   readonly isOurs: boolean;

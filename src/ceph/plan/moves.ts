@@ -1,22 +1,22 @@
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { MonitorAddress } from "../command/commands.ts";
 
-/** A member as the planner of moves sees it. */
+/** A member, with the facts that are needed to plan changes of monitor addresses. */
 export interface Host {
   readonly peer: PeerId;
   readonly handle: Handle;
   readonly alive: boolean;
-  /** All that it says are its own, without port. */
+  /** All addresses that the member has published, without ports. */
   readonly addresses: readonly string[];
 }
 
-/** A monitor as the last known monitor map has it. */
+/** A monitor in the last known monitor map. */
 export interface PlacedMonitor {
   readonly name: string;
   readonly addresses: readonly MonitorAddress[];
 }
 
-/** Monitors whose host is there and has none of the addresses that the monitor map gives them. */
+/** The monitors whose host is online but no longer has any of the monitor's addresses in the map. */
 export function movedMonitors(
   monitors: readonly PlacedMonitor[],
   hosts: readonly Host[],
@@ -38,9 +38,9 @@ export function hostOf(address: string): string {
 export interface RenumberFacts {
   readonly monitors: readonly PlacedMonitor[];
   readonly hosts: readonly Host[];
-  /** Networks (CIDR) to choose the public network from, the present one first. */
+  /** The candidates for the public network, as CIDRs. The current network comes first. */
   readonly networks: readonly string[];
-  /** The address that lies in one of these networks. */
+  /** Returns the first of the addresses that is in the network, or null. */
   readonly addressIn: (addresses: readonly string[], network: string) => string | null;
   /** Milliseconds for which the addresses of all monitors' hosts have been the same. */
   readonly stableMs: number;
@@ -48,7 +48,10 @@ export interface RenumberFacts {
 
 export interface Renumbering {
   readonly publicNetwork: string;
-  /** All monitors: with the new address, or with null for one whose host is away and keeps what it had. */
+  /**
+   * All monitors with their new addresses. The address is null if the host is offline, and that monitor keeps
+   * its old address.
+   */
   readonly places: readonly {
     readonly name: string;
     readonly peer: PeerId | null;
@@ -61,14 +64,17 @@ export interface RenumberPlan {
   readonly reasons: readonly string[];
 }
 
-/** Milliseconds: addresses that come and go settle first; hosts that are still to come are waited for longer. */
+/**
+ * Addresses must be stable for `settleMs` before a renumbering. If a monitor's host is still offline, the
+ * longer `allMs` applies.
+ */
 const settleMs = 10_000;
 const allMs = 60_000;
 
 /**
- * All monitors at new addresses at once, for when no majority can meet at the old ones any more. Only hosts that
- * say themselves that the old address is no longer theirs count as moved, so this never follows from a network that
- * is merely cut, and a majority of the monitors must be there for it.
+ * Plans moving all monitors to new addresses at once, for when no majority can form at the old addresses. A
+ * host counts as moved only if it reports itself that it no longer has the old address, so a network partition
+ * never triggers this. A majority of the monitors' hosts must be online.
  */
 export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const { monitors, hosts } = facts;
@@ -113,7 +119,10 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   };
 }
 
-/** The first network in which all of these have an address of their own: hosts have those of their bridges in common. */
+/**
+ * The first network in which every host has an address. A network in which the addresses are distinct is
+ * preferred, because local bridges have the same address on many hosts.
+ */
 function sharedNetwork(
   { networks, addressIn }: Pick<RenumberFacts, "networks" | "addressIn">,
   hosts: readonly Host[],
@@ -126,8 +135,8 @@ function sharedNetwork(
 }
 
 /**
- * A monitor map of those who are left, for when an operator has declared so many hosts lost that the others are no
- * majority. A monitor whose host is away and was not declared lost is waited for.
+ * Plans a monitor map with only the surviving monitors, for when an operator has declared so many hosts lost
+ * that the rest are not a majority. It waits for any monitor whose host is offline and was not declared lost.
  */
 export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<PeerId> }): RenumberPlan {
   const { monitors, hosts, lost } = facts;

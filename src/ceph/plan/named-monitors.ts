@@ -13,7 +13,10 @@ interface Host {
 export interface NamedMonitorFacts {
   readonly members: readonly Host[];
   readonly spec: CountedSpec;
-  /** Monitors that this cluster made. A name alone says nothing: others call monitors after hosts, too. */
+  /**
+   * The monitors that this cluster created. A monitor's name does not prove that, because other tools also name
+   * monitors after hosts.
+   */
   readonly ours: ReadonlySet<string>;
   readonly monitors: readonly PlacedMonitor[];
   readonly quorum: readonly string[];
@@ -30,7 +33,10 @@ export function monitorOn(
   );
 }
 
-/** The next change of the monitors of an adopted Ceph: only where an operator named a member, and only our own go. */
+/**
+ * The next change of the monitors of an adopted Ceph. Monitors change only on members that an operator has
+ * named, and only monitors that this cluster created are removed.
+ */
 export function planNamedMonitors({
   members,
   spec,

@@ -1,37 +1,37 @@
 import type { DrainHold } from "../placement/drain.ts";
 
-/** What is requested of one OSD, and how it stands in Ceph's maps. */
+/** The removal request for one OSD, and the OSD's state in Ceph's maps. */
 export interface RemovalFacts {
   readonly osd: number;
   readonly uuid: string;
-  /** Null: it is to stay, or to come back. */
+  /** Null if no removal is requested, or if the request was cancelled. */
   readonly mode: RemovalMode | null;
-  /** Share of data that the CRUSH map gives it; null when it has left the map. */
+  /** The OSD's CRUSH weight; null if the OSD is no longer in the map. */
   readonly weight: number | null;
-  /** The weight that a drain of ours took away and nothing has given back; null when none did. */
+  /** The weight that the OSD had before we drained it; null if it was not drained or its weight was restored. */
   readonly drainedFrom: number | null;
-  /** A decision to purge it is being carried out. */
+  /** True while a decision to purge the OSD is open. */
   readonly isDecided: boolean;
-  /** Ceph's word that it can be destroyed without any data having fewer copies; null: it was not asked, or did not know. */
+  /** Whether Ceph reports the OSD as safe to destroy; null if Ceph was not asked or did not know. */
   readonly isSafe: boolean | null;
-  /** Whether all data stays served without it; null: nobody was asked, or could tell. */
+  /** Whether all data stays available without the OSD; null if Ceph was not asked or did not know. */
   readonly mayStop: boolean | null;
   readonly isUp: boolean;
-  /** Whether all other copies of what it holds are whole; null: it was not asked, or Ceph did not know. */
+  /** Whether all other replicas of the OSD's data are complete; null if Ceph was not asked or did not know. */
   readonly isSpare: boolean | null;
-  /** What the placement model has against draining it now; null if nothing, or if the model was not asked. */
+  /** The placement model's objection to draining the OSD now; null if it has none or was not asked. */
   readonly hold: DrainHold | null;
 }
 
-/** As it is requested: `replace` keeps the number and the weight for another disk, so nothing is drained. */
+/** The requested kind of removal. `replace` keeps the OSD's ID and weight for a new disk, so nothing is drained. */
 export type RemovalMode = "drain" | "fewer-copies" | "now" | "replace" | "replace-now";
 
 export type RemovalStep = "drain" | "pause" | "refill" | "purge" | "forget";
 
 /**
- * The one next step: first its data moves to the others while it still serves; only what nothing depends on is
- * taken out. Without the request, what a drain took away is given back. Everything follows from Ceph's maps and the
- * request, so a crash anywhere changes nothing.
+ * The next step of an OSD's removal. The OSD is first drained while it still serves, and is purged only when no
+ * data depends on it. If the request is cancelled, the OSD gets its weight back. The step depends only on
+ * Ceph's maps and the request, so the removal can resume after a crash at any point.
  */
 export function planRemoval(facts: RemovalFacts): {
   readonly step: RemovalStep | null;
@@ -45,7 +45,8 @@ export function planRemoval(facts: RemovalFacts): {
     return { step: null, reason: "" };
   }
   if (weight === null) {
-    // The decision's end is on record first: by it its host knows that it may empty the disk.
+    // The request is dropped only after the decision is closed, because the closed decision permits the host to
+    // erase the disk.
     return { step: isDecided ? null : "forget", reason: `osd.${osd} is no longer in Ceph's maps` };
   }
   if (mode === "now" || mode === "replace-now") {

@@ -1,10 +1,13 @@
 /** The default of mon_max_pg_per_osd up to Ceph 20; Ceph 21 has 500. It is used only if Ceph does not report its own. */
 export const cephPerOsd = 250;
-/** Placement groups of a new pool: with Ceph's 32, S3 and one file system do not fit on three disks. */
+/**
+ * The number of placement groups of a new pool. With Ceph's default of 32, S3 and one file system do not fit on
+ * three disks.
+ */
 export const newPoolPgs = 16;
-/** Fewer spread what a pool holds too unevenly. */
+/** With fewer placement groups than this, a pool's data is spread too unevenly. */
 const fewest = 4;
-/** Ceph counts this many OSDs at least. */
+/** Ceph calculates its limit as if there were at least this many OSDs. */
 const countedOsds = 3;
 
 export interface PgFacts {
@@ -14,13 +17,16 @@ export interface PgFacts {
   readonly perOsd: number;
 }
 
-/** Copies of placement groups that may be made yet. */
+/** How many more placement group replicas Ceph's limit allows. */
 export function pgCapacity({ pools, osds, perOsd }: PgFacts): number {
   const made = pools.reduce((sum, { pgNumSoon, size }) => sum + pgNumSoon * size, 0);
   return Math.max(0, perOsd * Math.max(osds, countedOsds) - made);
 }
 
-/** Placement groups that each of so many pools can have: what is wanted, or a smaller power of two; null: none fit. */
+/**
+ * The number of placement groups that each of `count` new pools can have: the desired number, halved until it
+ * fits. Null if even the minimum does not fit.
+ */
 export function fittingPgNum(
   capacity: number,
   { count, size, wanted }: { readonly count: number; readonly size: number; readonly wanted: number },

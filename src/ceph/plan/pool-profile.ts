@@ -7,13 +7,13 @@ export interface ProfileFacts {
   readonly osds: number;
   /** OSDs that are down but still in, and are not being removed. */
   readonly downOsds?: number;
-  /** Others go now: what they hold must find a place. */
+  /** True while other OSDs are being removed, so that their data must fit on these OSDs. */
   readonly givesWay?: boolean;
   /** Milliseconds for which the number of OSDs has not changed. */
   readonly stableMs: number;
   /** Size that new pools get now. */
   readonly defaultSize: number;
-  /** Pools made by Ceph itself or by us, never a user's. */
+  /** The pools that Ceph or this product created. A user's pools are never included. */
   readonly ourPools: readonly OwnPool[];
 }
 
@@ -29,23 +29,27 @@ export interface ProfileStep {
   readonly minSize: number;
   /** Our pools to change. */
   readonly pools: readonly string[];
-  /** No pool of Ceph's own keeps more copies: the OSDs that stay are too few, and others wait to go. */
+  /**
+   * If set, the maximum size of Ceph's own pools. OSDs are waiting to be removed, and too few will remain for
+   * more replicas.
+   */
   readonly most?: number;
   readonly reason: string;
 }
 
-/** Copies kept with a full set of OSDs. */
+/** The number of replicas when there are enough OSDs. */
 export const fullSize = 3;
 
-/** Copies that must be written before a write is acknowledged. */
+/** The `min_size` for a pool size: how many replicas must be available for the pool to accept writes. */
 export function minSizeFor(size: number): number {
   return size >= 3 ? size - 1 : 1;
 }
 
 /**
- * The honest pool profile of a small cluster: as many copies as there are OSDs, up to three. From three
- * members on it is always three. Existing pools are only raised, but where somebody removes OSDs and the rest cannot
- * hold the copies of Ceph's own pools: a user cannot know them, and they must not keep the last disks but one.
+ * Plans the default pool size of a small cluster: one replica for each OSD, up to three. With three or more
+ * members it is always three. Existing pools only grow, with one exception: Ceph's own pools shrink if OSDs are
+ * being removed and the remaining OSDs cannot hold their replicas. Users do not know about those pools, so the
+ * pools must not block the removal.
  */
 export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileStep | null {
   if (facts.osds === 0) return null;

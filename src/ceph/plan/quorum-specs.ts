@@ -6,16 +6,18 @@ import type { CountedSpec } from "./service-daemons.ts";
 import { crowding } from "./zones.ts";
 
 /**
- * The members with what is to become of their vote and monitor, which go together, by these specs, for the quorum
- * planner to follow, which takes no vote before another has it. Their number stays as it is: a member that is
- * named takes the place of one that is not, and where too few others are left a member keeps, or gets, a vote although
- * none is wanted there. What is said of a member's votes already (a migration) comes first. A single vote stays where it
- * is: on its way there would be two monitors, and both needed.
+ * Applies the operator's `enable mon` and `disable mon` requests to the members' `rolePreference`. The quorum
+ * planner then moves the voter and monitor roles together, and removes a role only after another member has
+ * taken it over.
  *
- * Where the specs leave a choice, the roles follow the zones.
+ * - The number of voters stays the same. A named member replaces an unnamed member. If too few other members
+ *   remain, a member keeps or gets the roles although they are disabled there.
+ * - An existing preference, such as one from a migration, takes precedence.
+ * - A single voter never moves, because the move would pass through two monitors that are both needed.
+ * - Where the requests leave a choice, the roles are spread over the zones.
  *
- * It depends on who has a vote or is named, and on nothing else that changes while votes move: it stays the same until
- * they have.
+ * The result depends on which members are voters or named, and on nothing else that changes during a move. It
+ * therefore stays the same until the move is complete.
  */
 export function desiredQuorum(
   members: readonly QuorumMember[],
@@ -41,7 +43,8 @@ export function desiredQuorum(
   );
   const others = staying.filter((member) => isVoter(member) && !isAway(member) && !isNamed(member));
   const yielding = new Set(givingWay(named, others, target));
-  // The vote of a lost member went to another, and then it came back: its monitor is in the way of one that is named.
+  // A lost member may return after its voter role has moved. Its monitor must then give way to the monitor of a
+  // named member.
   if (named.length > 0 && named.length + others.length >= target) {
     for (const member of staying) {
       if (monitors.has(member.handle) && !isVoter(member) && !isNamed(member)) yielding.add(member);
@@ -53,7 +56,8 @@ export function desiredQuorum(
     return named.includes(member) ? { ...member, rolePreference: "preferred" } : member;
   };
   const pinned = members.map(spec);
-  // A lost monitor is replaced first. A member that gives up its roles would keep it until a successor runs.
+  // A lost monitor is replaced before roles are spread over zones. A member that is marked to give up its roles
+  // would keep its lost monitor until a successor runs.
   const zoned = hasLostMonitor ? null : followZones(pinned, target, { voters, monitors });
   const reasons = [...spared].map(
     ({ handle }) =>
@@ -63,7 +67,10 @@ export function desiredQuorum(
   return { members: zoned, reasons: [...reasons, "the voters and monitors are being spread over the zones"] };
 }
 
-/** Those who have, or may get, a vote and a monitor against the spec, because too few others are there: who has one first. */
+/**
+ * The members that keep or get the roles although the operator disabled them, because too few other members are
+ * available. Current voters are chosen first.
+ */
 function spare(
   staying: readonly QuorumMember[],
   refusing: readonly QuorumMember[],
@@ -79,7 +86,10 @@ function spare(
     .slice(0, Math.max(0, target - able.length));
 }
 
-/** Those who give way to members that are named: from crowded zones first, then the last admitted. */
+/**
+ * The voters that give up their roles to named members: those in crowded zones first, and then the most
+ * recently admitted.
+ */
 function givingWay(
   named: readonly QuorumMember[],
   others: readonly QuorumMember[],

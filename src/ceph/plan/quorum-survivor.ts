@@ -26,7 +26,10 @@ export interface BrokenPair {
   readonly declaredDead: boolean;
 }
 
-/** Finds the monitor that may be asked to continue alone. Its store has the last word: see `obstacleToContinuing`. */
+/**
+ * Finds the monitor that may be asked to continue alone. The final check is on its store: see
+ * `obstacleToContinuing`.
+ */
 export function findBrokenPair({ members, reports, recordedEpoch }: PairFacts): BrokenPair | null {
   const running = [...reports.values()].filter((report) => report !== null);
   if (running.some(({ inQuorum }) => inQuorum)) return null;

@@ -10,7 +10,10 @@ export interface QuorumRoles {
 
 type Candidate = Pick<QuorumMember, "peer" | "handle" | "zone" | "rolePreference" | "admitted">;
 
-/** The `target` candidates that are spread most evenly over the zones. Pins come first, and few roles move. */
+/**
+ * The `target` candidates that are spread most evenly over the zones. Preferred members come first, and as few
+ * roles as possible move.
+ */
 export function bestQuorum<T extends Candidate>(
   candidates: readonly T[],
   target: number,

@@ -3,23 +3,26 @@ import type { Handle, PeerId } from "../../ids/ids.ts";
 import { compareRanks } from "./compare-ranks.ts";
 import { spread } from "./quorum-candidates.ts";
 
-/** What the planner of the quorum knows of one member. */
+/** The facts about one member that the quorum planner uses. */
 export interface QuorumMember {
   readonly peer: PeerId;
   readonly handle: Handle;
   readonly zone: string | null;
   readonly alive: boolean;
-  /** Number of the admitting decision: older members are preferred. */
+  /** The number of the decision that admitted the member. Older members are preferred. */
   readonly admitted: number;
-  /** It is to leave the cluster: `moving` while it works, `dead` when it is gone for good. */
+  /** Set if the member is leaving the cluster: `moving` if it still works, and `dead` if it is permanently lost. */
   readonly leaving: Leaving | null;
-  /** Its vote and monitor are to go to others, or those of others to it. */
+  /** `away` if the member should give up its voter and monitor roles, and `preferred` if it should get them first. */
   readonly rolePreference: QuorumSpec | null;
-  /** It has been away for longer than the grace time: its vote and monitor are for others to take. */
+  /**
+   * True if the member has been offline for longer than the grace period, so other members may take over its
+   * roles.
+   */
   readonly lost: boolean;
-  /** It has been there for long enough to take the place of one that is lost. */
+  /** True if the member has been online for long enough to replace a lost member. */
   readonly steady: boolean;
-  /** It is in maintenance, and may be switched off at any moment. */
+  /** True if the member is in maintenance, and may be switched off at any moment. */
   readonly maintained?: boolean;
   /** Null if it has no address in the public network, and so cannot run a monitor. */
   readonly address?: string | null;
@@ -30,23 +33,23 @@ export type Leaving = "moving" | "dead";
 export type QuorumSpec = "away" | "preferred";
 
 export interface QuorumFacts {
-  /** The holder of the lease: it cannot take its own vote away. */
+  /** The leader, which cannot remove its own voter role. */
   readonly self: PeerId;
   readonly members: Members;
-  /** Voters of etcd; a learner is not one yet. */
+  /** The voting members of etcd. Learners are not included. */
   readonly voters: readonly PeerId[];
-  /** Monitors in Ceph's monmap; null while Ceph is not there or does not answer. */
+  /** The monitors in Ceph's monitor map; null if Ceph does not exist yet or does not answer. */
   readonly monitors: readonly Handle[] | null;
-  /** No monitor goes with a vote, so votes do not wait for Ceph. */
+  /** True if voters do not get monitors, so changes of voters do not wait for Ceph. */
   readonly votesOnly?: boolean;
   /** Monitors in quorum. */
   readonly monitorsInQuorum: readonly Handle[];
-  /** Monitors that have been out of quorum for longer than the grace time. */
+  /** The monitors that have been out of quorum for longer than the grace period. */
   readonly monitorsLost: readonly Handle[];
 }
 
 export interface QuorumStep {
-  /** A vote or a monitor that is given, or (`…-out`) taken away. */
+  /** Adds a voter or a monitor, or removes one (`…-out`). */
   readonly kind: "voter" | "monitor" | "voter-out" | "monitor-out";
   readonly peer: PeerId;
   readonly handle: Handle;
@@ -54,38 +57,45 @@ export interface QuorumStep {
 }
 
 export interface QuorumPlan {
-  /** Voters, and monitors, wanted for this many members. */
+  /** The desired number of voters, and of monitors, for this number of members. */
   readonly target: number;
   /** The one next change, or null. */
   readonly next: QuorumStep | null;
-  /** A monitor for one that has its vote, or is about to get it, to be given while votes are still given. */
+  /** A monitor that can be added in parallel with `next`, on a member that is a voter or is about to become one. */
   readonly beside: QuorumStep | null;
   /** Why there is, or is not, a next change. */
   readonly reasons: readonly string[];
-  /** The holder of the lease is to lose its vote: another must hold the lease first. */
+  /** True if the leader must give up its voter role, so another voter has to take the lease first. */
   readonly handOver: boolean;
 }
 
-/** Why monitors are not planned while nothing is known of them. */
+/** The reason that is given when no monitors are planned because their state is unknown. */
 export const monitorsSilent = "Ceph's monitors do not answer yet";
 
-/** Voters and monitors for a number of members: 1 for one or two, 3 from three, 5 from seven. */
+/**
+ * The desired number of voters and monitors: 1 for one or two members, 3 for three to six members, and 5 for
+ * seven or more.
+ */
 export function quorumSize(members: number): number {
   if (members >= 7) return 5;
   return members >= 3 ? 3 : 1;
 }
 
-/** Whether it may get a vote or monitor, and keep one while others have theirs. */
+/** Whether a member may get the voter or monitor role, and may keep it when enough other members have it. */
 const mayServe = ({ leaving, rolePreference }: QuorumMember): boolean =>
   leaving === null && rolePreference !== "away";
 
 /**
- * The next single change of the voters or the monitors. Both come from one plan (monitors run where voters are). The
- * votes and monitors of the dead go first, because they cost tolerance as long as they count. Then others are given:
- * votes, and monitors to those who have theirs or get it next; growing starts only when enough members are alive to reach
- * an odd count, because an even count tolerates nothing more. One that is lost gives up what it has when another can take
- * it, one at a time. What those have who leave or give way, and what is too much, is taken last and in reverse order. No
- * step leaves fewer than a majority of the remaining voters or monitors alive.
+ * Plans the next single change of the voters or the monitors. One plan covers both, because monitors run on
+ * voters. The order is:
+ *
+ * - Remove the roles of dead members, because they reduce the fault tolerance for as long as they count.
+ * - Add voters, and add monitors on members that are voters or become voters next. Growth starts only if enough
+ *   members are alive to reach an odd count, because an even count tolerates no more failures.
+ * - Replace lost members, one at a time, and only if a replacement is available.
+ * - Remove the roles of members that leave or give them up, and surplus roles: first monitors, then voters.
+ *
+ * No step leaves fewer than a majority of the remaining voters or monitors alive.
  */
 export function planQuorum(facts: QuorumFacts): QuorumPlan {
   const staying = facts.members.filter((member) => member.leaving === null);
@@ -146,7 +156,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
 
 const isMajority = (alive: number, all: number): boolean => alive * 2 > all;
 
-/** Whether those who are left without this one can decide: a majority of them is there. */
+/** Whether the remaining voters or monitors would have a quorum without this member. */
 function decideWithout(
   facts: QuorumFacts,
   kind: "voter" | "monitor",
@@ -179,7 +189,7 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
   return null;
 }
 
-/** The vote of one that is lost, once another member can have it. */
+/** Removes the voter role of a lost member, once another member can take it over. */
 function takeVoteFromLost(
   facts: QuorumFacts,
   incumbents: Members,
@@ -205,8 +215,8 @@ function takeVoteFromLost(
 }
 
 /**
- * The place of a monitor that is lost: its host's vote went to another, which gets a monitor, too; or its host is
- * there and has the vote, and makes it anew.
+ * Removes a lost monitor if it can be replaced. Either its host's voter role has moved to a member that then
+ * gets a monitor too, or its host is a live voter and creates the monitor again.
  */
 function takeLostMonitor(
   facts: QuorumFacts,
@@ -237,7 +247,10 @@ function takeLostMonitor(
   return null;
 }
 
-/** Those who get a vote next, up to the next odd count; none while there are fewer than that. */
+/**
+ * The members that become voters next, up to the next odd count. Empty if too few members are available to
+ * reach that count.
+ */
 function comingVoters(incumbents: Members, free: Members, target: number, reasons: string[]): Members {
   const needed = missing(incumbents.length, target);
   const chosen = spread(free, incumbents, needed);
@@ -248,16 +261,16 @@ function comingVoters(incumbents: Members, free: Members, target: number, reason
   return [];
 }
 
-/** How many more lead to the next odd count. */
+/** How many must be added to reach the next odd count, without exceeding the target. */
 function missing(count: number, target: number): number {
   const nextOdd = count % 2 === 0 ? count + 1 : count + 2;
   return Math.min(nextOdd, target) - count;
 }
 
 /**
- * etcd takes no further member for five seconds after a change. Ceph need not wait for that: a member whose vote is
- * decided may get its monitor before the vote. One that dies in between has a monitor like any other that is lost; one
- * whose etcd never starts keeps it.
+ * Adds a monitor while voters are still being added. etcd refuses another member for five seconds after a
+ * change, but Ceph need not wait, so a chosen voter may get its monitor first. If that member fails in between,
+ * its monitor is handled like any lost monitor. If its etcd never starts, it keeps the monitor.
  */
 function monitorBeside(
   facts: QuorumFacts,
@@ -279,7 +292,8 @@ function growMonitors(
   reasons: string[],
   coming: Members = [],
 ): QuorumStep | null {
-  // One that an operator made by hand is nobody's: it counts and is left alone.
+  // A monitor that an operator created by hand belongs to no member. It counts towards the target, and is never
+  // changed.
   const kept = monitors.filter(
     (name) => !facts.members.some((member) => member.handle === name && !mayServe(member)),
   );
@@ -307,7 +321,8 @@ function growMonitors(
     reasons.push(`no new monitor is added while an existing monitor is out of quorum: ${down.join(", ")}`);
     return null;
   }
-  // A newcomer that fails must not cost the quorum: it would not be made, and nothing else be decided meanwhile.
+  // The quorum must survive a failure of the new monitor. Otherwise the step could never finish, and would
+  // block all other changes.
   const there = facts.monitorsInQuorum.length;
   if (monitors.length > 1 && !isMajority(there, monitors.length + 1)) {
     reasons.push(`no monitor is added while too few monitors are in quorum (${there} of ${monitors.length})`);
@@ -328,7 +343,8 @@ function shrinkMonitors(
   const rank = (member: QuorumMember): readonly number[] => [
     Number(facts.monitorsInQuorum.includes(member.handle)),
     Number(!member.maintained),
-    // Votes go after the monitors, and that of the holder is the last to go.
+    // The leader's monitor is removed last, because voter roles are removed after their monitors, and the
+    // leader's role is the last to go.
     Number(member.peer === facts.self),
     -member.admitted,
   ];
@@ -356,8 +372,8 @@ function voterTooMany(
 }
 
 /**
- * The vote or monitor to take from one who leaves, or gives it up, once the others have theirs, or from one of too
- * many: lowest rank first.
+ * Chooses the voter or monitor to remove, lowest `rank` first. It is that of a member that leaves or gives up
+ * its roles, once enough other members have them, or else a surplus one.
  */
 function tooMany(
   facts: QuorumFacts,

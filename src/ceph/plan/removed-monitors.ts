@@ -2,7 +2,10 @@ import type { Handle } from "../../ids/ids.ts";
 import type { MonMap } from "../command/commands.ts";
 import type { QuorumMember, QuorumStep } from "./quorum.ts";
 
-/** A monitor that left the map without a decision, and is not needed again. The step makes its host clean up. */
+/**
+ * Finds a monitor that was removed from the map without a decision, and is not needed again. The returned step
+ * makes its host clean up.
+ */
 export function removedByHand(
   decided: ReadonlySet<Handle>,
   map: MonMap,

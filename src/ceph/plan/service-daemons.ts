@@ -6,7 +6,10 @@ import { chooseInTurn, crowding, zonesTolerated } from "./zones.ts";
 /** Daemons placed by count: managers and metadata servers. */
 export type CountedDaemon = "mgr" | "mds";
 
-/** Where people want one, and where they want none; whoever is named in neither is for the planner to choose. */
+/**
+ * The members on which the operator has enabled (`targets`) or disabled (`off`) the daemon. The planner decides
+ * about all other members.
+ */
 export interface CountedSpec {
   readonly targets: readonly PeerId[];
   readonly off: readonly PeerId[];
@@ -17,31 +20,31 @@ export interface DaemonFacts {
     readonly peer: PeerId;
     readonly handle: Handle;
     readonly alive: boolean;
-    /** It has been away for longer than the grace time: what it runs no longer counts. */
+    /** True if the member has been offline for longer than the grace period, so its daemons no longer count. */
     readonly lost: boolean;
-    /** What it runs is for others to run, where there are enough of them. */
+    /** True if the member should hand its daemons over to other members, provided that there are enough of them. */
     readonly away: boolean;
-    /** It comes first. */
+    /** True if the member is chosen before others. */
     readonly preferred: boolean;
     /** The bytes that the member lacks for one more daemon. Default: 0. */
     readonly memoryShortfall?: number;
     readonly zone?: string | null;
-    /** It is in maintenance, and is chosen last. */
+    /** True if the member is in maintenance. Such a member is chosen last. */
     readonly maintained?: boolean;
   }[];
-  /** Monitors in the monmap, in the order of the map: daemons go there first. */
+  /** The monitors in the order of the monitor map. Their hosts are preferred for these daemons. */
   readonly monitors: readonly Handle[];
-  /** What is decided already, done or open. */
+  /** The daemons that have been decided. `open` is true while a deployment is unfinished. */
   readonly placed: readonly {
     readonly type: CountedDaemon;
     readonly handle: Handle;
     readonly open: boolean;
   }[];
-  /** Highest number of each type. */
+  /** The number of daemons of each type that are placed automatically. */
   readonly limit: Readonly<Record<CountedDaemon, number>>;
   /** The number of file systems. Each needs a metadata server of its own. Default: 0. */
   readonly fileSystems?: number;
-  /** Default: nobody has said anything. */
+  /** The operator's requests; by default there are none. */
   readonly specs?: Readonly<Record<CountedDaemon, CountedSpec>>;
 }
 
@@ -57,9 +60,10 @@ export interface DaemonStep {
 }
 
 /**
- * Managers and metadata servers still to be placed: where people want them, and up to the limit of each. Hosts with
- * free memory come first, among those the hosts in the least occupied zone, and then the monitors' hosts. The limit is
- * exceeded if the daemons would otherwise not survive the loss of a zone.
+ * The managers and metadata servers that must still be placed: on the members that the operator named, and up
+ * to the limit of each type. Hosts with free memory come first, among those the hosts in the least occupied
+ * zone, and then the monitors' hosts. The limit is exceeded if the daemons would otherwise not survive the loss
+ * of a zone.
  */
 export function planDaemons(facts: DaemonFacts): DaemonStep[] {
   const steps: DaemonStep[] = [];
@@ -127,8 +131,10 @@ function toSurviveZone(present: readonly Member[], free: readonly Member[], need
 }
 
 /**
- * Those that are to go: of a host that gives them up once as many as are wanted run elsewhere, of one where none is
- * wanted once another runs, and those that are too many because others are wanted by name.
+ * The daemons to remove:
+ * - those on a host that hands them over, once the desired number runs elsewhere;
+ * - those on a host where they are disabled, once enough others run;
+ * - those that are surplus, because the operator named other hosts or because they share a zone.
  */
 export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "handle" | "reason">[] {
   const running = (type: CountedDaemon): Handle[] =>
@@ -210,7 +216,10 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
   });
 }
 
-/** None is wanted where it would not start, either. */
+/**
+ * The operator's requests for a type. A metadata server also counts as disabled on a member whose handle Ceph
+ * does not accept as its name.
+ */
 function specOf({ specs, members }: DaemonFacts, type: CountedDaemon): CountedSpec {
   const { targets, off } = specs?.[type] ?? emptySpec;
   if (type !== "mds") return { targets, off };

@@ -3,14 +3,17 @@ import { domainOfRule, minDomains } from "./failure-domain.ts";
 import { inClass, ruleShape } from "./rule-names.ts";
 import { twoHostTarget } from "./two-hosts.ts";
 
-/** Pools whose copies may lie on one host although others have disks, too. */
+/** Pools that may store several replicas on one host, although other hosts have disks too. */
 export interface SharedHosts {
   readonly pools: readonly string[];
-  /** Hosts with OSDs. */
+  /** The number of hosts with OSDs. */
   readonly hosts: number;
   /**
-   * `domain`: the failure domain can be wider. `rule`: a rule that is not ours allows it, and this one would not.
-   * `hosts`: there are too few to keep them apart. `class`: the pools' device class is on too few of the hosts.
+   * The cause, which determines the remedy:
+   * - `domain`: the failure domain could be wider.
+   * - `rule`: the pools use an operator's rule that allows this. The named rule would keep the replicas apart.
+   * - `hosts`: there are too few hosts to keep the replicas apart.
+   * - `class`: too few hosts have disks of the pools' device class.
    */
   readonly mendedBy: "domain" | "hosts" | "class" | { readonly rule: string | null };
 }

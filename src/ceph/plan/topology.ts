@@ -1,4 +1,4 @@
-/** A CRUSH bucket, as the tree has it. */
+/** A bucket of the CRUSH tree. */
 export interface Bucket {
   readonly name: string;
   readonly type: string;
@@ -20,7 +20,7 @@ export interface TopologyFacts {
   readonly stableMs: number;
 }
 
-/** A host that goes below a rack, or with null directly below the root. */
+/** The rack to which a host bucket moves; null moves it directly below the root. */
 export interface Placement {
   readonly bucket: string;
   readonly rack: string | null;
@@ -32,12 +32,12 @@ export type TopologyStep =
 
 export interface TopologyPlan {
   readonly next: TopologyStep | null;
-  /** All hosts that are to move, also while that waits. */
+  /** All hosts that need to move, even while the move is still delayed. */
   readonly moves: readonly Placement[];
   readonly reasons: readonly string[];
 }
 
-/** The root that rules of ours start at. */
+/** The CRUSH root of the managed rules. */
 export const ourRoot = "default";
 const rackPrefix = "az.";
 
@@ -55,7 +55,7 @@ export function isOurParent(name: string | null): boolean {
   return name === ourRoot || name === awaitingZone.root || isOurRack(name ?? "");
 }
 
-/** Bucket of a zone; the name is MicroCeph's. */
+/** The name of a zone's rack bucket, as in MicroCeph. */
 export function rackOf(zone: string): string {
   return `${rackPrefix}${zone}`;
 }
@@ -70,8 +70,9 @@ export function isOurRack(name: string): boolean {
 }
 
 /**
- * The next change of the CRUSH tree: hosts go below the buckets of their zones, and out of them when they have none
- * any more, all at once, so that data moves once; a bucket of ours that is empty goes. A host that somebody put elsewhere stays there.
+ * The next change of the CRUSH tree. Hosts move below the racks of their zones, or out of them if they no
+ * longer have a zone. All hosts move at once, so that data moves only once. Empty buckets that we created are
+ * removed. A host that an operator has placed elsewhere stays there.
  */
 export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPlan {
   const reasons: string[] = [];
@@ -81,7 +82,8 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
   for (const host of hosts) {
     const zone = facts.zones.get(host.name);
     if (zone === undefined || (zone === null && (host.items === 0 || facts.needsRacks))) continue;
-    // `disk add` has chosen this place for an OSD that is about to start, and an empty host cannot be judged.
+    // `disk add` has parked this host for an OSD that is about to start, and the placement model cannot
+    // evaluate an empty host.
     if (host.items === 0 && host.parent === awaitingZone.root) continue;
     const desired = zone === null ? ourRoot : rackOf(zone);
     if (host.parent === desired) continue;
@@ -114,7 +116,7 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
   }
 }
 
-/** The first three and how many more, for a reason that is read. */
+/** Joins the first three texts and counts the rest, to keep a reason short. */
 function listed(texts: readonly string[]): string {
   const more = texts.length - 3;
   return `${texts.slice(0, 3).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;

@@ -1,22 +1,22 @@
-/** Milliseconds that somebody must have been there before an earlier absence is forgotten. */
+/** How long a member or monitor must be online before its earlier outage is forgotten. */
 export const steadyMs = 30_000;
 
 interface Uptime {
   present: boolean;
-  /** When it came or went last. */
+  /** When `present` last changed. */
   turned: number;
-  /** Since when it has not been there steadily; null while it is. */
+  /** When the current outage began, ignoring brief returns; null if there is no outage. */
   awaySince: number | null;
 }
 
 /**
- * For how long each has been there or away, by a clock that nobody sets. One that comes back only for a moment,
- * again and again, has been away all the time.
+ * Tracks how long each member or monitor has been online or offline, on a monotonic clock. One that keeps
+ * returning only briefly counts as offline for the whole time.
  */
 export class Uptimes<Key> {
   readonly #uptimes = new Map<Key, Uptime>();
 
-  /** Told at every change, and as often as one likes. */
+  /** Records the current state. Call this at every change. Repeated calls with the same state are harmless. */
   note(key: Key, present: boolean, now: number): void {
     const uptime = this.#uptimes.get(key);
     if (uptime === undefined) {
@@ -30,12 +30,15 @@ export class Uptimes<Key> {
     if (!present) uptime.awaySince ??= now;
   }
 
-  /** Those that are no longer listed. */
+  /** Forgets all entries except those with these keys. */
   keepOnly(keys: ReadonlySet<Key>): void {
     for (const key of this.#uptimes.keys()) if (!keys.has(key)) this.#uptimes.delete(key);
   }
 
-  /** Milliseconds for which it has not been there steadily; 0 while it has, and for strangers. */
+  /**
+   * The duration of the current outage in milliseconds, ignoring brief returns; 0 if there is no outage or the
+   * key is unknown.
+   */
   awayFor(key: Key, now: number): number {
     const uptime = this.#uptimes.get(key);
     if (uptime === undefined) return 0;
@@ -43,7 +46,7 @@ export class Uptimes<Key> {
     return uptime.awaySince === null ? 0 : now - uptime.awaySince;
   }
 
-  /** Milliseconds for which it has been there without a break. */
+  /** For how many milliseconds the member or monitor has been online without interruption. */
   presentFor(key: Key, now: number): number {
     const uptime = this.#uptimes.get(key);
     return uptime?.present ? now - uptime.turned : 0;

@@ -1,11 +1,11 @@
 import { counted } from "../../ids/counted.ts";
 
-/** What serves now, by the handle of its host. */
+/** The daemons that are currently running, each by the handle of its host. */
 export interface Serving {
   /** All monitors in the map, and those in quorum. */
   readonly monitors: readonly string[];
   readonly monitorsInQuorum: readonly string[];
-  /** Members that vote on decisions, and those of them that are there. */
+  /** All voters, and the voters that are online. */
   readonly voters: readonly string[];
   readonly votersAlive: readonly string[];
   readonly managers: readonly string[];
@@ -16,7 +16,7 @@ export interface Serving {
 
 const isMajority = (some: number, all: number): boolean => some * 2 > all;
 
-/** What the cluster needs and would not have while these hosts are off. */
+/** The services that the cluster needs and would lack while these hosts are off. */
 export function missingWithout(serving: Serving, hosts: ReadonlySet<string>): string[] {
   const left = (names: readonly string[]): number => names.filter((name) => !hosts.has(name)).length;
   const ranks = Math.max(1, serving.ranks ?? 0);

@@ -1,7 +1,10 @@
 import { majorityOf } from "../placement/roles.ts";
 import { compareRanks } from "./compare-ranks.ts";
 
-/** Anything that stands in a zone. The planners assume the worst of hosts without a zone: that they share one. */
+/**
+ * Anything that can be in a zone. The planners assume the worst for hosts without a zone: that they all share
+ * one zone.
+ */
 export interface Zoned {
   readonly zone?: string | null | undefined;
 }

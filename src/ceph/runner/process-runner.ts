@@ -12,15 +12,15 @@ import { type StartSupervisor, startDetached } from "./start-supervisor.ts";
 import { defaultStopSeconds, specHash, UnitDirectory, unitNames } from "./unit-directory.ts";
 
 export interface ProcessRunnerOptions {
-  /** Folder of all units, `<state>/supervisors`. */
+  /** The directory of all units, `<state>/supervisors`. */
   readonly directory: string;
-  /** Path of supervise.sh; default: beside this module (a bundle has a copy beside itself). */
+  /** The path of supervise.sh. By default it is next to this module, and a bundle has its own copy. */
   readonly script?: string;
   /** Whether programs run as the users that their specs name; default false. drop-privileges.sh is beside `script`. */
   readonly dropsPrivileges?: boolean;
   /** How supervisors are started; default: as processes in sessions of their own. */
   readonly start?: StartSupervisor;
-  /** Milliseconds between two looks for supervisors that died; default 5 s. */
+  /** The interval between checks for supervisors that have died, in milliseconds; default 5 s. */
   readonly sweepMs?: number;
   /** Back-off before a program is started again, in milliseconds; default 1 s doubling to 30 s, reset after 60 s. */
   readonly backOff?: { readonly firstMs: number; readonly mostMs: number; readonly resetMs: number };
@@ -28,19 +28,19 @@ export interface ProcessRunnerOptions {
 
 const defaultBackOff = { firstMs: 1000, mostMs: 30_000, resetMs: 60_000 };
 const startDeadlineMs = 10_000;
-/** Milliseconds a supervisor has beyond its program's own time to stop. */
+/** The time that a supervisor gets to stop, in addition to its program's stop timeout. */
 const stopMarginMs = 5000;
 
 /**
- * Runs each unit under a supervisor of its own (supervise.sh), so that it lives on when the daemon is stopped, killed
- * or upgraded. All state is in the unit's folder: a new daemon process finds the supervisors there and adopts them,
- * however they were started.
+ * Runs each unit under its own supervisor (supervise.sh), so that the unit keeps running when microcephd is
+ * stopped, killed or upgraded. All state is in the unit's directory. A new microcephd process finds the
+ * supervisors there and adopts them, however they were started.
  */
 export class ProcessRunner implements Runner {
   readonly #options: ProcessRunnerOptions;
   readonly #log: Logger;
   readonly #queues = new Map<string, Promise<unknown>>();
-  /** Units that were ensured and not stopped since: their supervisors are repaired. */
+  /** The units that were ensured and have not been stopped since. Their supervisors are restarted if they die. */
   readonly #desired = new Set<string>();
   /** The suspended units, and whether each was supervised before. */
   readonly #suspended = new Map<string, boolean>();
@@ -162,13 +162,16 @@ export class ProcessRunner implements Runner {
       await this.#start(directory, spec);
       return { action: "restarted", status: await this.#status(directory) };
     }
-    // Forbidden: an earlier stop was not finished.
+    // If the stop marker exists, an earlier stop was interrupted and must be finished first.
     if (await directory.forbidden()) await this.#stop(directory);
     await this.#start(directory, spec);
     return { action: "started", status: await this.#status(directory) };
   }
 
-  /** Start a supervisor; if another daemon process has just started one, that one is taken. */
+  /**
+   * Starts a supervisor. If another microcephd process has just started one for this unit, that supervisor is
+   * adopted.
+   */
   async #start(directory: UnitDirectory, spec: UnitSpec): Promise<void> {
     if (this.#suspended.has(directory.unit)) {
       throw new MicrocephError(
@@ -211,10 +214,10 @@ export class ProcessRunner implements Runner {
   async #stop(directory: UnitDirectory): Promise<void> {
     await directory.forbid();
     const stopMs = ((await directory.spec())?.stopSeconds ?? defaultStopSeconds) * 1000;
-    // Asked again each second: a signal may fall between the shell's check and its wait.
+    // The signal is repeated every second, because it can be lost between the shell's check and its `wait`.
     await endProcess(await directory.supervisor(), stopMs + stopMarginMs, 1000);
-    // A supervisor that was killed leaves its program. It is asked once: some of Ceph's daemons take a second
-    // TERM badly.
+    // A killed supervisor leaves its program running. The program gets only one SIGTERM, because some Ceph
+    // daemons mishandle a second one.
     await endProcess(await directory.child(), stopMs, stopMs);
   }
 
@@ -241,7 +244,7 @@ export class ProcessRunner implements Runner {
     return new UnitDirectory(this.#options.directory, unit);
   }
 
-  /** One thing at a time for each unit. */
+  /** Serialises the operations on each unit. */
   async #oneAtATime<T>(unit: string, act: (directory: UnitDirectory) => Promise<T>): Promise<T> {
     const directory = this.#directory(unit);
     const before = this.#queues.get(unit) ?? Promise.resolve();
@@ -289,7 +292,7 @@ export class ProcessRunner implements Runner {
     }
   }
 
-  /** Tell the listeners if a unit's status is another one than last told. */
+  /** Notifies the listeners if a unit's status has changed since the last notification. */
   async #report(unit: string): Promise<void> {
     if (this.#listeners.size === 0) return;
     const status = await this.status(unit).catch(() => undefined);
@@ -301,7 +304,10 @@ export class ProcessRunner implements Runner {
   }
 }
 
-/** TERM, again after each `againMs`, and KILL after the deadline. Returns when the process is gone. */
+/**
+ * Sends SIGTERM, repeats it every `againMs`, and sends SIGKILL after the deadline. Returns when the process has
+ * exited.
+ */
 async function endProcess(
   record: ProcessRecord | undefined,
   deadlineMs: number,

@@ -1,15 +1,15 @@
 import { readFile } from "node:fs/promises";
 
-/** What tells a process from a later one with the same number. */
+/** Identifies a process, and distinguishes it from a later process with the same PID. */
 export interface ProcessRecord {
   readonly pid: number;
   /** Start time in clock ticks since boot: field 22 of /proc/PID/stat (proc_pid_stat(5)). */
   readonly start: string;
-  /** The boot in which it was started. */
+  /** The ID of the boot in which the process was started. */
   readonly boot: string;
 }
 
-/** No process outlives a boot, so it is read once. */
+/** The boot ID is cached, because it cannot change while this process runs. */
 let boot: string | undefined;
 
 export async function bootId(): Promise<string> {
@@ -20,7 +20,7 @@ export async function bootId(): Promise<string> {
 /** Start time of a running process; undefined when it is gone or only a zombie. */
 export async function startTime(pid: number): Promise<string | undefined> {
   const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => undefined);
-  // The program's name, in parentheses, may itself hold blanks and parentheses.
+  // The program's name, in parentheses, may itself contain spaces and parentheses.
   const fields = text?.slice(text.lastIndexOf(")") + 2).split(" ");
   if (!fields || fields[0] === "Z" || fields[0] === "X") return undefined;
   return fields[19];

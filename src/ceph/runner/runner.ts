@@ -1,4 +1,7 @@
-/** The files in a writable home directory that stay root's, by name. The daemon cannot replace or delete them. */
+/**
+ * The names of the files in a writable home directory that remain owned by root. The daemon cannot replace or
+ * delete them.
+ */
 export interface StoreFiles {
   /** The daemon can only read these. */
   readonly rootFiles: readonly string[];
@@ -33,21 +36,21 @@ export interface Account {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** What a unit runs. Two specs are the same when their canonical JSON is. */
+/** What a unit runs. Two specs are equal if they have the same `specHash`. */
 export interface UnitSpec {
   /** Program (found through PATH of `env`) and its arguments. */
   readonly argv: readonly [string, ...string[]];
-  /** Further arguments for a start that follows a crash or a reboot. A spec with others is still the same. */
+  /** Extra arguments for a start after a crash or a reboot. They are ignored when specs are compared. */
   readonly afterOutage?: readonly string[];
   /** The whole environment of the program; nothing is inherited. Default: PATH and LANG. */
   readonly env?: Readonly<Record<string, string>>;
   /**
-   * The runtime that `argv` and `env` refer to, if they do. By default the unit uses the runtime that is active when
-   * its supervisor starts, and keeps it across crashes. A spec with another runtime is still the same.
+   * The runtime that `argv` and `env` refer to, if any. By default the unit uses the runtime that is active
+   * when its supervisor starts, and keeps it across crashes. It is ignored when specs are compared.
    */
   readonly runtime?: string;
   /**
-   * The user that the program runs as; default root. A spec with another account is still the same, so a running
+   * The user that the program runs as; default root. It is ignored when specs are compared, so a running
    * program changes its user only when the unit is next started or restarted.
    */
   readonly account?: Account;
@@ -58,11 +61,12 @@ export interface UnitSpec {
 }
 
 /**
- * - `running`: the program runs
- * - `waiting`: it ended and is started again after the back-off
- * - `stopping`, `stopped`: as asked
- * - `starting`: the supervisor has not started the program yet, or waits for a left-over one
- * - `unsupervised`: the supervisor is gone without having been asked to; the next `ensure` repairs it
+ * - `running`: the program is running.
+ * - `waiting`: the program has exited, and is restarted after the back-off.
+ * - `stopping`, `stopped`: a stop was requested.
+ * - `starting`: the supervisor has not started the program yet, or waits for a process from an earlier
+ *   supervisor.
+ * - `unsupervised`: the supervisor has exited unexpectedly. The next `ensure` restarts it.
  */
 export type UnitState = "starting" | "running" | "waiting" | "stopping" | "stopped" | "unsupervised";
 
@@ -78,25 +82,25 @@ export interface UnitStatus {
   readonly lastExit: number | null;
   /** Why the unit is in this state, one line. */
   readonly reason: string;
-  /** Milliseconds since the epoch of the last change. */
+  /** The time of the last change, in milliseconds since the epoch. */
   readonly since: number;
 }
 
 export interface EnsureResult {
   /**
-   * - `unchanged`: runs with this spec already (adopted, when an earlier daemon process started it)
-   * - `started`: was not running
-   * - `differs`: runs with another spec and was left alone
-   * - `restarted`: ran with another spec and runs with this one now
+   * - `unchanged`: the unit already runs with this spec. It is adopted if an earlier microcephd started it.
+   * - `started`: the unit was not running.
+   * - `differs`: the unit runs with another spec, and was left running.
+   * - `restarted`: the unit ran with another spec, and now runs with this spec.
    */
   readonly action: "unchanged" | "started" | "differs" | "restarted";
   readonly status: UnitStatus;
 }
 
-/** Runs long-lived programs that outlive the daemon, each on its own. */
+/** Runs long-lived programs that outlive microcephd. Each program is an independent unit. */
 export interface Runner {
   open(): Promise<void>;
-  /** Lets go of everything; the units run on. */
+  /** Releases the runner's watchers and timers. The units keep running. */
   close(): Promise<void>;
   /** Make the unit run with this spec. Idempotent, and safe to repeat after a crash at any step. */
   ensure(
@@ -115,6 +119,9 @@ export interface Runner {
   status(unit: string): Promise<UnitStatus | undefined>;
   /** All units known on disk, sorted by name. */
   list(): Promise<UnitStatus[]>;
-  /** Called with each changed status; returns the function that ends it. A hint: re-read what matters. */
+  /**
+   * Calls the listener with each changed status, and returns a function that unsubscribes. A call is only a
+   * hint, so read the status again before acting.
+   */
   onChange(listener: (status: UnitStatus) => void): () => void;
 }

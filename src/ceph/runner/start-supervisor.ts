@@ -8,7 +8,7 @@ import { runProgram } from "../../process/run-program.ts";
 export interface Supervisor {
   readonly unit: string;
   readonly argv: readonly [string, ...string[]];
-  /** Seconds that its program may take to stop, and that it has beyond that for itself. */
+  /** How long the supervisor may take to stop, including its program's stop timeout, in seconds. */
   readonly stopSeconds: number;
   /** Set if systemd should confine the supervisor and its program. */
   readonly sandbox?: Sandbox;
@@ -20,12 +20,12 @@ export interface Sandbox {
   readonly needsDevices: boolean;
 }
 
-/** Starts a supervisor so that it outlives the daemon. Resolves once it is on its way. */
+/** Starts a supervisor so that it outlives microcephd. Resolves once the supervisor has been launched. */
 export type StartSupervisor = (supervisor: Supervisor) => Promise<void>;
 
 const environment = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin", LANG: "C" };
 
-/** As a process in a session of its own, without our standard streams. */
+/** Starts the supervisor as a process in its own session, without our standard streams. */
 export const startDetached: StartSupervisor = ({ argv: [program, ...args] }) =>
   new Promise((resolve, reject) => {
     const child = spawn(program, args, { cwd: "/", detached: true, stdio: "ignore", env: environment });
@@ -43,10 +43,11 @@ const nameTakenMs = 10_000;
 const nameTaken = /already (?:loaded|exists)/;
 
 /**
- * As a service of systemd, with a control group of its own in `microceph.slice`. It is gone with a boot, because the
- * daemon decides what runs again, and in which order. systemd stops the supervisor only, which stops its program: one
- * whose supervisor was killed runs on and is taken over, as everywhere. When the machine goes down, the daemon goes
- * first, so that it starts nothing anew. See systemd-run(1), systemd.service(5), systemd.exec(5).
+ * Starts the supervisor as a transient systemd service, with its own control group in `microceph.slice`. The
+ * service does not survive a reboot, because microcephd decides what runs again and in which order. systemd
+ * stops only the supervisor, which stops its program. A program whose supervisor was killed therefore keeps
+ * running and is adopted, as without systemd. At shutdown microcephd stops first, so that it restarts nothing.
+ * See systemd-run(1), systemd.service(5) and systemd.exec(5).
  */
 export function startInSystemd(
   run: typeof runProgram = runProgram,
@@ -125,7 +126,7 @@ async function startService(
   }
 }
 
-/** `osd.3` is an instance of what systemd would call a template: `microceph-osd@3.service`. */
+/** The systemd service of a unit, named like a template instance: `osd.3` becomes `microceph-osd@3.service`. */
 export function serviceName(unit: string): string {
   const [type = "", instance] = unit.split(/\.(.*)/s);
   return instance === undefined ? `microceph-${type}.service` : `microceph-${type}@${instance}.service`;

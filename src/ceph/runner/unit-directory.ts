@@ -23,7 +23,7 @@ const specSchema = z.object({
 
 const stateSchema = z.enum(["starting", "running", "waiting", "stopping", "stopped"]);
 
-/** `status` as the supervisor script writes it. */
+/** The file `status`, which the supervisor script writes. */
 const statusSchema = z.object({
   v: z.literal(1),
   state: stateSchema,
@@ -38,35 +38,38 @@ export type WrittenStatus = z.infer<typeof statusSchema>;
 
 export const defaultStopSeconds = 20;
 
-/** The program has run since the unit was last stopped on purpose. */
+/** This file exists if the program has run since the unit was last stopped on purpose. */
 const ranMarker = "ran";
 
 const unitPattern = /^[a-z][a-z0-9-]{0,30}(\.[A-Za-z0-9][A-Za-z0-9_-]{0,99})?$/;
 
-/** Throws USAGE for a name that is no unit's: names become folders. */
+/** Throws USAGE for an invalid unit name. Unit names are used as directory names. */
 export function checkUnitName(unit: string): void {
   if (!unitPattern.test(unit)) {
     throw new MicrocephError("USAGE", "the unit name is not valid", { data: { unit: unit.slice(0, 120) } });
   }
 }
 
-/** Identity of a spec: equal for equal programs, arguments, environment and folder, in whatever key order. */
+/**
+ * A hash of a spec's program, arguments, environment, working directory and stop timeout. The order of the
+ * variables does not matter.
+ */
 export function specHash(spec: UnitSpec): string {
   const env = Object.entries(spec.env ?? programEnvironment()).sort(([a], [b]) => (a < b ? -1 : 1));
   const canonical = JSON.stringify([spec.argv, env, spec.cwd ?? "/", spec.stopSeconds ?? defaultStopSeconds]);
   return createHash("sha256").update(canonical).digest("hex").slice(0, 32);
 }
 
-/** A word for sh that stands for exactly this text. */
+/** Quotes a text as one literal argument for sh. */
 export function quoteForShell(text: string): string {
   if (text.includes("\0")) throw new MicrocephError("USAGE", "an argument must not contain a NUL character");
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
 /**
- * The script that becomes the program. It records its own process first, so that no program ever runs
- * unrecorded; `exec` keeps the process number. `launcher` is the path of drop-privileges.sh; without it, the spec's
- * account is ignored.
+ * Renders the script that executes the program. The script first records its own process, so that no program
+ * ever runs unrecorded, and `exec` keeps the PID. `launcher` is the path of drop-privileges.sh. Without it, the
+ * spec's account is ignored.
  */
 export function renderRunScript(spec: UnitSpec, launcher?: string): string {
   const runtime = spec.runtime ?? activeRuntime();
@@ -112,7 +115,7 @@ fi
 `;
 }
 
-/** The files of one unit. Everything in it is written as a whole or not at all. */
+/** The directory of one unit. Every file in it is written atomically. */
 export class UnitDirectory {
   readonly unit: string;
   readonly path: string;
@@ -127,7 +130,7 @@ export class UnitDirectory {
     return exists(this.path);
   }
 
-  /** The spec last written; undefined when there is none or only half a folder. */
+  /** The spec that was last written; undefined if there is none, as in an incomplete directory. */
   async spec(): Promise<UnitSpec | undefined> {
     const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
     if (!parsed) return undefined;
@@ -143,7 +146,7 @@ export class UnitDirectory {
     };
   }
 
-  /** Write what the supervisor runs; spec.json is last, so a folder with it is whole. */
+  /** Writes the run script and the spec. spec.json is written last, so a directory that has it is complete. */
   async write(spec: UnitSpec, launcher?: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
     await writeFileAtomic(join(this.path, "run.sh"), renderRunScript(spec, launcher), 0o600);
@@ -160,7 +163,7 @@ export class UnitDirectory {
     return (await readFileIfPresent(join(this.path, "root-reason")))?.trim();
   }
 
-  /** The runtime from which the supervisor starts the program; undefined if the folder has no script. */
+  /** The runtime from which the supervisor starts the program; undefined if the directory has no script. */
   async runtime(): Promise<string | undefined> {
     const script = await readFileIfPresent(join(this.path, "run.sh"));
     return script === undefined ? undefined : runtimeOfExecutable(/'PATH=([^:']*)/.exec(script)?.[1] ?? "");
@@ -178,7 +181,10 @@ export class UnitDirectory {
     return parseProcessRecord(await readFileIfPresent(join(this.path, "child")));
   }
 
-  /** While this stands, no supervisor starts the program, whoever started the supervisor. */
+  /**
+   * Writes the stop marker. While it exists, no supervisor starts the program, whichever process started that
+   * supervisor.
+   */
   async forbid(): Promise<void> {
     await writeFileAtomic(join(this.path, "stop"), "");
     await rm(join(this.path, ranMarker), { force: true });
@@ -199,7 +205,7 @@ export class UnitDirectory {
   }
 }
 
-/** Names of the units in the folder, sorted; anything else in it is left out. */
+/** The sorted names of the units in the directory. Other entries are ignored. */
 export async function unitNames(supervisors: string): Promise<string[]> {
   const entries = await readdir(supervisors, { withFileTypes: true }).catch(() => []);
   return entries

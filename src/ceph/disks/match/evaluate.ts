@@ -2,7 +2,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Expression, Value } from "./parse.ts";
 import { parseSize } from "./size.ts";
 
-/** What an expression may ask of a disk. */
+/** The properties of a disk that an expression can test. */
 export interface MatchFacts {
   readonly type: string;
   readonly vendor: string;
@@ -11,7 +11,7 @@ export interface MatchFacts {
   readonly size: number;
   /** Its stable path. */
   readonly devnode: string;
-  /** The kernel's path, such as /dev/sda. `@devnode` stands for both paths. */
+  /** The kernel's path, such as /dev/sda. `@devnode` matches both this path and the stable path. */
   readonly kernelPath: string;
   /** True if a match would erase the content of the disk. */
   readonly wouldErase?: boolean;
@@ -19,10 +19,10 @@ export interface MatchFacts {
   readonly host: string;
 }
 
-/** Whether a pattern, case-insensitive, is found in a text; throws when that takes too long. */
+/** Whether a case-insensitive pattern matches a text. Throws if the match takes too long. */
 export type PatternTest = (pattern: string, text: string) => boolean;
 
-/** Whether a disk matches. Throws USAGE for a comparison that has no meaning, and what `test` throws. */
+/** Whether a disk matches an expression. Throws USAGE for a meaningless comparison, and the errors of `test`. */
 export function matches(expression: Expression, facts: MatchFacts, test: PatternTest): boolean {
   return truth(evaluate(expression, facts, test));
 }
@@ -40,7 +40,7 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
     case "call": {
       const argument = (index: number): Value => {
         const found = expression.arguments[index];
-        // The parser has counted them.
+        // The parser has checked the number of arguments, so the argument exists.
         return found === undefined ? false : evaluate(found, facts, test);
       };
       const list = expression.arguments;
@@ -89,7 +89,10 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
   }
 }
 
-/** A pattern such as `[bc]$` is meant for one kind of path, and may match the other kind by accident. Throws USAGE. */
+/**
+ * Throws USAGE unless the pattern names the kind of path that it is meant for. A pattern such as `[bc]$` may
+ * match a disk's other path by accident.
+ */
 function assertNamesOnePath(pattern: string, { devnode, kernelPath }: MatchFacts): void {
   if (/^\^?\/dev\/[a-z]{2}[^|]*$/i.test(pattern)) return;
   throw new MicrocephError(

@@ -4,7 +4,7 @@ import { parseSize } from "./size.ts";
 export const variables = ["type", "vendor", "model", "size", "devnode", "host"] as const;
 export type Variable = (typeof variables)[number];
 
-/** Names of the functions with the fewest and the most arguments each takes. */
+/** The minimum and maximum number of arguments of each function. */
 const arities = {
   and: [0, Number.POSITIVE_INFINITY],
   or: [0, Number.POSITIVE_INFINITY],
@@ -32,7 +32,7 @@ export type Expression =
       readonly at: number;
     };
 
-/** Characters of an expression, calls within calls, and characters of a regular expression. */
+/** The limits on an expression's length, its nesting depth, and the length of a regular expression. */
 export const longestExpression = 10 * 1024;
 const deepestCall = 64;
 const longestPattern = 1000;
@@ -75,7 +75,7 @@ export function parseMatch(text: string): Expression {
         const word = token.text.toLowerCase();
         if (word === "true" || word === "false") return { kind: "value", value: word === "true" };
         if (!isFunction(word)) {
-          // Bare words are texts, as in in(@type, nvme, sata).
+          // An unquoted word is a string, as in `in(@type, nvme, sata)`.
           if (peek().kind !== "(") return { kind: "value", value: token.text };
           refuse(
             `unknown function ${token.text}; the functions are ${Object.keys(arities).join(", ")}`,
@@ -127,7 +127,7 @@ function isFunction(word: string): word is FunctionName {
   return Object.hasOwn(arities, word);
 }
 
-/** A pattern that is written out is checked before any disk is looked at. */
+/** Validates a literal pattern while parsing, before any disk is examined. */
 function checkPattern(pattern: Expression | undefined, at: number): void {
   if (pattern?.kind !== "value") return;
   const text = String(pattern.value);

@@ -2,10 +2,13 @@ import { createContext, Script } from "node:vm";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PatternTest } from "./evaluate.ts";
 
-/** Milliseconds for one test: a backtracking engine may never come to an end (MicroCeph's engine cannot run away). */
+/**
+ * The time limit of one match. JavaScript's backtracking engine can run practically forever, unlike the engine
+ * that MicroCeph uses.
+ */
 const limitMs = 100;
 
-/** Tests in a context of their own that is interrupted when the limit is over. */
+/** Returns a test that runs in a separate V8 context, so that it can be interrupted at the time limit. */
 export function patternTest(): PatternTest {
   const context = createContext(
     { pattern: "", text: "" },

@@ -1,23 +1,26 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 
-/** What a partition of ours holds of its OSD. */
+/** The part of an OSD that one of our partitions holds. */
 export type AuxKind = "wal" | "db";
 
-/** A part of a disk that is taken, in bytes. */
+/** An allocated range of a disk, in bytes. */
 export interface Extent {
   readonly start: number;
   readonly bytes: number;
 }
 
-/** A disk on which partitions may be made. */
+/** A disk on which WAL and DB partitions may be created. */
 export interface Carrier {
   /** Its stable path. */
   readonly path: string;
   readonly bytes: number;
-  /** `new`: empty; `append`: holds a table with partitions of ours only; `reset`: its content is given up. */
+  /**
+   * `new`: the disk is empty. `append`: it has a partition table with only our partitions. `reset`: its content
+   * will be wiped.
+   */
   readonly action: "new" | "append" | "reset";
-  /** Partitions that are there and stay, by number. */
+  /** The existing partitions that are kept. */
   readonly taken: readonly (Extent & { readonly number: number })[];
 }
 
@@ -40,15 +43,15 @@ export interface OsdPartitions {
 }
 
 const mib = 2 ** 20;
-/** Kept free at both ends: the table and its copy, and the alignment of what is between. */
+/** The space that stays free at both ends of a disk, for the partition table, its backup and alignment. */
 const margin = mib;
-/** As many as a GPT has room for without being asked. */
+/** The number of entries in a GPT of the default size. */
 const mostPartitions = 128;
 
 /**
- * Give each OSD its partitions, spread evenly: each goes to the carrier with the fewest, of these to the first
- * by name, in the first gap that fits, on whole MiB. Equal facts in any order give the same plan. Throws
- * DISK_FULL when not all fit: nothing is to be made by halves.
+ * Plans the partitions of each OSD, spread evenly over the disks. Each partition goes to the disk with the
+ * fewest partitions (ties by name), into the first gap that fits, aligned to 1 MiB. The order of the input does
+ * not affect the plan. Throws DISK_FULL unless all partitions fit, so that no plan is carried out partially.
  */
 export function planPartitions(
   osds: readonly string[],
@@ -58,7 +61,7 @@ export function planPartitions(
   for (const spec of [specs.wal, specs.db]) {
     for (const carrier of spec?.carriers ?? []) {
       const known = states.get(carrier.path);
-      // Of two words on one disk the one that keeps less counts: both were given.
+      // If the WAL and DB options select the same disk, `reset` wins, because the user did request that wipe.
       if (known === undefined || carrier.action === "reset") states.set(carrier.path, stateOf(carrier));
     }
   }
@@ -86,7 +89,7 @@ export function planPartitions(
     .map((osd) => ({ osd, wal: place("wal", specs.wal), db: place("db", specs.db) }));
 }
 
-/** Order of names with numbers in them: loop2 before loop10. */
+/** Compares names in natural order, so that loop2 comes before loop10. */
 export function byName(a: string, b: string): number {
   const key = (text: string): string => text.replace(/[0-9]+/g, (digits) => digits.padStart(12, "0"));
   const [left, right] = [key(a), key(b)];
@@ -102,7 +105,7 @@ function stateOf(carrier: Carrier): CarrierState {
   return { carrier, taken: carrier.action === "append" ? [...carrier.taken] : [] };
 }
 
-/** Start of the first gap of so many bytes; undefined when there is none, or no number is left. */
+/** The start of the first gap of this size; undefined if there is no such gap or no free partition number. */
 function firstGap({ carrier, taken }: CarrierState, bytes: number): number | undefined {
   if (taken.length >= mostPartitions) return undefined;
   let start = margin;

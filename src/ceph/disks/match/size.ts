@@ -11,7 +11,7 @@ const multipliers: Readonly<Record<string, number>> = {
   gb: 1e9,
   tb: 1e12,
   pb: 1e15,
-  // As MicroCeph takes them: powers of ten.
+  // As in MicroCeph, the one-letter units are powers of ten.
   k: 1e3,
   m: 1e6,
   g: 1e9,
@@ -19,7 +19,7 @@ const multipliers: Readonly<Record<string, number>> = {
   p: 1e15,
 };
 
-/** A number with a unit of size or none (`100GiB`, `1.5TB`, `42`), in bytes; undefined when it is none. */
+/** Parses a size with an optional unit (`100GiB`, `1.5TB`, `42`) into bytes; undefined if the text is not a size. */
 export function parseSize(text: string): number | undefined {
   const match = /^([+-]?(?:[0-9]{1,18}(?:\.[0-9]{0,18})?|\.[0-9]{1,18})) ?([a-zA-Z]{0,3})$/.exec(text.trim());
   const multiplier = multipliers[(match?.[2] ?? "?").toLowerCase()];
