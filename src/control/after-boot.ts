@@ -8,10 +8,10 @@ import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { evictFormerManager, type FormerMountsDeps } from "./services/manager-mounts.ts";
 
 /** Milliseconds in which a monitor listens; well within those after which its timers are put back. */
-const listensMs = 15_000;
+const monitorListenTimeoutMs = 15_000;
 
 /** Spare clients the waits that follow an outage. `before`: the units as the daemon found them. Never rejects. */
-export async function hurryAfterBoot(
+export async function speedUpAfterBoot(
   { handle, deps }: { readonly handle: Handle; readonly deps: CephNodeDeps },
   before: readonly UnitStatus[],
   { ceph, signal }: Pick<FormerMountsDeps, "ceph" | "signal">,
@@ -19,7 +19,7 @@ export async function hurryAfterBoot(
   const hadDied = (type: "mon" | "mgr"): boolean =>
     before.some(({ unit, pid }) => unit === unitName(type, handle) && pid === null);
   await Promise.all([
-    hadDied("mon") && useBootTimers(deps.paths, handle, { deadlineMs: listensMs, signal }),
+    hadDied("mon") && useBootTimers(deps.paths, handle, { deadlineMs: monitorListenTimeoutMs, signal }),
     hadDied("mgr") && lowerMgrPriority(deps, handle),
     hadDied("mgr") && evictFormerManager(handle, { ceph, pid: () => mgrPid(deps, handle), signal }),
   ]).catch((error) =>

@@ -1,11 +1,11 @@
 import type { CephCommands } from "../ceph/command/commands.ts";
 import type { MovedDeps } from "./restart-moved.ts";
-import type { PlacedMemory } from "./services/placed-here.ts";
+import type { KeyValueStore } from "./services/placed-here.ts";
 import type { KindRegistry } from "./services/registry.ts";
 
 export interface CephNodeDeps extends MovedDeps {
   /** The node's stored facts about Ceph, from which it starts every daemon at boot without the mesh. */
-  readonly memory: PlacedMemory;
+  readonly memory: KeyValueStore;
   readonly kinds: KindRegistry;
   readonly commands: () => CephCommands;
   /** This node's address in one of these networks (a comma-separated list of CIDRs); null if it has none. */

@@ -20,7 +20,7 @@ import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
-import { hurryAfterBoot } from "./after-boot.ts";
+import { speedUpAfterBoot } from "./after-boot.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { ConfInputs, clientOptionsKey } from "./conf-inputs.ts";
 import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
@@ -146,7 +146,7 @@ export class CephNode {
   }
 
   /** Applies the monitors of a newer monitor map. */
-  async follow(map: MonMap): Promise<void> {
+  async applyMonMap(map: MonMap): Promise<void> {
     if (this.#access === null) return;
     const monitors = plainMonitors(map.monitors);
     if (JSON.stringify(monitors) === JSON.stringify(this.#access.monitors)) return;
@@ -154,7 +154,7 @@ export class CephNode {
   }
 
   /** Writes the networks of a decision to ceph.conf. @returns whether anything had to be done */
-  async followNetworks(networks: DecidedNetworks): Promise<boolean> {
+  async applyNetworks(networks: DecidedNetworks): Promise<boolean> {
     const { id, publicNetwork, clusterNetwork } = networks;
     if (this.#access === null) return false;
     const isApplied =
@@ -167,7 +167,7 @@ export class CephNode {
   }
 
   /** Stores the options for clients on this host, and writes them to ceph.conf. @returns whether they changed */
-  followClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
+  applyClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
     return this.confInputs.set(clientOptionsKey, { ...options }, this.confInputs.clientOptions());
   }
 
@@ -213,7 +213,7 @@ export class CephNode {
    * move is recorded. It waits for the OSDs only while `isLast` reports that no later addresses were decided, because
    * OSDs cannot come up without those. @returns whether anything had to be done
    */
-  async followMove(
+  async applyMove(
     move: { readonly id: string; readonly access: CephAccess } | null,
     isLast: () => boolean = () => true,
   ): Promise<boolean> {
@@ -237,7 +237,7 @@ export class CephNode {
     this.#commands?.reconnect();
     this.#rebindServices();
     const isCurrent = (): boolean => deps.addressIn(network) === address && isLast();
-    const restarted = await restartMoved(deps, { isStill: isCurrent, signal: this.#stopped.signal });
+    const restarted = await restartMoved(deps, { isCurrent, signal: this.#stopped.signal });
     deps.memory.put(boundKey, binding);
     deps.log.info({ ...binding, restarted }, "moving Ceph's daemons to new addresses");
     return true;
@@ -298,7 +298,7 @@ export class CephNode {
     // A node that was restored from a backup has the access data, but no ceph.conf yet.
     if ((await readFileIfPresent(deps.paths.cephConf)) === undefined) await this.configure(this.#access);
     const before = await deps.runner.list().catch(() => []);
-    void hurryAfterBoot(this, before, { ceph: () => this.commands, signal: this.#stopped.signal });
+    void speedUpAfterBoot(this, before, { ceph: () => this.commands, signal: this.#stopped.signal });
     const starts: Promise<void>[] = [];
     const start = (what: string, starting: Promise<void>): void => {
       starts.push(

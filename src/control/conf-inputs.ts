@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Json } from "../ids/json.ts";
-import type { PlacedMemory } from "./services/placed-here.ts";
+import type { KeyValueStore } from "./services/placed-here.ts";
 
 export const clientOptionsKey = "ceph/client-options";
 /** Set while ceph.conf may lack a value that has been stored for it. */
@@ -8,12 +8,12 @@ const staleKey = "ceph/conf-stale";
 
 /** The stored values that ceph.conf is rendered from, apart from the access data. */
 export class ConfInputs {
-  readonly #store: PlacedMemory;
+  readonly #store: KeyValueStore;
   readonly #writeConf: () => Promise<void>;
   /** Counts the writes, because only the last one proves that ceph.conf is current. */
   #turn = 0;
 
-  constructor(store: PlacedMemory, writeConf: () => Promise<void>) {
+  constructor(store: KeyValueStore, writeConf: () => Promise<void>) {
     this.#store = store;
     this.#writeConf = writeConf;
   }

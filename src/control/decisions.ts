@@ -197,7 +197,7 @@ export const kinds = {
 
 /** The lanes of the quorum. `seats` includes both the voters' lane and the monitors' lane. */
 export const lanes = {
-  seats: "seats",
+  quorum: "seats",
   votes: "seats/votes",
   monitors: "seats/monitors",
   rebuild: "rebuild",
@@ -219,10 +219,10 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.renumber:
       return renumberBody.pick({ bereft: true }).safeParse(entry.body).data?.bereft
         ? lanes.rebuild
-        : lanes.seats;
+        : lanes.quorum;
     case kinds.rekey:
     case kinds.networks:
-      return lanes.seats;
+      return lanes.quorum;
     // A rebuild must not queue behind the changes that wait for the monitors, because those wait for the rebuild.
     case kinds.rebuild:
       return lanes.rebuild;
@@ -250,9 +250,9 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
  * Like `laneOf`, but takes offline members into account. A monitor whose host went offline may still join when the host
  * returns, so its decision stays open. It gets a lane of its own, so that other hosts can get their monitors meanwhile.
  */
-export function laneWithout(isAway: (peer: PeerId) => boolean): (entry: Entry) => string {
+export function laneWithout(isUnreachable: (peer: PeerId) => boolean): (entry: Entry) => string {
   return (entry) =>
-    entry.kind === kinds.monitor && entry.agent !== null && isAway(entry.agent)
+    entry.kind === kinds.monitor && entry.agent !== null && isUnreachable(entry.agent)
       ? `${entry.kind} of ${entry.agent}`
       : laneOf(entry);
 }

@@ -13,13 +13,13 @@ export interface MovedDeps extends DaemonDeps {
 
 interface Wait {
   /** Whether the addresses are still those that the daemons are restarted for. */
-  readonly isStill: () => boolean;
+  readonly isCurrent: () => boolean;
   readonly signal: AbortSignal;
 }
 
 const defaultUpMs = 45_000;
 /** Milliseconds between two looks whether the node has moved on meanwhile. */
-const lookUpMs = 5_000;
+const pollIntervalMs = 5_000;
 const maxRestarts = 4;
 
 /** Restart the daemons of this node, monitors aside, at their new addresses, and wait for its OSDs. @returns which */
@@ -47,7 +47,7 @@ async function untilServing(deps: MovedDeps, unit: string, wait: Wait): Promise<
     const before = await readingProgress(deps, unit);
     if (await comesUp(deps, osd, halfMs, wait)) return;
     const isIdle = before !== null && before === (await readingProgress(deps, unit));
-    if (!isIdle || restarts === maxRestarts || (await osdState(deps, osd)) !== undefined || !wait.isStill())
+    if (!isIdle || restarts === maxRestarts || (await osdState(deps, osd)) !== undefined || !wait.isCurrent())
       return;
     deps.log.warn({ osd }, "restarting an OSD that hung while it was starting at its new address");
     await deps.runner.restart(unit);
@@ -58,12 +58,12 @@ async function comesUp(
   deps: MovedDeps,
   osd: OsdId,
   withinMs: number,
-  { isStill, signal }: Wait,
+  { isCurrent, signal }: Wait,
 ): Promise<boolean> {
   const end = performance.now() + withinMs;
-  for (let left = withinMs; left > 0 && isStill(); left = end - performance.now()) {
+  for (let left = withinMs; left > 0 && isCurrent(); left = end - performance.now()) {
     try {
-      await waitOsdUp(deps, osd, { deadlineMs: Math.min(left, lookUpMs), signal });
+      await waitOsdUp(deps, osd, { deadlineMs: Math.min(left, pollIntervalMs), signal });
       return true;
     } catch (error) {
       if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;

@@ -135,7 +135,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     } else await useBuildTimers(deps.paths, "mon", handle);
     const wait = { deadlineMs: quorumDeadlineMs, signal, started: running === undefined };
     const status = await joinQuorum(deps, { handle, address }, wait);
-    await node.follow(status.monMap);
+    await node.applyMonMap(status.monMap);
     return { epoch: status.monMap.epoch };
   };
 
@@ -148,8 +148,8 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
   };
 
   return {
-    [kinds.bootstrap]: (order, tools) => node.duringFirstStart(() => bootstrap(order, tools)),
-    [kinds.monitor]: (order, tools) => node.inOrder(() => monitor(order, tools)),
+    [kinds.bootstrap]: (task, tools) => node.duringFirstStart(() => bootstrap(task, tools)),
+    [kinds.monitor]: (task, tools) => node.inOrder(() => monitor(task, tools)),
     [kinds.monitorOut]: continueAloneStep(node),
     [kinds.renumber]: renumberStep(node),
     [kinds.rekey]: rekeyStep(node),

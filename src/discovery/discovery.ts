@@ -1,18 +1,18 @@
 import { networkInterfaces } from "node:os";
 import type { Logger } from "pino";
 import { DiscoveryCore } from "./core/discovery-core.ts";
-import type { SightingChange } from "./core/sighting-table.ts";
+import type { InstanceChange } from "./core/sighting-table.ts";
 import { type IsDeprecated, readDeprecated } from "./deprecated-addresses.ts";
 import { allAddresses, linksOf, type NetworkInterfaces } from "./interfaces.ts";
 import { LinkPool, type LinkReport, type OpenLink } from "./link-pool.ts";
 import { LinkSocket } from "./link-socket.ts";
 import { OwnPackets } from "./packet-gate.ts";
-import type { ServiceAnnouncement, Sighting, SightingEvent } from "./service.ts";
+import type { ServiceAnnouncement, DiscoveredInstance, DiscoveryEvent } from "./service.ts";
 
 /** Milliseconds between two looks at the interfaces. */
-const interfaceWatchMs = 2_000;
+const interfacePollMs = 2_000;
 /** Milliseconds that a goodbye may take to leave when we stop. */
-const goodbyeMs = 500;
+const goodbyeTimeoutMs = 500;
 
 export interface DiscoveryOptions {
   /** DNS-SD service type without domain; default `_microceph._tcp`. */
@@ -48,7 +48,7 @@ export interface DiscoveryReport {
   })[];
 }
 
-type Listener = (sighting: Sighting) => void;
+type Listener = (instance: DiscoveredInstance) => void;
 
 /**
  * DNS-SD over multicast DNS (RFC 6762, 6763) on all chosen interfaces: announces this node for as long as it
@@ -62,7 +62,7 @@ export class Discovery {
   readonly #readDeprecated: () => IsDeprecated;
   readonly #core: DiscoveryCore;
   readonly #pool: LinkPool;
-  readonly #listeners: Readonly<Record<SightingEvent, Set<Listener>>> = {
+  readonly #listeners: Readonly<Record<DiscoveryEvent, Set<Listener>>> = {
     seen: new Set(),
     changed: new Set(),
     lost: new Set(),
@@ -104,8 +104,8 @@ export class Discovery {
   async start(): Promise<void> {
     if (this.#running) return;
     this.#running = true;
-    this.#lookAtInterfaces();
-    this.#watch = setInterval(() => this.#lookAtInterfaces(), interfaceWatchMs);
+    this.#pollInterfaces();
+    this.#watch = setInterval(() => this.#pollInterfaces(), interfacePollMs);
     this.#watch.unref();
     await this.#pool.ready();
   }
@@ -117,7 +117,7 @@ export class Discovery {
     clearInterval(this.#watch);
     clearTimeout(this.#timer);
     for (const { link, message, to } of this.#core.goodbye()) this.#pool.send(link, message, to);
-    await this.#pool.close(goodbyeMs);
+    await this.#pool.close(goodbyeTimeoutMs);
   }
 
   /**
@@ -134,8 +134,8 @@ export class Discovery {
   }
 
   /** Every instance that is resolved now, without our own. */
-  sightings(): Sighting[] {
-    return this.#core.sightings();
+  discovered(): DiscoveredInstance[] {
+    return this.#core.instances();
   }
 
   /** Ask whether an instance is still there: it is lost in 10 s if nobody answers for it. */
@@ -145,9 +145,9 @@ export class Discovery {
   }
 
   /** @returns a function that ends the subscription. */
-  on(event: SightingEvent, listener: Listener): () => void {
+  on(event: DiscoveryEvent, listener: Listener): () => void {
     // One function may be given twice: each subscription is an entry of its own.
-    const entry: Listener = (sighting) => listener(sighting);
+    const entry: Listener = (instance) => listener(instance);
     this.#listeners[event].add(entry);
     return () => this.#listeners[event].delete(entry);
   }
@@ -158,7 +158,7 @@ export class Discovery {
       instance: identity?.instance ?? null,
       host: identity?.host ?? null,
       renames: this.#renames,
-      sightings: this.#core.sightings().length,
+      sightings: this.#core.instances().length,
       interfaces: this.#pool.report().map((link) => ({
         ...link,
         refused: this.#core.refused(link.link),
@@ -167,7 +167,7 @@ export class Discovery {
     };
   }
 
-  #lookAtInterfaces(): void {
+  #pollInterfaces(): void {
     try {
       const interfaces = this.#readInterfaces();
       this.#core.setOwnAddresses(allAddresses(interfaces));
@@ -187,7 +187,7 @@ export class Discovery {
       this.#renames++;
       this.#log.info({ what, to }, "another host uses this node's mDNS name; trying the next name");
     }
-    for (const change of changes) this.#tell(change);
+    for (const change of changes) this.#notify(change);
     this.#schedule();
   }
 
@@ -196,15 +196,15 @@ export class Discovery {
     if (!this.#running) return;
     const wait = Math.ceil(this.#core.due() - this.#now());
     // The next look at the interfaces steps, too.
-    if (wait > interfaceWatchMs) return;
+    if (wait > interfacePollMs) return;
     this.#timer = setTimeout(() => this.#step(), Math.max(wait, 1));
     this.#timer.unref();
   }
 
-  #tell({ event, sighting }: SightingChange): void {
+  #notify({ event, instance }: InstanceChange): void {
     for (const listener of this.#listeners[event]) {
       try {
-        listener(sighting);
+        listener(instance);
       } catch (error) {
         this.#log.error({ err: error, event }, "a discovery event listener failed");
       }

@@ -105,7 +105,7 @@ export class LinkPool {
     if (isNewSocket) {
       this.#close(entry);
       this.#start(link, entry);
-      if (entry.state === "failed") this.#tellWhenBack(link.id);
+      if (entry.state === "failed") this.#logRecovery(link.id);
     } else {
       entry.link = link;
       entry.transport?.update(link);
@@ -118,7 +118,7 @@ export class LinkPool {
     if (isNewSocket || isDue) this.#hooks.onRetry(link.id);
   }
 
-  #tellWhenBack(id: string): void {
+  #logRecovery(id: string): void {
     const entry = this.#entries.get(id);
     void entry?.transport?.ready.then(() => {
       if (entry.state === "up") this.#log.info({ link: id }, "discovery works again on an interface");

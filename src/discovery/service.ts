@@ -9,7 +9,7 @@ export interface ServiceAnnouncement {
 }
 
 /** An instance that is resolved now: it has an SRV, a TXT and at least one address record. */
-export interface Sighting {
+export interface DiscoveredInstance {
   readonly instance: string;
   /** Without `.local`. */
   readonly host: string;
@@ -26,4 +26,4 @@ export interface Sighting {
   readonly lastSeen: number;
 }
 
-export type SightingEvent = "seen" | "changed" | "lost";
+export type DiscoveryEvent = "seen" | "changed" | "lost";

@@ -135,7 +135,7 @@ export class Daemon implements NodeContext {
   heard(): ReadonlySet<string> {
     return new Set(
       this.#require()
-        .discovery.sightings()
+        .discovery.discovered()
         .flatMap(({ txt }) => txt.id ?? []),
     );
   }
@@ -211,7 +211,7 @@ export class Daemon implements NodeContext {
           this.events.emit("claim.released", { reason });
         },
         onRemoved: () => this.#life.removed(),
-        onFellow: (fellow) => this.cluster?.introduce(fellow),
+        onMemberIntroduced: (fellow) => this.cluster?.introduce(fellow),
         onAnnouncement: () => this.#announce(),
         onNeighbours: () => this.#neighboursChanged(),
       },

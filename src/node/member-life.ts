@@ -7,7 +7,7 @@ import type { Handle } from "../ids/ids.ts";
 import type { Contact } from "../mesh/lobby/messages.ts";
 import { chooseHandle } from "../mesh/membership/handle-choice.ts";
 import type { Founded } from "../mesh/membership/lifecycle.ts";
-import { restoredFolder } from "../state/etcd/snapshot.ts";
+import { restoredDirectory } from "../state/etcd/snapshot.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { ClusterRuntime } from "./member/cluster-runtime.ts";
@@ -139,7 +139,7 @@ export class MemberLife {
     if (lifecycle.state !== "removed") return;
     await this.#deps.cephNode(lifecycle.tombstone.handle).retire();
     const etcd = join(this.#deps.settings.stateDir, "etcd");
-    for (const directory of [etcd, restoredFolder(etcd)])
+    for (const directory of [etcd, restoredDirectory(etcd)])
       await rm(directory, { recursive: true, force: true });
   }
 

@@ -7,7 +7,7 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
 import { exists } from "../files/exists.ts";
 import { nodeKeyFile } from "../mesh/identity/node-identity.ts";
-import { restoredFolder } from "../state/etcd/snapshot.ts";
+import { restoredDirectory } from "../state/etcd/snapshot.ts";
 import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
@@ -110,7 +110,7 @@ export async function finishReset(stateDir: string): Promise<boolean> {
     .map((name) => join(conf, name));
   for (const directory of [
     etcd,
-    restoredFolder(etcd),
+    restoredDirectory(etcd),
     ...configs,
     data,
     run,

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { defaultGateLimits } from "../../src/discovery/packet-gate.ts";
 import type { Json } from "../../src/ids/json.ts";
-import { pulseProtocol } from "../../src/mesh/host/link-format.ts";
+import { heartbeatProtocol } from "../../src/mesh/host/link-format.ts";
 import { rpcProtocol } from "../../src/mesh/host/rpc.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { defaultLobbyLimits, lobbyProtocol } from "../../src/mesh/lobby/lobby-host.ts";
@@ -19,7 +19,7 @@ const lobby = { port: 7443, protocol: lobbyProtocol };
 const meshDoors = [
   rpcProtocol,
   tunnelProtocol,
-  `${pulseProtocol}/format/${newestFormat}`,
+  `${heartbeatProtocol}/format/${newestFormat}`,
   "/meshsub/1.2.0",
   "/ipfs/id/1.0.0",
   "/ipfs/ping/1.0.0",

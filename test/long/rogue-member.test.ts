@@ -6,7 +6,7 @@ import { canonicalJson } from "../../src/ids/canonical-json.ts";
 import { clusterId } from "../../src/ids/ids.ts";
 import type { Json } from "../../src/ids/json.ts";
 import { relayMethod } from "../../src/mesh/host/relay.ts";
-import { nonceFor, unknownMemory } from "../../src/mesh/host/relay-memory.ts";
+import { nonceFor, unknownCacheId } from "../../src/mesh/host/relay-memory.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { loadOrCreateIdentity, type NodeIdentity } from "../../src/mesh/identity/node-identity.ts";
 import { methods } from "../../src/node/member/member-rpc.ts";
@@ -104,7 +104,7 @@ labSuite("a member that asks for more than it may", () => {
       return meshRequest(relayMethod, { ...asked, signature, via: [], deadlineMs: 5000 });
     };
     const settings = (): Promise<string> => cluster.run("n1", "mesh", "setting", "list");
-    const told = JSON.stringify(await send(relayed(unknownMemory)));
+    const told = JSON.stringify(await send(relayed(unknownCacheId)));
     const request = relayed(/"relayMemory":"(\w+)"/.exec(told)?.[1] ?? "");
     expect(await send(request, request)).toMatchObject([{ body: {} }, refusal("it is a duplicate")]);
     expect(await settings()).toMatch(/test\.relayed.*first/);

@@ -6,7 +6,7 @@ import {
   type KeyPair,
   signWithClusterKey,
 } from "../../src/mesh/identity/cluster-key.ts";
-import { succeed } from "../../src/mesh/identity/succession.ts";
+import { signKeyStep } from "../../src/mesh/identity/succession.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";
 import { hashOf, recordDomain, signedText } from "../../src/state/journal/record.ts";
 import { replaceKeyKind, sealDomain } from "../../src/state/journal/seals.ts";
@@ -65,7 +65,7 @@ export class RecordChain {
 
   /** Another key takes the place of the one in use. */
   replaceKey(next = generateKeyPair()): KeyPair {
-    const step = succeed(this.successor ?? key, next.publicKey);
+    const step = signKeyStep(this.successor ?? key, next.publicKey);
     const entry = this.open({ kind: replaceKeyKind, body: { removed: [] } });
     this.add({ event: "done", kind: replaceKeyKind, entry, result: { step } });
     this.successor = next;

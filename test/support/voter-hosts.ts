@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { vi } from "vitest";
 import { kinds } from "../../src/control/decisions.ts";
-import type { Order } from "../../src/control/engine/agent.ts";
+import type { Task } from "../../src/control/engine/agent.ts";
 import { foundKind } from "../../src/control/monitors/origin.ts";
 import { KindRegistry } from "../../src/control/services/registry.ts";
 import { MicrocephError } from "../../src/errors/microceph-error.ts";
@@ -135,7 +135,7 @@ export class VoterHost {
             };
             return reach(peer)
               .voter.steps()
-              [kinds.voter]?.(body as unknown as Order, tools);
+              [kinds.voter]?.(body as unknown as Task, tools);
           },
         },
         presence: { stateOf: (peer: PeerId) => (isUp(peer) ? "alive" : "failed"), view: () => new Map() },

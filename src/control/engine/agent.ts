@@ -6,7 +6,7 @@ import type { AgentFence } from "../../state/journal/agent-fence.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 
 /** A task: a decision as it is sent to the agent that executes it. */
-export interface Order {
+export interface Task {
   readonly entry: EntryId;
   readonly kind: string;
   readonly number: DecisionNumber;
@@ -26,7 +26,7 @@ export interface StepTools {
 }
 
 /** Executes one kind of decision. It must be idempotent, because it runs again after a crash. */
-export type Step = (order: Order, tools: StepTools) => Promise<Json>;
+export type Step = (task: Task, tools: StepTools) => Promise<Json>;
 
 /** The part of the durable fence (state/journal) that the agent uses. */
 export type Fence = Pick<AgentFence, "check" | "finish" | "acknowledgeCancel">;
@@ -61,43 +61,43 @@ export class Agent {
   }
 
   /** Executes a task, or returns its stored result if it has been executed before. */
-  async obey(order: Order): Promise<Json> {
+  async execute(task: Task): Promise<Json> {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");
-    const before = this.#running.get(order.entry);
+    const before = this.#running.get(task.entry);
     if (before) {
       // The entry is already running, possibly under an older number. Wait until that run ends (its `confirm` fails if
       // it was superseded), and then check again.
       await before.done.catch(() => undefined);
-      return this.obey(order);
+      return this.execute(task);
     }
-    const cancelling = this.#cancelling.get(order.entry);
+    const cancelling = this.#cancelling.get(task.entry);
     if (cancelling) {
       // An entry must not start again while it is being cancelled. Wait for the cancellation, and then let the fence
       // decide.
       await cancelling.catch(() => undefined);
-      return this.obey(order);
+      return this.execute(task);
     }
-    const step = this.#deps.steps[order.kind];
+    const step = this.#deps.steps[task.kind];
     if (!step)
       throw new MicrocephError(
         "USAGE",
-        `this node's version of MicroCeph Mesh does not support the cluster's decisions of the kind ${order.kind}`,
+        `this node's version of MicroCeph Mesh does not support the cluster's decisions of the kind ${task.kind}`,
       );
-    const verdict = this.#deps.fence.check(order.entry, order.number);
+    const verdict = this.#deps.fence.check(task.entry, task.number);
     if (verdict.verdict === "done") return verdict.result;
     if (verdict.verdict === "stale") {
       throw new MicrocephError(
         "STALE_DECISION",
-        `decision ${order.entry} was not executed, because a later decision replaced it`,
+        `decision ${task.entry} was not executed, because a later decision replaced it`,
       );
     }
     const stop = new AbortController();
-    const done = this.#run(order, step, stop.signal);
-    this.#running.set(order.entry, { done, stop });
+    const done = this.#run(task, step, stop.signal);
+    this.#running.set(task.entry, { done, stop });
     try {
       return await done;
     } finally {
-      this.#running.delete(order.entry);
+      this.#running.delete(task.entry);
     }
   }
 
@@ -105,15 +105,15 @@ export class Agent {
    * Reverts whatever was begun of an entry, and durably promises never to execute it. Returns false if the entry has
    * already completed or taken effect.
    */
-  async cancel(order: Omit<Order, "payload">): Promise<boolean> {
+  async cancel(task: Omit<Task, "payload">): Promise<boolean> {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");
-    const before = this.#cancelling.get(order.entry);
+    const before = this.#cancelling.get(task.entry);
     if (before) {
       await before.catch(() => undefined);
-      return this.cancel(order);
+      return this.cancel(task);
     }
-    const cancelling = this.#cancel(order).finally(() => this.#cancelling.delete(order.entry));
-    this.#cancelling.set(order.entry, cancelling);
+    const cancelling = this.#cancel(task).finally(() => this.#cancelling.delete(task.entry));
+    this.#cancelling.set(task.entry, cancelling);
     return cancelling;
   }
 
@@ -124,7 +124,7 @@ export class Agent {
     await Promise.allSettled([...running, ...this.#cancelling.values()]);
   }
 
-  async #cancel({ entry, number, kind, body }: Omit<Order, "payload">): Promise<boolean> {
+  async #cancel({ entry, number, kind, body }: Omit<Task, "payload">): Promise<boolean> {
     const running = this.#running.get(entry);
     running?.stop.abort();
     await running?.done.catch(() => undefined);
@@ -134,20 +134,20 @@ export class Agent {
     return this.#deps.fence.acknowledgeCancel(entry, number, undone === "reverted");
   }
 
-  async #run(order: Order, step: Step, signal: AbortSignal): Promise<Json> {
-    const log = this.#deps.log.child({ entry: order.entry, kind: order.kind });
-    log.info({ number: order.number }, "executing a decision");
+  async #run(task: Task, step: Step, signal: AbortSignal): Promise<Json> {
+    const log = this.#deps.log.child({ entry: task.entry, kind: task.kind });
+    log.info({ number: task.number }, "executing a decision");
     const confirm = async (): Promise<void> => {
-      const open = await this.#deps.confirm(order.entry, order.number, signal);
+      const open = await this.#deps.confirm(task.entry, task.number, signal);
       if (!open)
         throw new MicrocephError(
           "STALE_DECISION",
-          `decision ${order.entry} is not executed, because it has already been completed or cancelled`,
+          `decision ${task.entry} is not executed, because it has already been completed or cancelled`,
         );
     };
     try {
-      const result = await step(order, { confirm, signal, log });
-      this.#deps.fence.finish(order.entry, order.number, result);
+      const result = await step(task, { confirm, signal, log });
+      this.#deps.fence.finish(task.entry, task.number, result);
       log.info("decision executed");
       return result;
     } catch (error) {

@@ -46,7 +46,7 @@ export interface DecisionWriter {
   close(
     entry: EntryId,
     state: "done" | "abandoned",
-    ending: { result?: Json; reason: string; cancelAcknowledged?: boolean; agentGone?: boolean },
+    closing: { result?: Json; reason: string; cancelAcknowledged?: boolean; agentGone?: boolean },
   ): Promise<Entry>;
   restampOpen(): Promise<readonly Entry[]>;
 }
@@ -286,8 +286,8 @@ export class Controller {
     try {
       const outcome = await this.#outcome(entry, signal);
       if (outcome === null || signal.aborted) return;
-      const { state, ...ending } = outcome;
-      await this.#deps.writer.close(entry.id, state, ending);
+      const { state, ...closing } = outcome;
+      await this.#deps.writer.close(entry.id, state, closing);
       this.#retries.delete(key);
       this.#lastErrors.delete(entry.id);
       this.#deps.log.info(

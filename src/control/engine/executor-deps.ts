@@ -4,19 +4,19 @@ import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { bootstrapPayload, CephAccess } from "../decisions.ts";
-import type { Order } from "./agent.ts";
+import type { Task } from "./agent.ts";
 import type { Executor, Outcome } from "./controller.ts";
 import type { PlannerDeps } from "./planner-deps.ts";
 
 /** Ceph's secrets, which are stored in etcd. */
 export type CephSecrets = Readonly<z.infer<typeof bootstrapPayload>>;
 
-export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isAway" | "removals" | "services"> {
+export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable" | "removals" | "services"> {
   /** Returns the secrets, and creates them at the first call. The write is fenced by the lease. */
   readonly secrets: () => Promise<CephSecrets>;
   readonly access: (signal: AbortSignal) => Promise<CephAccess>;
   /** Sends a task to a node's agent, and waits for the result. */
-  readonly order: (peer: PeerId, order: Order, signal: AbortSignal) => Promise<Json>;
+  readonly sendTask: (peer: PeerId, task: Task, signal: AbortSignal) => Promise<Json>;
   /** Records that the entry was sent to its agent. From then on, abandoning it needs the agent's acknowledgement. */
   readonly handed: (entry: EntryId) => Promise<void>;
   /** Gives the entry a new number, because its agent has already executed a decision with a later one. */
@@ -42,7 +42,7 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isAway" | "rem
   /** The secrets that replace the current ones. They are created once for each decision. */
   readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
   /** Stores the secrets. The write is fenced by the lease. */
-  readonly keepSecrets: (secrets: CephSecrets) => Promise<void>;
+  readonly storeSecrets: (secrets: CephSecrets) => Promise<void>;
   /** The members that are online, by handle. */
   readonly alive: () => ReadonlyMap<string, PeerId>;
   /** The addresses of a member; null if it is offline. */
@@ -55,7 +55,7 @@ export interface VoterChange {
   /** Removes the etcd member with this ID if it still exists. A member that has joined since is never removed. */
   remove(memberId: string, handle: Handle): Promise<void>;
   /** Removes the voter or learner with this name, and resolves when etcd no longer lists it. */
-  takeOut(handle: Handle, signal: AbortSignal): Promise<void>;
+  removeByHandle(handle: Handle, signal: AbortSignal): Promise<void>;
   /** Adds the node as a learner, unless it is already a learner or a voter. Returns etcd's members after the change. */
   addLearner(handle: Handle): Promise<readonly { handle: Handle; peer: PeerId }[]>;
   /** Promotes a learner to a voter, after waiting until it has caught up. */
@@ -67,7 +67,7 @@ export interface ExecutorTools {
   /** Throws NOT_INITIALIZED until Ceph has been bootstrapped. */
   readonly ceph: () => CephCommands;
   /** Sends the entry to its agent as a task, and returns the result. */
-  readonly give: (entry: Entry, payload: Json, signal: AbortSignal) => Promise<Json>;
+  readonly sendToAgent: (entry: Entry, payload: Json, signal: AbortSignal) => Promise<Json>;
   readonly withdraw: (entry: Entry, reason: string, signal: AbortSignal) => Promise<Outcome>;
 }
 

@@ -9,14 +9,14 @@ import type { ExecutorDeps } from "./executor-deps.ts";
  * renumbered and sent once more.
  */
 export async function handOver(
-  deps: Pick<ExecutorDeps, "order" | "restamp" | "current">,
+  deps: Pick<ExecutorDeps, "sendTask" | "restamp" | "current">,
   entry: Entry,
   agent: PeerId,
   payload: Json,
   signal: AbortSignal,
 ): Promise<Json> {
   const send = ({ id, kind, number, body }: Entry): Promise<Json> =>
-    deps.order(agent, { entry: id, kind, number, body, payload }, signal);
+    deps.sendTask(agent, { entry: id, kind, number, body, payload }, signal);
   try {
     return await send(deps.current(entry.id));
   } catch (error) {

@@ -37,7 +37,7 @@ export interface PlannerDeps {
   readonly self: PeerId;
   readonly members: () => readonly PlannedMember[];
   /** Whether a member is unreachable for a reason other than maintenance. */
-  readonly isAway: (peer: PeerId) => boolean;
+  readonly isUnreachable: (peer: PeerId) => boolean;
   /** The members that an operator has declared permanently lost. */
   readonly lostForGood: () => ReadonlySet<PeerId>;
   readonly networks: () => Networks;

@@ -45,7 +45,7 @@ const osdWaitMs = 5_000;
 /** The monitor facts for a plan that does not query Ceph. */
 const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
 /** An open decision in these lanes blocks a new monitor. Only changes of voters run beside it. */
-const blockingLanes: ReadonlySet<string> = new Set([lanes.seats, lanes.monitors, lanes.rebuild]);
+const blockingLanes: ReadonlySet<string> = new Set([lanes.quorum, lanes.monitors, lanes.rebuild]);
 /** The shorter timeout for monitors whose hosts have moved, and the interval at which they are checked again. */
 const movedTimeoutMs = 8_000;
 const moveCheckMs = 10_000;
@@ -102,7 +102,7 @@ export function cephPlanners(
     return { mgr: Math.max(first.mgr, count("mgr")), mds: Math.max(first.mds, count("mds")) };
   }
 
-  const seats: Planner = async (signal) => {
+  const quorumPlanner: Planner = async (signal) => {
     // During a rebuild, nothing is planned until the rebuilt monitor has its new key.
     if (deps.entries().some(({ kind, state }) => kind === kinds.rebuild && state === "open")) return [];
     const members = deps.members();
@@ -115,8 +115,8 @@ export function cephPlanners(
     let plan = planQuorum({ self, members: desired.members, voters, votesOnly, ...noMonitors });
     let monmap: MonMap | null = null;
     const ceph = votesOnly ? null : deps.ceph();
-    const isAtRest = !moved && isSettled(deps, desired.members, voters, plan.target);
-    if (plan.next === null && ceph !== null && !isAtRest) {
+    const needsNoChange = !moved && isSettled(deps, desired.members, voters, plan.target);
+    if (plan.next === null && ceph !== null && !needsNoChange) {
       const quorum = moved
         ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
         : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
@@ -138,10 +138,10 @@ export function cephPlanners(
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
     }
     // In a settled cluster the monitors were not queried, and the journal does not know whether they are running.
-    const atRest = deps.hasMonitorQuorum()
+    const settledReason = deps.hasMonitorQuorum()
       ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
       : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader cannot reach a majority of Ceph's monitors`;
-    const reasons = plan.reasons.map((reason) => (isAtRest && reason === monitorsSilent ? atRest : reason));
+    const reasons = plan.reasons.map((reason) => (needsNoChange && reason === monitorsSilent ? settledReason : reason));
     const next = plan.next ?? (monmap && removedByHand(decidedMonitors(deps.entries()), monmap, members));
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();
@@ -159,7 +159,7 @@ export function cephPlanners(
   /** Adds monitors while voters are still being added. The planner `seats` makes all other changes. */
   const monitorsBeside: Planner = async (signal) => {
     const entries = deps.entries();
-    const lane = laneWithout(deps.isAway);
+    const lane = laneWithout(deps.isUnreachable);
     if (entries.some((entry) => entry.state === "open" && blockingLanes.has(lane(entry)))) return [];
     const ceph = deps.ceph();
     const members = deps.members();
@@ -267,7 +267,7 @@ export function cephPlanners(
   };
 
   return {
-    seats,
+    seats: quorumPlanner,
     monitorsBeside: unlessGuest(deps, monitorsBeside),
     namedMonitors,
     daemons,
@@ -291,8 +291,8 @@ function moveWatch(deps: PlannerDeps) {
       if (now !== seen) since = deps.now();
       seen = now;
       const lost = deps.lostForGood();
-      const bereft = hosts.some(({ peer, alive }) => !alive && lost.has(peer));
-      const moved = bereft || movedMonitors(placed, members).length > 0;
+      const hasLostHost = hosts.some(({ peer, alive }) => !alive && lost.has(peer));
+      const moved = hasLostHost || movedMonitors(placed, members).length > 0;
       if (moved) deps.later(moveCheckMs);
       return moved;
     },
@@ -331,7 +331,7 @@ function moveWatch(deps: PlannerDeps) {
       };
       const reason = reasons.join("; ");
       const decision = { kind: kinds.renumber, agent: null, reason };
-      if (rebuild.next === null) return [{ ...decision, body, lane: lanes.seats }];
+      if (rebuild.next === null) return [{ ...decision, body, lane: lanes.quorum }];
       // A separate lane is needed, because the open changes of monitors wait for the quorum that this one restores.
       return [{ ...decision, body: { ...body, bereft: true }, lane: lanes.rebuild }];
     },

@@ -16,7 +16,7 @@ const probeTimeoutMs = 3_000;
 const quorumTimeoutMs = 90_000;
 
 /** Removes one of two monitors although they have no quorum. The agent of the decision runs the other monitor. */
-export function continueAloneExecutor({ ceph, give, withdraw }: ExecutorTools): Executor {
+export function continueAloneExecutor({ ceph, sendToAgent, withdraw }: ExecutorTools): Executor {
   return async (entry, signal) => {
     const { handle } = monitorOutBody.parse(entry.body);
     const removed = because(`removed the monitor ${handle} from the map`, entry);
@@ -27,7 +27,7 @@ export function continueAloneExecutor({ ceph, give, withdraw }: ExecutorTools): 
       return done(removed, { epoch: status.monMap.epoch });
     }
     try {
-      return done(removed, await give(entry, null, signal));
+      return done(removed, await sendToAgent(entry, null, signal));
     } catch (error) {
       if (!isMicrocephError(error, "RECOVERY_REFUSED")) throw error;
       return withdraw(entry, error.message, signal);
@@ -69,7 +69,7 @@ export function continueAloneStep(node: CephNode): Step {
         }
       }
       const { monMap } = await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
-      await node.follow(monMap);
+      await node.applyMonMap(monMap);
       return { epoch: monMap.epoch };
     });
 }

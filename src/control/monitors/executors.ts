@@ -7,7 +7,7 @@ import type { Executor, Outcome } from "../engine/controller.ts";
 import { agentGone, because, done } from "../engine/done.ts";
 import type { ExecutorDeps, Executors } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
-import { whileWanted } from "../services/still-wanted.ts";
+import { whileDesired } from "../services/still-wanted.ts";
 import { continueAloneExecutor } from "./continue-alone.ts";
 import { renumberExecutor } from "./renumber.ts";
 
@@ -26,7 +26,7 @@ export function cephExecutors(
   };
 
   /** Sends the entry to its agent as a task. */
-  async function give(entry: Entry, payload: Json, signal: AbortSignal): Promise<Json> {
+  async function sendToAgent(entry: Entry, payload: Json, signal: AbortSignal): Promise<Json> {
     const agent = entry.agent;
     if (agent === null) throw new Error(`decision ${entry.id} names no agent`);
     // The entry is not marked as handed yet, so that it can still be abandoned without the agent's promise.
@@ -45,15 +45,15 @@ export function cephExecutors(
    * Like `give`, but returns null if the host is offline or goes offline meanwhile, so that another host can get the
    * role.
    */
-  async function giveUnlessOffline(
+  async function sendUnlessOffline(
     entry: Entry,
     payload: Json,
     signal: AbortSignal,
   ): Promise<{ result: Json } | null> {
-    const isOnline = (): boolean => entry.agent === null || !deps.isAway(entry.agent);
+    const isOnline = (): boolean => entry.agent === null || !deps.isUnreachable(entry.agent);
     if (!isOnline()) return null;
     try {
-      return await whileWanted(isOnline, (until) => give(entry, payload, until), signal);
+      return await whileDesired(isOnline, (until) => sendToAgent(entry, payload, until), signal);
     } catch (error) {
       if (signal.aborted || isOnline()) throw error;
       return null;
@@ -65,19 +65,19 @@ export function cephExecutors(
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
       // The learner belonged to an etcd cluster that no longer exists, so nothing that its agent does can make it a
       // voter.
-      await deps.voters.takeOut(handle, signal);
+      await deps.voters.removeByHandle(handle, signal);
       return agentGone("cancelled, because the cluster was recovered after this decision was made");
     }
     if (replaces !== undefined) await deps.voters.remove(replaces, handle);
     const members = await deps.voters.addLearner(handle);
-    const given = await giveUnlessOffline(
+    const reply = await sendUnlessOffline(
       entry,
       { members: members.map((member) => ({ ...member })) },
       signal,
     );
-    if (given === null) {
+    if (reply === null) {
       // Once the node is removed from etcd it cannot vote, whatever its agent has begun.
-      await deps.voters.takeOut(handle, signal);
+      await deps.voters.removeByHandle(handle, signal);
       return agentGone(`${handle} went offline before it became a voter`);
     }
     await deps.voters.promote(handle, signal);
@@ -87,7 +87,7 @@ export function cephExecutors(
   const bootstrap: Executor = async (entry, signal) => {
     const { fsid } = bootstrapBody.parse(entry.body);
     const { adminKey, monKey } = await deps.secrets();
-    await give(entry, { adminKey, monKey }, signal);
+    await sendToAgent(entry, { adminKey, monKey }, signal);
     return done(`created the first monitor of the Ceph cluster ${fsid}`, { fsid });
   };
 
@@ -107,8 +107,8 @@ export function cephExecutors(
       throw new MicrocephError("NO_QUORUM", reason);
     }
     const [{ monKey }, access] = await Promise.all([deps.secrets(), deps.access(signal)]);
-    const given = await giveUnlessOffline(entry, { access, monKey }, signal);
-    if (given === null) {
+    const reply = await sendUnlessOffline(entry, { access, monKey }, signal);
+    if (reply === null) {
       const reason = `${handle} went offline before its monitor was created`;
       if (!joined && !deps.current(entry.id).handed) return withdraw(entry, reason, signal);
       throw new MicrocephError("PEER_UNREACHABLE", reason);
@@ -122,13 +122,13 @@ export function cephExecutors(
 
   const voterOut: Executor = async (entry, signal) => {
     const { handle } = voterOutBody.parse(entry.body);
-    await deps.voters.takeOut(handle, signal);
+    await deps.voters.removeByHandle(handle, signal);
     return done(because(`${handle} is no longer a voter`, entry));
   };
 
   const monitorOut: Executor = async (entry, signal) => {
     const { handle, monmapEpoch, withoutQuorum } = monitorOutBody.parse(entry.body);
-    if (withoutQuorum !== undefined) return continueAloneExecutor({ ceph, give, withdraw })(entry, signal);
+    if (withoutQuorum !== undefined) return continueAloneExecutor({ ceph, sendToAgent, withdraw })(entry, signal);
     const { quorum, monMap } = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
     if (!monMap.monitors.some(({ name }) => name === handle)) {
       return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: monMap.epoch });
@@ -156,7 +156,7 @@ export function cephExecutors(
   async function withdraw(entry: Entry, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
     // A leftover learner would keep etcd from accepting another.
-    if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
+    if (entry.kind === kinds.voter) await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
     if (!current.handed || current.agent === null) {
       return { state: "abandoned", reason, cancelAcknowledged: false };
     }
@@ -180,7 +180,7 @@ export function cephExecutors(
       if (gone) {
         // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
         // entry is open.
-        if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
+        if (entry.kind === kinds.voter) await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
         return agentGone("the node responsible for the decision was declared dead or was removed");
       }
       try {
@@ -203,7 +203,7 @@ export function cephExecutors(
     [kinds.monitorOut]: monitorOut,
     [kinds.renumber]: renumberExecutor(deps),
   };
-  for (const make of registered) Object.assign(executors, make(deps, { ceph, give, withdraw }));
+  for (const make of registered) Object.assign(executors, make(deps, { ceph, sendToAgent, withdraw }));
   return Object.fromEntries(
     Object.entries(executors).map(([kind, executor]) => [kind, orWithdraw(executor)]),
   );

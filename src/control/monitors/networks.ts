@@ -30,7 +30,7 @@ export function changedNetworks(entries: readonly Entry[]): DecidedNetworks | nu
 
 /** Makes every online member rewrite its ceph.conf. An offline member does so when it learns of the decision. */
 export function networksExecutor(
-  deps: Pick<ExecutorDeps, "access" | "alive" | "order" | "handed" | "restamp" | "current">,
+  deps: Pick<ExecutorDeps, "access" | "alive" | "sendTask" | "handed" | "restamp" | "current">,
 ): Executor {
   return async (entry, signal) => {
     const { publicNetwork, clusterNetwork } = networksBody.parse(entry.body);
@@ -54,7 +54,7 @@ export function networksStep(node: CephNode): Step {
     const { access } = renumberPayload.parse(payload);
     await confirm();
     if (node.access === null) await node.configure(access);
-    await node.followNetworks({ id: entry, publicNetwork, clusterNetwork });
+    await node.applyNetworks({ id: entry, publicNetwork, clusterNetwork });
     return null;
   };
 }

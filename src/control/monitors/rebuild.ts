@@ -36,7 +36,7 @@ export type RebuildDeps = Pick<
   ExecutorDeps,
   | "ceph"
   | "access"
-  | "order"
+  | "sendTask"
   | "handed"
   | "restamp"
   | "cancel"
@@ -44,7 +44,7 @@ export type RebuildDeps = Pick<
   | "adopt"
   | "secrets"
   | "nextSecrets"
-  | "keepSecrets"
+  | "storeSecrets"
   | "alive"
 >;
 
@@ -106,7 +106,7 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
       throw new MicrocephError("DEADLINE_EXCEEDED", `the monitor ${body.handle} does not answer yet`);
     }
     const before = await deps.secrets();
-    if (before.monKey !== next.monKey) await deps.keepSecrets({ ...before, monKey: next.monKey });
+    if (before.monKey !== next.monKey) await deps.storeSecrets({ ...before, monKey: next.monKey });
     return done(
       because(`the monitor ${body.handle} was rebuilt from the maps stored on the OSDs`, entry),
       result,
@@ -120,10 +120,10 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
  */
 export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () => EncryptionMode): Step {
   const { deps, handle } = node;
-  return (order, { confirm, signal, log }) =>
+  return (task, { confirm, signal, log }) =>
     node.inOrder(async () => {
-      const body = rebuildBody.parse(order.body);
-      const { access, monKey } = rebuildPayload.parse(order.payload);
+      const body = rebuildBody.parse(task.body);
+      const { access, monKey } = rebuildPayload.parse(task.payload);
       const own = body.monitors.find(({ name }) => name === handle);
       const address = own?.addresses[0];
       if (own === undefined || address === undefined) {
@@ -135,7 +135,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
         await refuseWhileAnswered(node, signal);
         await rm(store, { recursive: true, force: true });
         for (const host of body.hosts) {
-          const { osds, left } = await gather(host.peer, order.entry, store, signal);
+          const { osds, left } = await gather(host.peer, task.entry, store, signal);
           log.info({ host: host.handle, osds, left }, "collected the cluster maps from the OSDs of a host");
           collected.push({ host: host.handle, osds: [...osds], left: [...left] });
         }
@@ -162,7 +162,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
         await confirm();
         await putInPlace();
       }
-      node.rememberMonAddress(hostOf(address.address), order.number);
+      node.rememberMonAddress(hostOf(address.address), task.number);
       await node.configure(access);
       node.commands?.reconnect();
       await startMon(deps, { handle, address: hostOf(address.address) });
@@ -179,8 +179,8 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
 
 /** The rebuild has taken effect once the new store is in place. */
 export function rebuildUndo(node: CephNode): Undo {
-  return async (order) => {
-    const { wish } = rebuildBody.parse(order);
+  return async (task) => {
+    const { wish } = rebuildBody.parse(task);
     if ((await rebuiltFor(node.deps, node.handle)) === wish) return false;
     await rm(node.deps.paths.rebuild, { recursive: true, force: true });
     return true;

@@ -38,11 +38,11 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     const access = await deps.access(signal);
     if (before.adminKey !== next.adminKey) {
       await changeAdminKey(deps, access, next.adminKey, signal);
-      await deps.keepSecrets({ ...before, adminKey: next.adminKey });
+      await deps.storeSecrets({ ...before, adminKey: next.adminKey });
     }
     const after = { ...access, adminKey: next.adminKey };
     await deps.adopt(after);
-    await deps.keepSecrets(next);
+    await deps.storeSecrets(next);
     // A `mon.` key in the auth database overrides the monitors' keyrings, so the old key would stay valid forever.
     // `ceph auth rotate mon.` puts a key there, and so did earlier versions after a rebuild. If there is none, this
     // does nothing.
@@ -96,9 +96,9 @@ async function changeAdminKey(
 /** The step of a monitor's host: writes the new key to the monitor's keyring, and restarts the monitor. */
 export function rekeyStep(node: CephNode): Step {
   const { deps, handle } = node;
-  return (order, { confirm }) =>
+  return (task, { confirm }) =>
     node.inOrder(async () => {
-      const { access, monKey } = rekeyPayload.parse(order.payload);
+      const { access, monKey } = rekeyPayload.parse(task.payload);
       await node.configure(access);
       node.commands?.reconnect();
       if (node.monAddress() === null || (await storeFsid(deps, handle)) === undefined) return null;
@@ -129,7 +129,7 @@ export const renewSetting = "renew-own-keys";
  * A random peer ID that belongs to no member. Every key replacement names a peer. Naming a real member here would
  * suppress the replacement that has to follow when that member leaves.
  */
-export function nobody(random: (size: number) => Uint8Array): PeerId {
+export function placeholderPeerId(random: (size: number) => Uint8Array): PeerId {
   const alphabet = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
   return peerId(`12D3KooW${[...random(44)].map((byte) => alphabet[byte % alphabet.length]).join("")}`);
 }

@@ -61,7 +61,7 @@ const electionTimeoutMs = 20_000;
 
 type RenumberDeps = Pick<
   ExecutorDeps,
-  "ceph" | "access" | "order" | "handed" | "restamp" | "cancel" | "current" | "addressesOf" | "adopt"
+  "ceph" | "access" | "sendTask" | "handed" | "restamp" | "cancel" | "current" | "addressesOf" | "adopt"
 >;
 
 /**
@@ -163,15 +163,15 @@ function matches(map: { readonly monitors: readonly PlacedMonitor[] }, body: Ren
  */
 export function renumberStep(node: CephNode): Step {
   const { deps, handle } = node;
-  return (order, { confirm, signal }) =>
+  return (task, { confirm, signal }) =>
     node.inOrder(async () => {
-      const body = renumberBody.parse(order.body);
-      const { access } = renumberPayload.parse(order.payload);
+      const body = renumberBody.parse(task.body);
+      const { access } = renumberPayload.parse(task.payload);
       const own = body.monitors.find(({ name }) => name === handle)?.addresses[0];
       if (own === undefined)
         throw new MicrocephError("USAGE", `the requested change does not make ${handle} a monitor`);
       const address = hostOf(own.address);
-      storeFormer(node, order.entry);
+      storeFormer(node, task.entry);
       await node.configure(access);
       const status = await monState(deps, handle);
       if (status === undefined || !matches(status.monMap, body)) {
@@ -185,7 +185,7 @@ export function renumberStep(node: CephNode): Step {
         }
         storeFormerMap(node, await readMonMap(deps, handle, { signal }));
         await injectMonMap(deps, { handle, monitors: body.monitors, signal });
-        node.rememberMonAddress(address, order.number);
+        node.rememberMonAddress(address, task.number);
         // Another task may have written the old networks since, and the monitor would report every OSD as unreachable.
         await node.configure(access);
       }
@@ -230,9 +230,9 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
  */
 export function renumberUndo(node: CephNode): Undo {
   const { deps, handle } = node;
-  return (order, entry) =>
+  return (task, entry) =>
     node.inOrder(async () => {
-      const body = renumberBody.parse(order);
+      const body = renumberBody.parse(task);
       const status = await monState(deps, handle);
       if (status !== undefined && matches(status.monMap, body) && status.quorum.length > 0) return false;
       if ((await storeFsid(deps, handle)) === undefined) return true;

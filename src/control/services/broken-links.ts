@@ -10,7 +10,7 @@ const callTimeoutMs = 10_000;
 const pollIntervalMs = 1_000;
 /** Within this time, metadata servers move at most `mostMoves` times, and the leader hands over at most once. */
 const moveIntervalMs = 30_000;
-const mostMoves = 3;
+const maxMoves = 3;
 /** A standby is promoted within this time after its predecessor was failed. */
 const promotionMs = 10_000;
 /** A freeze whose command has timed out may take effect later, so the standbys are also checked regularly. */
@@ -23,7 +23,7 @@ interface Ceph extends Pick<CephCommands, "run"> {
 }
 
 export interface BrokenLinksDeps
-  extends Pick<PlannerDeps, "self" | "kinds" | "entries" | "isAway" | "handOver" | "later" | "now"> {
+  extends Pick<PlannerDeps, "self" | "kinds" | "entries" | "isUnreachable" | "handOver" | "later" | "now"> {
   readonly members: () => readonly Host[];
   readonly ceph: () => Ceph | null;
 }
@@ -42,7 +42,7 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   return async (signal, epoch) => {
     const ceph = deps.ceph();
     // The other end of a broken link is not `alive` to this node, but it has not failed.
-    const online = deps.members().filter(({ peer }) => !deps.isAway(peer));
+    const online = deps.members().filter(({ peer }) => !deps.isUnreachable(peer));
     const gateways = deps.kinds.services
       .filter(({ cephx, listensAt }) => cephx?.mountsCephFs && listensAt !== undefined)
       .flatMap((kind) => deployedDaemons(kind, deps.entries()).map(({ handle }) => handle));
@@ -70,7 +70,7 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     if (unreachable.length === 0) return [];
     deps.later(pollIntervalMs);
     moves = moves.filter((at) => deps.now() - at < moveIntervalMs);
-    if (moves.length >= mostMoves) return [];
+    if (moves.length >= maxMoves) return [];
 
     const { active, standby, takingOver, waiting } = await ceph.mdsStat(call);
     const isConnected = (name: string): boolean =>

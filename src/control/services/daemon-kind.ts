@@ -6,7 +6,7 @@ import type { Json } from "../../ids/json.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import type { DaemonBody } from "../decisions.ts";
-import type { PlacedMemory } from "./placed-here.ts";
+import type { KeyValueStore } from "./placed-here.ts";
 
 /** The `services` part of the document: the desired state of every service, by name. */
 export type DesiredServices = Readonly<Record<string, Json>>;
@@ -59,7 +59,7 @@ export interface Preparation {
 /** What a local daemon may use of its node. All of it works at boot, without the mesh and without etcd. */
 export interface LocalNode extends DaemonDeps {
   readonly handle: Handle;
-  readonly memory: PlacedMemory;
+  readonly memory: KeyValueStore;
   /** Commands as client.admin; null while this node knows no cluster. */
   readonly commands: () => CephCommands | null;
   /** This node's address in the public network; null while it has none. */

@@ -5,7 +5,7 @@ import { because, done } from "../engine/done.ts";
 import type { Executors } from "../engine/executor-deps.ts";
 import { isFollowing, unconfirmed } from "./follow-virtual-ip.ts";
 import type { KindRegistry } from "./registry.ts";
-import { isStillWanted, whileWanted } from "./still-wanted.ts";
+import { isStillDesired, whileDesired } from "./still-wanted.ts";
 
 const outdated =
   "this change was skipped, because the service's configuration changed after the change was planned";
@@ -16,7 +16,7 @@ const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADD
 /** Deploys a daemon of any kind to a host, and removes it. */
 export const daemonExecutors =
   (registry: KindRegistry): Executors =>
-  (deps, { ceph, give, withdraw }) => {
+  (deps, { ceph, sendToAgent, withdraw }) => {
     /** A file gateway has no twin that serves its clients while it moves, so they are waiting for these commands. */
     const isAwaited = (type: string): boolean =>
       registry.services.some((kind) => kind.type === type && kind.followsVirtualIp !== undefined);
@@ -26,13 +26,13 @@ export const daemonExecutors =
       const kind = registry.daemon(body.type);
       const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
       // An outdated decision is withdrawn even while it is stuck, so that it does not block the next one in its lane.
-      const isWanted = (): boolean => isStillWanted(registry, body, entry.agent, deps.services());
+      const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
       // A withdrawal needs the host's reply, and the gateway could not follow the virtual IP until then.
       const isHostLost = (): boolean =>
-        entry.agent !== null && deps.isAway(entry.agent) && isFollowing(registry, body.type, deps.services());
+        entry.agent !== null && deps.isUnreachable(entry.agent) && isFollowing(registry, body.type, deps.services());
       const hostLost = done(`${body.handle} failed while ${body.type} was being started there`, unconfirmed);
       if (isHostLost()) return hostLost;
-      if (!isWanted()) return withdraw(entry, outdated, signal);
+      if (!isDesired()) return withdraw(entry, outdated, signal);
       const prepared = (await kind.prepare?.(kind.config.parse(body), ceph(), call)) ?? {};
       if (prepared.abandon !== undefined) return withdraw(entry, prepared.abandon, signal);
       const entity = kind.cephx?.entity(body);
@@ -40,12 +40,12 @@ export const daemonExecutors =
         kind.cephx && entity ? await ceph().authGetOrCreate(entity, kind.cephx.capabilities, call) : "";
       try {
         const payload = { access: await deps.access(signal), key, ...prepared.secrets };
-        const goesOn = (): boolean => isWanted() && !isHostLost();
-        const given = await whileWanted(goesOn, (until) => give(entry, payload, until), signal);
-        if (given === null && isHostLost()) return hostLost;
-        if (given === null) return withdraw(entry, outdated, signal);
+        const shouldContinue = (): boolean => isDesired() && !isHostLost();
+        const reply = await whileDesired(shouldContinue, (until) => sendToAgent(entry, payload, until), signal);
+        if (reply === null && isHostLost()) return hostLost;
+        if (reply === null) return withdraw(entry, outdated, signal);
       } catch (error) {
-        if (!signal.aborted && !isWanted()) return withdraw(entry, outdated, signal);
+        if (!signal.aborted && !isDesired()) return withdraw(entry, outdated, signal);
         if (!permanentErrors.some((code) => isMicrocephError(error, code))) throw error;
         // The job reports this reason to the operator, and the planner may choose another host.
         return withdraw(entry, messageOf(error), signal);

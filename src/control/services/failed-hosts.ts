@@ -40,7 +40,7 @@ const managerSchema = z.object({ active_name: name, active_addrs: addresses });
 export interface FailedHostsDeps
   extends Pick<
     PlannerDeps,
-    "ceph" | "kinds" | "entries" | "members" | "isAway" | "later" | "explain" | "now"
+    "ceph" | "kinds" | "entries" | "members" | "isUnreachable" | "later" | "explain" | "now"
   > {
   /** Whether a daemon answers at an address. By default, a connection is attempted. */
   readonly listens?: Listens;
@@ -139,7 +139,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
 
   return async (signal) => {
     const ceph = deps.ceph();
-    const offline = deps.members().filter(({ peer }) => deps.isAway(peer));
+    const offline = deps.members().filter(({ peer }) => deps.isUnreachable(peer));
     const returned = [...nextCheck.keys()].filter((host) => offline.every(({ handle }) => handle !== host));
     for (const host of returned) {
       nextCheck.delete(host);

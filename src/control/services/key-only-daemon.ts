@@ -12,7 +12,7 @@ import {
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import type { Cephx, Deployment, LocalDaemon, LocalNode, ProbeFailure, Restart } from "./daemon-kind.ts";
-import { PlacedHere } from "./placed-here.ts";
+import { DeploymentRecord } from "./placed-here.ts";
 import { probeTimeoutMs } from "./probes.ts";
 
 const answerTimeoutMs = 120_000;
@@ -43,13 +43,13 @@ export class KeyOnlyDaemon implements LocalDaemon {
   readonly #type: string;
   readonly #node: LocalNode;
   readonly #program: KeyOnlyProgram;
-  readonly #here: PlacedHere;
+  readonly #here: DeploymentRecord;
 
   constructor(type: string, node: LocalNode, program: KeyOnlyProgram) {
     this.#type = type;
     this.#node = node;
     this.#program = program;
-    this.#here = new PlacedHere(node.memory, `ceph/${type}-decision`);
+    this.#here = new DeploymentRecord(node.memory, `ceph/${type}-decision`);
   }
 
   deploy({ key, by, confirm }: Pick<Deployment<unknown>, "key" | "by" | "confirm">): Promise<void> {

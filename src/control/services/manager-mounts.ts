@@ -56,7 +56,7 @@ export interface FormerMountsDeps {
   readonly pid: () => Promise<number | null>;
   readonly signal: AbortSignal;
   /** The time between two checks. */
-  readonly lookMs?: number;
+  readonly pollIntervalMs?: number;
 }
 
 /**
@@ -79,9 +79,9 @@ export async function evictRestartedManager(
  * that died. Rejects when the signal is aborted.
  */
 export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps): Promise<void> {
-  const { signal, lookMs = 1_000 } = deps;
+  const { signal, pollIntervalMs = 1_000 } = deps;
   for (const end = performance.now() + 2 * reconnectMs; performance.now() < end; ) {
-    await delay(lookMs, undefined, { signal, ref: false });
+    await delay(pollIntervalMs, undefined, { signal, ref: false });
     try {
       const ceph = deps.ceph();
       if (ceph === null) return;

@@ -5,7 +5,7 @@ import { decisionNumber, isLater } from "../engine/numbers.ts";
 
 const changed = z.object({ changes: z.literal(true) });
 
-export interface PlacedMemory {
+export interface KeyValueStore {
   get(key: string): unknown;
   put(key: string, value: Json): void;
   delete(key: string): void;
@@ -15,12 +15,12 @@ export interface PlacedMemory {
  * A node's record of the decision that deployed one of its daemons. It runs one change of the daemon at a time, and
  * ignores a removal that a later decision has superseded.
  */
-export class PlacedHere {
-  readonly #memory: PlacedMemory;
+export class DeploymentRecord {
+  readonly #memory: KeyValueStore;
   readonly #key: string;
   #work: Promise<unknown> = Promise.resolve();
 
-  constructor(memory: PlacedMemory, key: string) {
+  constructor(memory: KeyValueStore, key: string) {
     this.#memory = memory;
     this.#key = key;
   }

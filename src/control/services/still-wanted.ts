@@ -8,7 +8,7 @@ import { desiredFingerprint, desiredSpec } from "./service-kind.ts";
 const pollIntervalMs = 500;
 
 /** Whether the desired state still asks for this deployment. Managers and metadata servers are always wanted. */
-export function isStillWanted(
+export function isStillDesired(
   registry: KindRegistry,
   body: DaemonBody,
   host: PeerId | null,
@@ -23,15 +23,15 @@ export function isStillWanted(
 }
 
 /** Returns the result of the work, or null as soon as the work is no longer wanted. It is then aborted and not awaited. */
-export async function whileWanted<T>(
-  isWanted: () => boolean,
+export async function whileDesired<T>(
+  isDesired: () => boolean,
   work: (signal: AbortSignal) => Promise<T>,
   signal: AbortSignal,
 ): Promise<{ readonly result: T } | null> {
   const ended = new AbortController();
   const both = AbortSignal.any([signal, ended.signal]);
   const change = async (): Promise<null> => {
-    while (isWanted()) await pause(pollIntervalMs, undefined, { signal: both, ref: false });
+    while (isDesired()) await pause(pollIntervalMs, undefined, { signal: both, ref: false });
     return null;
   };
   const working = work(both).then((result) => ({ result }));

@@ -74,8 +74,8 @@ export function isDialable(address: string): boolean {
 export function announcedAddresses(addresses: readonly InterfaceAddress[]): string[] {
   return ([4, 6] as const).flatMap((family) => {
     const all = addresses.filter((one) => one.family === family);
-    const lasting = all.filter(({ address, deprecated }) => !isLinkLocal(address) && deprecated !== true);
-    return (lasting.length > 0 ? lasting : all).map(({ address }) => address);
+    const preferred = all.filter(({ address, deprecated }) => !isLinkLocal(address) && deprecated !== true);
+    return (preferred.length > 0 ? preferred : all).map(({ address }) => address);
   });
 }
 

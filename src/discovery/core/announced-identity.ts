@@ -1,5 +1,5 @@
 import type { ServiceAnnouncement } from "../service.ts";
-import { cutToBytes, maxLabelBytes } from "./names.ts";
+import { truncateToBytes, maxLabelBytes } from "./names.ts";
 import type { Identity } from "./record-set.ts";
 import { encodeText } from "./text-record.ts";
 
@@ -24,5 +24,5 @@ export function announcedIdentity(announcement: ServiceAnnouncement, serviceName
 function label(text: string, what: string): string {
   const printable = text.replace(/\p{Cc}/gu, " ").trim();
   if (printable === "") throw new TypeError(`the ${what} is empty`);
-  return cutToBytes(printable, maxLabelBytes);
+  return truncateToBytes(printable, maxLabelBytes);
 }

@@ -1,5 +1,5 @@
 import { isDialable } from "./addresses.ts";
-import { type LinkSighting, missingOf, targetOf, viewOf } from "./instance-view.ts";
+import { type LinkInstance, missingOf, targetOf, viewOf } from "./instance-view.ts";
 import { type Message, type Question, queryPackets } from "./message.ts";
 import { fold, instanceLabel, sameName } from "./names.ts";
 import { firstWait, QuerySchedule } from "./query-schedule.ts";
@@ -13,14 +13,14 @@ const maxRecords = 8 * maxInstances;
 /** Addresses of one family of a host on one link. */
 const maxAddresses = 16;
 /** Milliseconds until room is looked for again when there was none. */
-const fullForMs = 250;
+const evictionRetryMs = 250;
 /** Reconfirmation: the life left, and when to ask meanwhile (RFC 6762 section 10.4: twice, 10 s). */
 const reconfirmMs = 10_000;
 const reconfirmAskMs = [0, 1_000, 3_000];
 /** Milliseconds between two fresh starts of browsing because something was lost without a goodbye. */
-const searchAgainMs = 60_000;
+const restartIntervalMs = 60_000;
 /** Milliseconds between two questions that a stranger's question makes us ask. */
-const askBackMs = 15_000;
+const triggeredQueryIntervalMs = 15_000;
 /** Seconds that what a probe says is kept: it is announced after one at most, or its names were taken. */
 const probedTtl = 5;
 
@@ -55,8 +55,8 @@ export class Browser {
   #fullUntil = Number.NEGATIVE_INFINITY;
   #searchedAt = Number.NEGATIVE_INFINITY;
   /** When to ask because a stranger asked, and when that was done last. */
-  #askBackAt = Number.POSITIVE_INFINITY;
-  #askedBackAt = Number.NEGATIVE_INFINITY;
+  #triggeredQueryAt = Number.POSITIVE_INFINITY;
+  #lastTriggeredQueryAt = Number.NEGATIVE_INFINITY;
   #refused = 0;
 
   constructor(options: { readonly serviceName: string; readonly random: () => number }, now: number) {
@@ -75,24 +75,24 @@ export class Browser {
   receive(message: Message, now: number, from: string | null): void {
     if (message.kind === "query") {
       if (from === null) return;
-      this.#asked(message, now, from);
-      this.#probed(message.authorities, now);
+      this.#onQuery(message, now, from);
+      this.#onProbe(message.authorities, now);
       return;
     }
-    this.#told(message, now);
+    this.#onResponse(message, now);
   }
 
-  #told(message: Pick<Message, "answers" | "additionals">, now: number): void {
+  #onResponse(message: Pick<Message, "answers" | "additionals">, now: number): void {
     const records = [...message.answers, ...message.additionals];
     // Pointers make instances known, these their hosts: what nobody refers to is not kept.
-    for (const record of records) if (record.type === "PTR") this.#pointer(record, now);
+    for (const record of records) if (record.type === "PTR") this.#onPointer(record, now);
     for (const record of records) {
-      if (record.type === "SRV" || record.type === "TXT") this.#describe(record, now);
+      if (record.type === "SRV" || record.type === "TXT") this.#onInstanceRecord(record, now);
     }
     for (const record of records) {
-      if (record.type === "A" || record.type === "AAAA") this.#address(record, now);
+      if (record.type === "A" || record.type === "AAAA") this.#onAddress(record, now);
     }
-    for (const key of this.#touched) this.#lookForMissing(key, now);
+    for (const key of this.#touched) this.#scheduleMissing(key, now);
     this.#touched.clear();
   }
 
@@ -101,22 +101,22 @@ export class Browser {
    * lost, as when two halves of a network meet again without a link that goes down. Our own next question may be
    * an hour away, so we ask once, soon.
    */
-  #asked(query: Message, now: number, from: string): void {
-    if (this.#askBackAt !== Number.POSITIVE_INFINITY || now - this.#askedBackAt < askBackMs) return;
+  #onQuery(query: Message, now: number, from: string): void {
+    if (this.#triggeredQueryAt !== Number.POSITIVE_INFINITY || now - this.#lastTriggeredQueryAt < triggeredQueryIntervalMs) return;
     const isOurs = ({ type, name }: Question): boolean => type === "PTR" && sameName(name, this.#serviceName);
     if (!query.questions.some(isOurs) || this.#isKnown(from)) return;
-    this.#askBackAt = now + firstWait(this.#random);
+    this.#triggeredQueryAt = now + firstWait(this.#random);
   }
 
   /**
    * A probe says what its host will announce unless somebody has its names (RFC 6762 section 8.1). Nobody may rely on
    * it, but whoever only dials and then asks who is there need not wait. It changes nothing that was announced.
    */
-  #probed(authorities: readonly ResourceRecord[], now: number): void {
+  #onProbe(authorities: readonly ResourceRecord[], now: number): void {
     const names = new Set<string>();
     for (const record of authorities) {
       if (record.type !== "SRV" || this.#instances.has(fold(record.name))) continue;
-      if (!this.#know(record.name, now)) continue;
+      if (!this.#addProbedInstance(record.name, now)) continue;
       names.add(fold(record.name));
       const host = fold(record.data.target);
       if (!this.#hosts.has(host)) names.add(host);
@@ -124,7 +124,7 @@ export class Browser {
     const answers = authorities
       .filter(({ name, type }) => type !== "PTR" && names.has(fold(name)))
       .map((record): ResourceRecord => ({ ...record, ttl: Math.min(record.ttl, probedTtl), flush: false }));
-    if (answers.length > 0) this.#told({ answers, additionals: [] }, now);
+    if (answers.length > 0) this.#onResponse({ answers, additionals: [] }, now);
   }
 
   #isKnown(address: string): boolean {
@@ -134,27 +134,27 @@ export class Browser {
     );
   }
 
-  #pointer(record: RecordOf<"PTR">, now: number): void {
+  #onPointer(record: RecordOf<"PTR">, now: number): void {
     if (!sameName(record.name, this.#serviceName)) return;
     const label = instanceLabel(record.data, this.#serviceName);
     if (label === undefined) return;
     const key = fold(record.data);
     const isNew = record.ttl > 0 && !this.#instances.has(key);
-    if (isNew && !this.#hasRoom(now)) return;
+    if (isNew && !this.#hasCapacity(now)) return;
     if (!this.#put(record, now, maxInstances)) return;
     if (isNew) this.#instances.set(key, newInstance(record.data, label, now));
     this.#touch(key, now);
   }
 
   /** An instance whose pointer is not announced yet. @returns whether it is one of our service, and kept */
-  #know(name: string, now: number): boolean {
+  #addProbedInstance(name: string, now: number): boolean {
     const label = instanceLabel(name, this.#serviceName);
-    if (label === undefined || !this.#hasRoom(now)) return false;
+    if (label === undefined || !this.#hasCapacity(now)) return false;
     this.#instances.set(fold(name), newInstance(name, label, now));
     return true;
   }
 
-  #hasRoom(now: number): boolean {
+  #hasCapacity(now: number): boolean {
     if (this.#instances.size < maxInstances || this.#evict(now)) return true;
     this.#refused++;
     return false;
@@ -168,11 +168,11 @@ export class Browser {
       this.#forget(key, instance);
       return true;
     }
-    this.#fullUntil = now + fullForMs;
+    this.#fullUntil = now + evictionRetryMs;
     return false;
   }
 
-  #describe(record: RecordOf<"SRV" | "TXT">, now: number): void {
+  #onInstanceRecord(record: RecordOf<"SRV" | "TXT">, now: number): void {
     const key = fold(record.name);
     const instance = this.#instances.get(key);
     if (instance === undefined || !this.#put(record, now, 1)) return;
@@ -194,7 +194,7 @@ export class Browser {
     this.#cache.remove(before, "AAAA");
   }
 
-  #address(record: RecordOf<"A" | "AAAA">, now: number): void {
+  #onAddress(record: RecordOf<"A" | "AAAA">, now: number): void {
     const keys = this.#hosts.get(fold(record.name));
     if (keys === undefined || !isDialable(record.data) || !this.#put(record, now, maxAddresses)) return;
     for (const key of keys) this.#touch(key, now);
@@ -213,7 +213,7 @@ export class Browser {
     this.#dirty.add(key);
   }
 
-  #lookForMissing(key: string, now: number): void {
+  #scheduleMissing(key: string, now: number): void {
     const instance = this.#instances.get(key);
     if (instance === undefined) return;
     if (missingOf(this.#cache, instance.name).length === 0) instance.missing = null;
@@ -227,10 +227,10 @@ export class Browser {
     const target = targetOf(this.#cache, instance.name);
     const askAt = reconfirmAskMs.map((ms) => now + ms);
     for (const type of ["SRV", "TXT"] as const) {
-      this.#cache.doubt(instance.name, type, now + reconfirmMs, askAt);
+      this.#cache.reconfirm(instance.name, type, now + reconfirmMs, askAt);
     }
     if (target === undefined) return;
-    for (const type of ["A", "AAAA"] as const) this.#cache.doubt(target, type, now + reconfirmMs, askAt);
+    for (const type of ["A", "AAAA"] as const) this.#cache.reconfirm(target, type, now + reconfirmMs, askAt);
   }
 
   /** Ask again soon: the link was away or could not send. */
@@ -239,25 +239,25 @@ export class Browser {
   }
 
   due(): number {
-    let due = Math.min(this.#schedule.due(), this.#cache.due(), this.#backlog.due(), this.#askBackAt);
+    let due = Math.min(this.#schedule.due(), this.#cache.due(), this.#backlog.due(), this.#triggeredQueryAt);
     for (const { missing } of this.#instances.values()) due = Math.min(due, missing?.due() ?? due);
     return due;
   }
 
   advance(now: number): Message[] {
     const { ended, refresh } = this.#cache.advance(now);
-    for (const entry of ended) this.#ended(entry, now);
-    const wanted = refresh.map(({ name, type }): Question => ({ name, type }));
+    for (const entry of ended) this.#onExpired(entry, now);
+    const needed = refresh.map(({ name, type }): Question => ({ name, type }));
     for (const { missing, name } of this.#instances.values()) {
-      if (missing?.step(now)) wanted.push(...missingOf(this.#cache, name));
+      if (missing?.step(now)) needed.push(...missingOf(this.#cache, name));
     }
-    const asksBack = now >= this.#askBackAt;
-    if (asksBack) {
-      this.#askedBackAt = now;
-      this.#askBackAt = Number.POSITIVE_INFINITY;
+    const isTriggered = now >= this.#triggeredQueryAt;
+    if (isTriggered) {
+      this.#lastTriggeredQueryAt = now;
+      this.#triggeredQueryAt = Number.POSITIVE_INFINITY;
     }
-    if (this.#schedule.step(now) || asksBack) wanted.push({ name: this.#serviceName, type: "PTR" });
-    this.#backlog.add(wanted);
+    if (this.#schedule.step(now) || isTriggered) needed.push({ name: this.#serviceName, type: "PTR" });
+    this.#backlog.add(needed);
     const questions = this.#backlog.take(now);
     return questions.length === 0 ? [] : queryPackets(questions, this.#knownAnswers(questions, now));
   }
@@ -272,7 +272,7 @@ export class Browser {
       .map(({ record, left }) => ({ ...record, ttl: Math.floor(left), flush: false }));
   }
 
-  #ended({ record, goodbye }: CachedRecord, now: number): void {
+  #onExpired({ record, goodbye }: CachedRecord, now: number): void {
     if (record.type === "A" || record.type === "AAAA") {
       for (const key of this.#hosts.get(fold(record.name)) ?? []) this.#changed(key, now);
       return;
@@ -286,7 +286,7 @@ export class Browser {
     }
     // Without its SRV an instance is gone: nobody answered for it, or it said goodbye.
     this.#forget(key, instance);
-    if (!goodbye && now - this.#searchedAt >= searchAgainMs) {
+    if (!goodbye && now - this.#searchedAt >= restartIntervalMs) {
       this.#searchedAt = now;
       this.#schedule.restart(now);
     }
@@ -294,7 +294,7 @@ export class Browser {
 
   #changed(key: string, now: number): void {
     this.#dirty.add(key);
-    this.#lookForMissing(key, now);
+    this.#scheduleMissing(key, now);
   }
 
   #forget(key: string, instance: Instance): void {
@@ -319,7 +319,7 @@ export class Browser {
   }
 
   /** An instance if it is complete, else null. */
-  view(key: string): (LinkSighting & { readonly instance: string; readonly lastSeen: number }) | null {
+  view(key: string): (LinkInstance & { readonly instance: string; readonly lastSeen: number }) | null {
     const instance = this.#instances.get(key);
     const view = instance === undefined ? null : viewOf(this.#cache, instance.name);
     if (instance === undefined || view === null) return null;

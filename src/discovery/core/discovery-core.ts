@@ -1,4 +1,4 @@
-import type { ServiceAnnouncement, Sighting } from "../service.ts";
+import type { ServiceAnnouncement, DiscoveredInstance } from "../service.ts";
 import { announcedIdentity } from "./announced-identity.ts";
 import { Browser } from "./browser.ts";
 import { LinkPublisher } from "./link-publisher.ts";
@@ -6,7 +6,7 @@ import type { Message } from "./message.ts";
 import { fold, nextHost, nextInstance } from "./names.ts";
 import type { Identity } from "./record-set.ts";
 import type { Sender } from "./responder.ts";
-import { type SightingChange, SightingTable } from "./sighting-table.ts";
+import { type InstanceChange, InstanceTable } from "./sighting-table.ts";
 
 /** Port of multicast DNS; whoever asks from another one is a simple resolver. */
 export const mdnsPort = 5353;
@@ -15,7 +15,7 @@ const maxConflicts = 15;
 const conflictWindowMs = 10_000;
 const conflictBackoffMs = 5_000;
 /** Milliseconds without conflict after which tries no longer wait. */
-const conflictPardonMs = 60_000;
+const conflictResetMs = 60_000;
 
 /** One interface in one family: a multicast domain of its own. */
 export interface LinkFacts {
@@ -36,7 +36,7 @@ export type NameChange = { readonly what: "instance" | "host"; readonly from: st
 
 export interface Step {
   readonly packets: OutgoingPacket[];
-  readonly changes: SightingChange[];
+  readonly changes: InstanceChange[];
   readonly renames: NameChange[];
 }
 
@@ -54,7 +54,7 @@ export class DiscoveryCore {
   readonly #serviceName: string;
   readonly #random: () => number;
   readonly #links = new Map<string, Link>();
-  readonly #table = new SightingTable();
+  readonly #table = new InstanceTable();
   #ownAddresses: ReadonlySet<string> = new Set();
   /** As it was asked for; the identity differs from it after a conflict. */
   #announced: Identity | null = null;
@@ -63,7 +63,7 @@ export class DiscoveryCore {
   /** Too many conflicts: every try waits. */
   #isSlow = false;
   #packets: OutgoingPacket[] = [];
-  #changes: SightingChange[] = [];
+  #changes: InstanceChange[] = [];
   #renames: NameChange[] = [];
 
   constructor(options: { readonly serviceType: string; readonly random: () => number }) {
@@ -78,17 +78,17 @@ export class DiscoveryCore {
 
   /** Throws a TypeError for what DNS-SD cannot carry. */
   announce(announcement: ServiceAnnouncement, now: number): void {
-    const wanted = announcedIdentity(announcement, this.#serviceName);
-    const asked = this.#announced;
+    const desired = announcedIdentity(announcement, this.#serviceName);
+    const requested = this.#announced;
     const current = this.#identity;
-    const sameInstance = asked !== null && current !== null && asked.instance === wanted.instance;
-    const sameHost = asked !== null && current !== null && asked.host === wanted.host;
-    this.#announced = wanted;
+    const sameInstance = requested !== null && current !== null && requested.instance === desired.instance;
+    const sameHost = requested !== null && current !== null && requested.host === desired.host;
+    this.#announced = desired;
     this.#use(
       {
-        ...wanted,
-        instance: sameInstance ? current.instance : wanted.instance,
-        host: sameHost ? current.host : wanted.host,
+        ...desired,
+        instance: sameInstance ? current.instance : desired.instance,
+        host: sameHost ? current.host : desired.host,
       },
       now,
     );
@@ -160,11 +160,11 @@ export class DiscoveryCore {
 
   #rename(what: "instance" | "host", now: number): void {
     const identity = this.#identity;
-    const asked = this.#announced;
-    if (identity === null || asked === null) return;
-    const to = what === "instance" ? nextInstance(identity.instance) : nextHost(identity.host, asked.host);
+    const requested = this.#announced;
+    if (identity === null || requested === null) return;
+    const to = what === "instance" ? nextInstance(identity.instance) : nextHost(identity.host, requested.host);
     this.#renames.push({ what, from: identity[what], to });
-    if (now - (this.#conflicts.at(-1) ?? now) > conflictPardonMs) this.#isSlow = false;
+    if (now - (this.#conflicts.at(-1) ?? now) > conflictResetMs) this.#isSlow = false;
     this.#conflicts = [...this.#conflicts.filter((at) => at > now - conflictWindowMs), now];
     if (this.#conflicts.length >= maxConflicts) this.#isSlow = true;
     this.#use({ ...identity, [what]: to }, now, this.#isSlow ? now + conflictBackoffMs : 0);
@@ -173,15 +173,15 @@ export class DiscoveryCore {
   #update(key: string, now: number): void {
     const own = this.#identity;
     const isOwn = own !== null && key === this.#keyOf(own.instance);
-    const aspects = [...this.#links.values()].flatMap(({ browser, facts }) => {
+    const observations = [...this.#links.values()].flatMap(({ browser, facts }) => {
       const view = isOwn ? null : browser.view(key);
       return view === null ? [] : [{ ...view, interface: facts.interface }];
     });
-    const change = this.#table.update(key, aspects, now);
+    const change = this.#table.update(key, observations, now);
     if (change !== null) this.#changes.push(change);
   }
 
-  sightings(): Sighting[] {
+  instances(): DiscoveredInstance[] {
     return this.#table.list();
   }
 

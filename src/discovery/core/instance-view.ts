@@ -5,14 +5,14 @@ import type { RecordType } from "./records.ts";
 import { decodeText } from "./text-record.ts";
 
 /** An instance as seen on one link. */
-export interface LinkSighting {
+export interface LinkInstance {
   readonly host: string;
   readonly port: number;
   /** Bare, without scope. */
   readonly addresses: readonly string[];
   readonly txt: Readonly<Record<string, string>>;
   /** Milliseconds: arrival of the newest SRV or TXT, which decides where links differ. */
-  readonly toldAt: number;
+  readonly receivedAt: number;
 }
 
 /** The host name that an instance's SRV points to. */
@@ -34,7 +34,7 @@ export function missingOf(cache: RecordCache, instanceName: string): Question[] 
 }
 
 /** The instance, or null while it is not complete. */
-export function viewOf(cache: RecordCache, instanceName: string): LinkSighting | null {
+export function viewOf(cache: RecordCache, instanceName: string): LinkInstance | null {
   const location = cache.latest(instanceName, "SRV");
   const text = cache.latest(instanceName, "TXT");
   if (location?.record.type !== "SRV" || text?.record.type !== "TXT") return null;
@@ -44,6 +44,6 @@ export function viewOf(cache: RecordCache, instanceName: string): LinkSighting |
     .flatMap((type) => cache.records(target, type))
     .flatMap(({ record }) => (typeof record.data === "string" ? [record.data] : []));
   if (host === undefined || port === 0 || addresses.length === 0) return null;
-  const toldAt = Math.max(location.receivedAt, text.receivedAt);
-  return { host, port, addresses, txt: decodeText(text.record.data), toldAt };
+  const receivedAt = Math.max(location.receivedAt, text.receivedAt);
+  return { host, port, addresses, txt: decodeText(text.record.data), receivedAt };
 }

@@ -83,9 +83,9 @@ export class LinkPublisher {
     this.#pending = subset(set, new Set(pending));
     if (pending.length === 0) this.#prober = null;
     if (pending.some((name) => !probed.has(name))) this.#prober = new Prober(this.#probeTime(now, notBefore));
-    const { said, withdrawn } = difference(before, this.#proven);
+    const { announced, withdrawn } = difference(before, this.#proven);
     this.#immediate.push(...responsePackets(withdrawn));
-    if (said.length > 0) this.#announce(said, now);
+    if (announced.length > 0) this.#announce(announced, now);
   }
 
   /** Probes for all names again, and answers nothing until then. */
@@ -128,8 +128,8 @@ export class LinkPublisher {
 
   #response(message: Message, set: RecordSet, now: number, addresses: ReadonlySet<string>): NameConflict {
     const queue = this.#queue;
-    const own = { addresses, said: (identity: string): boolean => queue.saidWithin(identity, now) };
-    const conflict = this.#prober?.asking() ? conflictIn(message, this.#pending, own) : null;
+    const own = { addresses, wasSent: (identity: string): boolean => queue.sentWithin(identity, now) };
+    const conflict = this.#prober?.hasProbed() ? conflictIn(message, this.#pending, own) : null;
     if (conflict !== null) return conflict;
     if (conflictIn(message, this.#proven, own) !== null) {
       this.#probeAll(set, now);
@@ -188,10 +188,10 @@ export class LinkPublisher {
     const answers = due.filter((record) => current.has(identityOf(record)));
     if (answers.length === 0) return [];
     const additionals = additionalsFor(set, answers).filter(
-      (record) => !this.#queue.saidWithin(identityOf(record), now, repeatMs),
+      (record) => !this.#queue.sentWithin(identityOf(record), now, repeatMs),
     );
     const packets = responsePackets(answers, additionals);
-    this.#queue.note(
+    this.#queue.markSent(
       packets.flatMap((packet) => packet.additionals),
       now,
     );

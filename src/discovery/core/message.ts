@@ -135,8 +135,8 @@ export function queryPackets(
   const base = { kind: "query", id: 0, authorities: [], additionals: [] } as const;
   const groups = inPackets(questions, questionBytes);
   const last = groups.pop() ?? [];
-  const room = maxPacketBytes - last.reduce((sum, question) => sum + questionBytes(question), 0);
-  const known = inPackets(knownAnswers, recordBytes, room);
+  const freeBytes = maxPacketBytes - last.reduce((sum, question) => sum + questionBytes(question), 0);
+  const known = inPackets(knownAnswers, recordBytes, freeBytes);
   return [
     ...groups.map((group) => ({ ...base, questions: group, answers: [], truncated: false })),
     ...(known.length === 0 ? [[]] : known).map((answers, index) => ({
@@ -166,28 +166,28 @@ function questionBytes(question: Question): number {
   return byteLength(question.name) + 2 + 4;
 }
 
-function fitting(records: readonly ResourceRecord[], room: number): ResourceRecord[] {
-  return inPackets(records, recordBytes, room)[0] ?? [];
+function fitting(records: readonly ResourceRecord[], freeBytes: number): ResourceRecord[] {
+  return inPackets(records, recordBytes, freeBytes)[0] ?? [];
 }
 
 /** Splits items into groups that each fit into one packet. */
 export function inPackets<T>(
   items: readonly T[],
   size: (item: T) => number,
-  firstRoom = maxPacketBytes,
+  firstPacketBytes = maxPacketBytes,
 ): T[][] {
   const groups: T[][] = [];
   let group: T[] = [];
-  let room = firstRoom;
+  let freeBytes = firstPacketBytes;
   for (const item of items) {
     const bytes = size(item);
-    if (bytes > room && group.length > 0) {
+    if (bytes > freeBytes && group.length > 0) {
       groups.push(group);
       group = [];
-      room = maxPacketBytes;
+      freeBytes = maxPacketBytes;
     }
     group.push(item);
-    room -= bytes;
+    freeBytes -= bytes;
   }
   if (group.length > 0) groups.push(group);
   return groups;

@@ -9,13 +9,13 @@ const joinMs = 120;
 /** Milliseconds for which the queue remembers what was said. */
 const rememberMs = 60_000;
 /** Askers kept apart for one answer; above that nobody's known answers cancel it. */
-const maxAskers = 64;
+const maxQueriers = 64;
 
 interface Waiting {
   readonly record: ResourceRecord;
   due: number;
   /** Who asked; null if it goes out whatever others say (announcements, defence). */
-  askers: Set<string> | null;
+  queriers: Set<string> | null;
 }
 
 /**
@@ -24,7 +24,7 @@ interface Waiting {
  */
 export class MulticastQueue {
   readonly #waiting = new Map<string, Waiting>();
-  readonly #said = new Map<string, number>();
+  readonly #sentAt = new Map<string, number>();
 
   /** Milliseconds at which `take` has something, or Infinity. */
   due(): number {
@@ -33,31 +33,31 @@ export class MulticastQueue {
     return due;
   }
 
-  /** @param asker of an answer; null for what must be said whoever else says it. */
-  add(record: ResourceRecord, at: number, asker: string | null, urgent = false): void {
+  /** @param querier of an answer; null for what must be said whoever else says it. */
+  add(record: ResourceRecord, at: number, querier: string | null, urgent = false): void {
     const identity = identityOf(record);
-    const last = this.#said.get(identity) ?? Number.NEGATIVE_INFINITY;
+    const last = this.#sentAt.get(identity) ?? Number.NEGATIVE_INFINITY;
     const due = Math.max(at, last + (urgent ? defenceRepeatMs : repeatMs));
     const old = this.#waiting.get(identity);
     if (old === undefined) {
-      this.#waiting.set(identity, { record, due, askers: asker === null ? null : new Set([asker]) });
+      this.#waiting.set(identity, { record, due, queriers: querier === null ? null : new Set([querier]) });
       return;
     }
     old.due = Math.min(old.due, due);
-    if (asker === null || (old.askers !== null && old.askers.size >= maxAskers)) old.askers = null;
-    else old.askers?.add(asker);
+    if (querier === null || (old.queriers !== null && old.queriers.size >= maxQueriers)) old.queriers = null;
+    else old.queriers?.add(querier);
   }
 
   /** The asker knows this record after all (known answers in a further packet of its query). */
-  cancel(identity: string, asker: string): void {
+  cancel(identity: string, querier: string): void {
     const one = this.#waiting.get(identity);
-    if (one?.askers?.delete(asker) && one.askers.size === 0) this.#waiting.delete(identity);
+    if (one?.queriers?.delete(querier) && one.queriers.size === 0) this.#waiting.delete(identity);
   }
 
   /** Another host has just said the same with no shorter life (RFC 6762 section 7.4). */
   heard(record: ResourceRecord): void {
     const one = this.#waiting.get(identityOf(record));
-    if (one !== undefined && one.askers !== null && record.ttl >= one.record.ttl) {
+    if (one !== undefined && one.queriers !== null && record.ttl >= one.record.ttl) {
       this.#waiting.delete(identityOf(record));
     }
   }
@@ -67,23 +67,23 @@ export class MulticastQueue {
     if (this.due() > now) return [];
     const taken: ResourceRecord[] = [];
     for (const [identity, one] of this.#waiting) {
-      const mayJoin = one.due <= now + joinMs && !this.saidWithin(identity, now, repeatMs);
+      const mayJoin = one.due <= now + joinMs && !this.sentWithin(identity, now, repeatMs);
       if (one.due > now && !mayJoin) continue;
       this.#waiting.delete(identity);
       taken.push(one.record);
     }
-    this.note(taken, now);
+    this.markSent(taken, now);
     return taken;
   }
 
   /** Count records as said that went out beside the queue. */
-  note(records: readonly ResourceRecord[], now: number): void {
-    for (const record of records) this.#said.set(identityOf(record), now);
-    for (const [identity, at] of this.#said) if (at < now - rememberMs) this.#said.delete(identity);
+  markSent(records: readonly ResourceRecord[], now: number): void {
+    for (const record of records) this.#sentAt.set(identityOf(record), now);
+    for (const [identity, at] of this.#sentAt) if (at < now - rememberMs) this.#sentAt.delete(identity);
   }
 
-  saidWithin(identity: string, now: number, ms = rememberMs): boolean {
-    const at = this.#said.get(identity);
+  sentWithin(identity: string, now: number, ms = rememberMs): boolean {
+    const at = this.#sentAt.get(identity);
     return at !== undefined && now - at < ms;
   }
 

@@ -60,18 +60,18 @@ export function nextInstance(instance: string): string {
   const match = /^(.*) \((\d{1,9})\)$/s.exec(instance);
   const base = match?.[1] ?? instance;
   const suffix = ` (${match?.[2] === undefined ? 2 : Number(match[2]) + 1})`;
-  return cutToBytes(base, maxLabelBytes - byteLength(suffix)) + suffix;
+  return truncateToBytes(base, maxLabelBytes - byteLength(suffix)) + suffix;
 }
 
 /** The next host name after a conflict: `n1`, `n1-2`, `n1-3` …, as avahi counts. */
 export function nextHost(host: string, first: string): string {
   const count = host === first ? 1 : Number(host.slice(host.lastIndexOf("-") + 1));
   const suffix = `-${count + 1}`;
-  return cutToBytes(first, maxLabelBytes - suffix.length) + suffix;
+  return truncateToBytes(first, maxLabelBytes - suffix.length) + suffix;
 }
 
 /** The longest prefix of whole characters that fits. */
-export function cutToBytes(text: string, bytes: number): string {
+export function truncateToBytes(text: string, bytes: number): string {
   let kept = "";
   let used = 0;
   for (const character of text) {

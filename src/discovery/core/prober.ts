@@ -27,7 +27,7 @@ export class Prober {
   }
 
   /** Before the first probe a conflict is not acted upon: it will be answered to the probe, at our pace. */
-  asking(): boolean {
+  hasProbed(): boolean {
     return this.#sent > 0;
   }
 
@@ -85,16 +85,16 @@ export function losesTieBreak(probe: Message, set: RecordSet): boolean {
 export function conflictIn(
   response: Message,
   set: RecordSet,
-  own: { readonly addresses: ReadonlySet<string>; said(identity: string): boolean },
+  own: { readonly addresses: ReadonlySet<string>; wasSent(identity: string): boolean },
 ): NameConflict {
   for (const record of [...response.answers, ...response.additionals]) {
     if (record.ttl === 0) continue;
     const isUnder = (names: readonly string[]): boolean => names.some((name) => sameName(record.name, name));
     if (isUnder(set.instanceNames) && (record.type === "SRV" || record.type === "TXT")) {
-      if (!isOurs(record, set) && !own.said(identityOf(record))) return "instance";
+      if (!isOurs(record, set) && !own.wasSent(identityOf(record))) return "instance";
     }
     if (isUnder(set.hostNames) && (record.type === "A" || record.type === "AAAA")) {
-      if (!isOurs(record, set) && !own.addresses.has(record.data) && !own.said(identityOf(record)))
+      if (!isOurs(record, set) && !own.addresses.has(record.data) && !own.wasSent(identityOf(record)))
         return "host";
     }
   }

@@ -4,9 +4,9 @@ import { identityOf, type RecordType, type ResourceRecord } from "./records.ts";
 /** Milliseconds a record lives on after its goodbye or flush (RFC 6762 sections 10.1, 10.2). */
 const graceMs = 1_000;
 /** Shares of a record's life at which it is asked for again (section 5.2). */
-const refreshShares = [0.8, 0.85, 0.9, 0.95];
+const refreshFractions = [0.8, 0.85, 0.9, 0.95];
 /** Random addition to each share, so that not every host asks at once. */
-const refreshSpread = 0.02;
+const refreshJitter = 0.02;
 /** Seconds: records with a shorter life are not worth four queries, they just end. */
 const minRefreshTtl = 20;
 
@@ -83,12 +83,12 @@ export class RecordCache {
   }
 
   #entry(record: ResourceRecord, now: number): CachedRecord {
-    const life = record.ttl * 1_000;
+    const lifetimeMs = record.ttl * 1_000;
     const refreshAt =
       record.ttl < minRefreshTtl
         ? []
-        : refreshShares.map((share) => now + life * (share + this.#random() * refreshSpread));
-    return { record, receivedAt: now, expiresAt: now + life, goodbye: false, refreshAt };
+        : refreshFractions.map((fraction) => now + lifetimeMs * (fraction + this.#random() * refreshJitter));
+    return { record, receivedAt: now, expiresAt: now + lifetimeMs, goodbye: false, refreshAt };
   }
 
   #flush(key: string, set: Map<string, CachedRecord>, keep: string, now: number): void {
@@ -106,7 +106,7 @@ export class RecordCache {
   }
 
   /** Let a set end soon unless it is said again; `askAt` are the times to ask for it. */
-  doubt(name: string, type: RecordType, expiresAt: number, askAt: readonly number[]): void {
+  reconfirm(name: string, type: RecordType, expiresAt: number, askAt: readonly number[]): void {
     for (const entry of this.records(name, type)) {
       this.#shorten(entry, expiresAt);
       entry.refreshAt = [...askAt];

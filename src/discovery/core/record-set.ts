@@ -127,18 +127,18 @@ function isAddress({ type }: ResourceRecord): boolean {
 export function difference(
   before: RecordSet,
   after: RecordSet,
-): { readonly said: ResourceRecord[]; readonly withdrawn: ResourceRecord[] } {
+): { readonly announced: ResourceRecord[]; readonly withdrawn: ResourceRecord[] } {
   const had = new Set(before.all.map(identityOf));
   const has = new Set(after.all.map(identityOf));
   const gone = before.all.filter((record) => !has.has(identityOf(record)));
   const changed = [...gone, ...after.all.filter((record) => !had.has(identityOf(record)))];
   // The flush bit covers whole sets: if one address comes or goes, all of them are said again.
-  const said = after.all.filter((record) => changed.some(({ name, type }) => isOf(record, name, type)));
+  const announced = after.all.filter((record) => changed.some(({ name, type }) => isOf(record, name, type)));
   const replaced = ({ name, type, flush }: ResourceRecord): boolean =>
     flush && after.all.some((record) => isOf(record, name, type));
   // Other hosts list the same service types.
   const withdrawn = gone
     .filter((record) => !replaced(record) && record.name !== serviceTypeDomain)
     .map((record) => ({ ...record, ttl: 0 }));
-  return { said, withdrawn };
+  return { announced, withdrawn };
 }

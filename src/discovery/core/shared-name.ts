@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { byteLength, cutToBytes, fold, maxLabelBytes } from "./names.ts";
+import { byteLength, truncateToBytes, fold, maxLabelBytes } from "./names.ts";
 import { addressRecord, instanceRecords, type RecordSet } from "./record-set.ts";
 import { hostTtl, identityOf, otherTtl, type ResourceRecord } from "./records.ts";
 import { maxTextBytes, textBytes } from "./text-record.ts";
@@ -90,7 +90,7 @@ function instanceLabel(label: string, suffix: string | undefined): string {
   const clean = exact.replace(/[.\p{Cc}\p{Cs}\ufffd]/gu, "-");
   if (clean === exact && byteLength(exact) <= maxLabelBytes) return exact;
   const tag = ` ${digest(suffix)}`;
-  return cutToBytes(clean, maxLabelBytes - tag.length) + tag;
+  return truncateToBytes(clean, maxLabelBytes - tag.length) + tag;
 }
 
 function digest(text: string): string {

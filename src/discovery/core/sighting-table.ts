@@ -1,36 +1,36 @@
-import type { Sighting, SightingEvent } from "../service.ts";
+import type { DiscoveredInstance, DiscoveryEvent } from "../service.ts";
 import { isLinkLocal, sortAddresses } from "./addresses.ts";
-import type { LinkSighting } from "./instance-view.ts";
+import type { LinkInstance } from "./instance-view.ts";
 
-export interface SightingChange {
-  readonly event: SightingEvent;
-  readonly sighting: Sighting;
+export interface InstanceChange {
+  readonly event: DiscoveryEvent;
+  readonly instance: DiscoveredInstance;
 }
 
 /** What one link says of an instance. */
-export interface Aspect extends LinkSighting {
+export interface LinkObservation extends LinkInstance {
   readonly instance: string;
   readonly interface: string;
   readonly lastSeen: number;
 }
 
 /** One instance over all links. The link that was told last decides where they differ. */
-export function mergeAspects(aspects: readonly Aspect[], firstSeen: number): Sighting | null {
-  const newest = aspects.reduce<Aspect | null>(
-    (best, one) => (best === null || one.toldAt > best.toldAt ? one : best),
+export function mergeObservations(observations: readonly LinkObservation[], firstSeen: number): DiscoveredInstance | null {
+  const newest = observations.reduce<LinkObservation | null>(
+    (best, one) => (best === null || one.receivedAt > best.receivedAt ? one : best),
     null,
   );
   if (newest === null) return null;
-  const addresses = aspects.flatMap((one) => one.addresses.map((address) => scoped(address, one.interface)));
+  const addresses = observations.flatMap((one) => one.addresses.map((address) => scoped(address, one.interface)));
   return {
     instance: newest.instance,
     host: newest.host,
     port: newest.port,
     addresses: sortAddresses(addresses),
-    interfaces: [...new Set(aspects.map((one) => one.interface))].sort(),
+    interfaces: [...new Set(observations.map((one) => one.interface))].sort(),
     txt: { ...newest.txt },
     firstSeen,
-    lastSeen: Math.max(...aspects.map((one) => one.lastSeen)),
+    lastSeen: Math.max(...observations.map((one) => one.lastSeen)),
   };
 }
 
@@ -40,33 +40,33 @@ function scoped(address: string, interfaceName: string): string {
 }
 
 /** The instances that are complete on at least one link. */
-export class SightingTable {
-  readonly #sightings = new Map<string, Sighting>();
+export class InstanceTable {
+  readonly #instances = new Map<string, DiscoveredInstance>();
 
   /** Take in the present state of one instance; null changes nothing that anyone asks to be told of. */
-  update(key: string, aspects: readonly Aspect[], now: number): SightingChange | null {
-    const before = this.#sightings.get(key);
-    const after = mergeAspects(aspects, before?.firstSeen ?? now);
+  update(key: string, observations: readonly LinkObservation[], now: number): InstanceChange | null {
+    const before = this.#instances.get(key);
+    const after = mergeObservations(observations, before?.firstSeen ?? now);
     if (after === null) {
-      this.#sightings.delete(key);
-      return before === undefined ? null : { event: "lost", sighting: before };
+      this.#instances.delete(key);
+      return before === undefined ? null : { event: "lost", instance: before };
     }
-    this.#sightings.set(key, after);
-    if (before === undefined) return { event: "seen", sighting: after };
-    return sameFacts(before, after) ? null : { event: "changed", sighting: after };
+    this.#instances.set(key, after);
+    if (before === undefined) return { event: "seen", instance: after };
+    return sameFacts(before, after) ? null : { event: "changed", instance: after };
   }
 
-  list(): Sighting[] {
-    return [...this.#sightings.values()];
+  list(): DiscoveredInstance[] {
+    return [...this.#instances.values()];
   }
 
-  get(key: string): Sighting | undefined {
-    return this.#sightings.get(key);
+  get(key: string): DiscoveredInstance | undefined {
+    return this.#instances.get(key);
   }
 }
 
-function sameFacts(one: Sighting, other: Sighting): boolean {
-  const facts = ({ instance, host, port, addresses, interfaces, txt }: Sighting): string =>
+function sameFacts(one: DiscoveredInstance, other: DiscoveredInstance): boolean {
+  const facts = ({ instance, host, port, addresses, interfaces, txt }: DiscoveredInstance): string =>
     JSON.stringify([instance, host, port, addresses, interfaces, Object.entries(txt).sort()]);
   return facts(one) === facts(other);
 }

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { label } from "../lobby/messages.ts";
 
 /** What a running daemon reports about itself to another daemon that holds the same node key. */
-export const keyHolderSchema = z.object({
+export const keyUsageSchema = z.object({
   /** Random for each run of the daemon. It breaks ties. */
   run: z.string().max(64),
   name: label,
@@ -15,7 +15,7 @@ export const keyHolderSchema = z.object({
   /** When this state directory last entered the stage `running` after a boot, in epoch milliseconds; 0 if unknown. */
   lastStart: z.number().min(0).max(8.64e15),
 });
-export type KeyHolder = z.infer<typeof keyHolderSchema>;
+export type KeyUsage = z.infer<typeof keyUsageSchema>;
 
 export type DuplicateAction = "continue" | "replace-key" | "block";
 
@@ -23,7 +23,7 @@ export type DuplicateAction = "continue" | "replace-key" | "block";
  * Decides what a daemon does after another daemon has proved that it holds the same key. A running member always
  * continues: it cannot know which machine has the data that the user wants to keep.
  */
-export function duplicateAction(own: KeyHolder, other: KeyHolder): DuplicateAction {
+export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction {
   switch (own.binding) {
     case "none":
       return "replace-key";
@@ -42,12 +42,12 @@ export function duplicateAction(own: KeyHolder, other: KeyHolder): DuplicateActi
 }
 
 /** Whether the daemon runs as the member, or is about to. */
-export function isActiveMember({ binding, stage }: KeyHolder): boolean {
+export function isActiveMember({ binding, stage }: KeyUsage): boolean {
   return binding === "member" && stage !== "blocked";
 }
 
 /** Of two members that boot together, the one on its former hardware wins, and then the one that ran last. */
-function startsFirst(one: KeyHolder, other: KeyHolder): boolean {
+function startsFirst(one: KeyUsage, other: KeyUsage): boolean {
   if (one.moved !== other.moved) return other.moved;
   return one.lastStart === other.lastStart ? one.run < other.run : one.lastStart > other.lastStart;
 }

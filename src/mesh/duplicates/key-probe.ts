@@ -8,7 +8,7 @@ import { generateIdentity } from "../identity/node-identity.ts";
 import { LobbyHost } from "../lobby/lobby-host.ts";
 import { lobbyVersion } from "../lobby/messages.ts";
 import { protocolTimes } from "../membership/settings.ts";
-import { type KeyHolder, keyHolderSchema } from "./key-holder.ts";
+import { type KeyUsage, keyUsageSchema } from "./key-holder.ts";
 
 const kind = "key-probe";
 const requestSchema = z.object({
@@ -21,7 +21,7 @@ const requestSchema = z.object({
 export type KeyProbeRequest = z.infer<typeof requestSchema>;
 
 /** Version 0.1 does not know the request and never blocks itself, so it has to be treated as a running member. */
-const olderDaemon: KeyHolder = {
+const olderDaemon: KeyUsage = {
   run: "",
   name: "an older version",
   binding: "member",
@@ -56,7 +56,7 @@ export class KeyProbe {
   async send(
     target: { readonly address: string; readonly port: number },
     ownPort: number,
-  ): Promise<KeyHolder | null> {
+  ): Promise<KeyUsage | null> {
     // Two copies of a machine's memory can draw the same random numbers, but not at the same nanosecond.
     const nonce = `${randomUUID()} ${process.hrtime.bigint()}`;
     this.#pendingNonces.add(nonce);
@@ -65,10 +65,10 @@ export class KeyProbe {
       const { reply } = await (await this.#client).ask(
         { address: target.address, port: target.port, expect: this.#self },
         { v: lobbyVersion, kind, nonce, port: ownPort },
-        { deadlineMs: protocolTimes.askMs },
+        { deadlineMs: protocolTimes.requestTimeoutMs },
       );
       if (fieldsOf(reply).error === "unknown-kind") return olderDaemon;
-      return keyHolderSchema.safeParse(fieldsOf(reply).holder).data ?? null;
+      return keyUsageSchema.safeParse(fieldsOf(reply).holder).data ?? null;
     } catch (error) {
       this.#log.debug(
         { address: target.address, error: messageOf(error) },
@@ -84,7 +84,7 @@ export class KeyProbe {
     return this.#pendingNonces.has(nonce);
   }
 
-  reply(request: KeyProbeRequest, own: KeyHolder): Json {
+  reply(request: KeyProbeRequest, own: KeyUsage): Json {
     return { v: lobbyVersion, holder: this.isOwn(request) ? null : own };
   }
 

@@ -24,9 +24,9 @@ export async function withDeadline<T>(
   };
   const cancel = (): void => stop(new MicrocephError("CANCELLED", `${what}: cancelled`));
   if (signal?.aborted) throw new MicrocephError("CANCELLED", `${what}: cancelled`);
-  const late = `${what}: no answer within ${deadlineMs} ms`;
+  const timeoutMessage = `${what}: no answer within ${deadlineMs} ms`;
   const timer = setTimeout(
-    () => stop(new MicrocephError("DEADLINE_EXCEEDED", late, { data: { deadlineMs } })),
+    () => stop(new MicrocephError("DEADLINE_EXCEEDED", timeoutMessage, { data: { deadlineMs } })),
     deadlineMs,
   );
   timer.unref();

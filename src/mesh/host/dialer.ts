@@ -3,7 +3,7 @@ import type { Connection } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { cutConnection } from "./cut-connection.ts";
+import { abortConnection } from "./cut-connection.ts";
 import { type Endpoint, endpointsToTry, redialDelayMs } from "./redial.ts";
 
 interface Target {
@@ -40,14 +40,14 @@ export interface DialerDeps {
 /** The next address is tried beside the ones before it after so long (RFC 8305 calls it the attempt delay). */
 const staggerMs = 250;
 /** The higher PeerId waits so long at first: mostly the lower's dial comes in meanwhile, and one is enough. */
-const courtesyMs = 250;
+const higherPeerDelayMs = 250;
 /** A connection that lasted so long counts as success, and the next loss starts the back-off anew. */
-const settledMs = 5000;
+const stableAfterMs = 5000;
 
 /** A proven one that was lost sooner counts as so many failures at most: the peer is there and lets us in. */
-const unsettledFailures = 3;
+const maxFailuresAfterShortConnection = 3;
 /** How often to look whether a connection that is not proven is gone. */
-const unprovenMs = 1000;
+const unprovenPollMs = 1000;
 
 /** Dials every member that is not connected, for ever. */
 export class Dialer {
@@ -69,12 +69,12 @@ export class Dialer {
 
   async stop(): Promise<void> {
     this.#running = false;
-    for (const target of this.#targets.values()) this.#halt(target);
+    for (const target of this.#targets.values()) this.#cancelDialing(target);
     await Promise.allSettled(this.#rounds);
   }
 
   /** Dial this peer from now on; at once when it is new or its record changed. */
-  want(peer: PeerId, recorded: readonly Endpoint[]): void {
+  setTarget(peer: PeerId, recorded: readonly Endpoint[]): void {
     const known = this.#targets.get(peer);
     if (known === undefined) {
       const target: Target = {
@@ -108,10 +108,10 @@ export class Dialer {
     const target = this.#targets.get(peer);
     if (target === undefined) return;
     this.#targets.delete(peer);
-    this.#halt(target);
+    this.#cancelDialing(target);
   }
 
-  wanted(): PeerId[] {
+  targets(): PeerId[] {
     return [...this.#targets.keys()];
   }
 
@@ -132,14 +132,14 @@ export class Dialer {
       return;
     }
     const lasted = target.upSince === undefined ? 0 : now - target.upSince;
-    target.failures = lasted >= settledMs ? 0 : Math.min(target.failures, unsettledFailures);
+    target.failures = lasted >= stableAfterMs ? 0 : Math.min(target.failures, maxFailuresAfterShortConnection);
     target.upSince = undefined;
     this.#schedule(target, redialDelayMs(target.failures, this.#deps.random()));
   }
 
   #dialSoon(target: Target): void {
-    const courtesy = this.#options.self < target.peer || this.#deps.isNewcomer() ? 0 : courtesyMs;
-    this.#schedule(target, courtesy + this.#deps.random() * 50);
+    const delayMs = this.#options.self < target.peer || this.#deps.isNewcomer() ? 0 : higherPeerDelayMs;
+    this.#schedule(target, delayMs + this.#deps.random() * 50);
   }
 
   #dialNow(target: Target): void {
@@ -160,7 +160,7 @@ export class Dialer {
       if (target.dialing !== undefined || target.upSince !== undefined) return;
       if (this.#deps.isLinked(target.peer)) {
         // It may still come to life, or die without a word to us.
-        this.#schedule(target, unprovenMs);
+        this.#schedule(target, unprovenPollMs);
         return;
       }
       const round = this.#round(target);
@@ -170,7 +170,7 @@ export class Dialer {
     target.timer.unref();
   }
 
-  #halt(target: Target): void {
+  #cancelDialing(target: Target): void {
     clearTimeout(target.timer);
     target.dialing?.abort(new Error("no longer needed"));
   }
@@ -184,7 +184,7 @@ export class Dialer {
     target.dialingSince = this.#deps.now();
     const endpoints = endpointsToTry(target.lastGood, target.hinted, target.recorded);
     try {
-      target.lastGood = await this.#firstOf(peer, endpoints, controller);
+      target.lastGood = await this.#dialFirstReachable(peer, endpoints, controller);
     } catch (error) {
       const reason =
         error instanceof AggregateError ? error.errors.map(messageOf).join("; ") : messageOf(error);
@@ -200,7 +200,7 @@ export class Dialer {
   }
 
   /** The first endpoint that a connection came from; the other attempts are given up. */
-  async #firstOf(
+  async #dialFirstReachable(
     peer: PeerId,
     endpoints: readonly Endpoint[],
     controller: AbortController,
@@ -210,7 +210,7 @@ export class Dialer {
       if (index > 0) await sleep(index * staggerMs, undefined, { signal: controller.signal, ref: false });
       const connection = await this.#deps.dial(endpoint, peer, controller.signal);
       if (won || controller.signal.aborted) {
-        cutConnection(connection, "another connection attempt to the member succeeded first");
+        abortConnection(connection, "another connection attempt to the member succeeded first");
         throw new Error("another connection attempt to the member succeeded first");
       }
       won = true;

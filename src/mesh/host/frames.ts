@@ -12,12 +12,12 @@ export interface JsonFrames {
 
 const lengthBytes = 4;
 // Room for the prefix of the frame and for what follows it in the same packet.
-const slack = 64 * 1024;
+const bufferSlackBytes = 64 * 1024;
 
 export function jsonFrames(stream: Stream, maxBytes: number): JsonFrames {
   const frames = lpStream(stream, {
     maxDataLength: maxBytes,
-    maxBufferSize: maxBytes + slack,
+    maxBufferSize: maxBytes + bufferSlackBytes,
     // Not the usual varint: its decoder goes on for as long as someone sends one without end, byte by byte.
     maxLengthLength: lengthBytes,
     lengthEncoder: encodeLength,

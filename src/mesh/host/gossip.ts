@@ -89,7 +89,7 @@ export class Gossip {
     const pubsub = this.#requirePubsub();
     for (const topic of topics) {
       const name = topicName(this.#cluster, topic);
-      pubsub.topicValidators.set(name, (_relay, message) => this.#judge(message));
+      pubsub.topicValidators.set(name, (_relay, message) => this.#validate(message));
       pubsub.subscribe(name);
     }
     pubsub.addEventListener("message", ({ detail }) => this.#deliver(detail));
@@ -128,13 +128,13 @@ export class Gossip {
   }
 
   /** Call at each heartbeat. Repairs gossip on the connections on which it is broken in either direction. */
-  mend(links: readonly { peer: PeerId; connection: Connection }[]): void {
+  repair(links: readonly { peer: PeerId; connection: Connection }[]): void {
     const subscribers = this.#requirePubsub().getSubscribers(topicName(this.#cluster, "heads"));
     const subscribed = new Set(subscribers.map(String));
     for (const { peer, connection } of links) this.#repair?.check(connection, subscribed.has(peer));
   }
 
-  #judge(message: Message): TopicValidatorResult {
+  #validate(message: Message): TopicValidatorResult {
     const from = authorOf(message);
     // Ignore and not reject: who relays the message of one removed a moment ago did nothing wrong.
     const good = from !== undefined && this.#deps.admits(from) && message.data.byteLength <= maxGossipBytes;

@@ -8,17 +8,17 @@ export interface FramedStream {
 }
 
 /** Milliseconds for which a stream waits for its next request. The other end waits longer. */
-export const idleMs = 5_000;
+export const streamIdleTimeoutMs = 5_000;
 /** Most that wait on one connection. */
-const mostIdle = 2;
+const maxIdleStreams = 2;
 
-interface Idle extends FramedStream {
+interface IdleStream extends FramedStream {
   readonly timer: NodeJS.Timeout;
 }
 
 /** Streams between two requests: opening and closing one takes twice the packets of a request and its reply. */
 export class IdleStreams {
-  readonly #waiting = new WeakMap<Connection, Set<Idle>>();
+  readonly #waiting = new WeakMap<Connection, Set<IdleStream>>();
 
   /** One that is still open at both ends, if there is any. */
   take(connection: Connection): FramedStream | undefined {
@@ -36,15 +36,15 @@ export class IdleStreams {
   /** Let it wait, or end it where enough do. */
   keep(connection: Connection, framed: FramedStream): void {
     const waiting = this.#waiting.get(connection) ?? new Set();
-    if (waiting.size >= mostIdle) {
+    if (waiting.size >= maxIdleStreams) {
       drop(framed.stream);
       return;
     }
     const timer = setTimeout(() => {
       waiting.delete(idle);
       drop(framed.stream);
-    }, idleMs).unref();
-    const idle: Idle = { ...framed, timer };
+    }, streamIdleTimeoutMs).unref();
+    const idle: IdleStream = { ...framed, timer };
     this.#waiting.set(connection, waiting.add(idle));
   }
 }

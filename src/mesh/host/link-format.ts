@@ -3,7 +3,7 @@ import { formats, initialFormat } from "../../version/formats.ts";
 import { meshProtocol } from "../../version/protocol.ts";
 
 /** The heartbeat protocol of the initial format, which every version speaks. */
-export const pulseProtocol = `/microceph/pulse/${meshProtocol}`;
+export const heartbeatProtocol = `/microceph/pulse/${meshProtocol}`;
 
 /** Members redial at least every 30 s, so a member that has not been refused for this long has gone offline. */
 const rememberMs = 90_000;
@@ -27,7 +27,7 @@ export class LinkFormats {
       .reverse();
     this.#formats = new Map(
       supported.map((format) => [
-        format === initialFormat ? pulseProtocol : `${pulseProtocol}/format/${format}`,
+        format === initialFormat ? heartbeatProtocol : `${heartbeatProtocol}/format/${format}`,
         format,
       ]),
     );

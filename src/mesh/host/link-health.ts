@@ -1,7 +1,7 @@
 /** Silence that is let pass on a good link, in pulses; one is sent each second. */
-const allowance = 3;
+const minSilentTicks = 3;
 /** The most, for a link that has been slow before: a loaded host, a long transfer on a thin line. */
-const longestAllowance = 6;
+const maxSilentTicks = 6;
 const decay = 0.1;
 
 /**
@@ -9,19 +9,19 @@ const decay = 0.1;
  * or the machine slept, one tick passes before what came meanwhile is read, and nothing is cut wrongly.
  */
 export class LinkHealth {
-  #silent = 0;
+  #silentTicks = 0;
   /** Longest recent silence that ended well. */
-  #worst = 0;
+  #longestRecentSilence = 0;
 
   /** A pulse of the other end came. */
-  heard(): void {
-    this.#worst = Math.max(this.#silent, this.#worst - decay);
-    this.#silent = 0;
+  recordHeartbeat(): void {
+    this.#longestRecentSilence = Math.max(this.#silentTicks, this.#longestRecentSilence - decay);
+    this.#silentTicks = 0;
   }
 
   /** One pulse interval went by here. Returns whether the link is to be given up. */
   tick(): boolean {
-    this.#silent += 1;
-    return this.#silent > Math.min(longestAllowance, Math.max(allowance, 2 * this.#worst));
+    this.#silentTicks += 1;
+    return this.#silentTicks > Math.min(maxSilentTicks, Math.max(minSilentTicks, 2 * this.#longestRecentSilence));
   }
 }

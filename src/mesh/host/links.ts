@@ -2,7 +2,7 @@ import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
-import { cutConnection } from "./cut-connection.ts";
+import { abortConnection } from "./cut-connection.ts";
 import { chooseLink, type LinkFacts, simultaneousMs } from "./link-choice.ts";
 import type { LinkFormats } from "./link-format.ts";
 import { LinkHealth } from "./link-health.ts";
@@ -12,7 +12,7 @@ interface Link extends LinkFacts {
   readonly connection: Connection;
   readonly health: LinkHealth;
   proven: boolean;
-  pulse: Stream | undefined;
+  heartbeatStream: Stream | undefined;
   /** Another one is kept; this one closes as soon as what runs on it has had a moment to end. */
   retired: boolean;
   /** It is being cut: its pulse ends then, which must not cut it a second time. */
@@ -22,7 +22,7 @@ interface Link extends LinkFacts {
 export interface LinksOptions {
   readonly self: PeerId;
   /** Time between pulses, milliseconds. */
-  readonly pulseMs: number;
+  readonly heartbeatIntervalMs: number;
 }
 
 export interface LinksDeps {
@@ -33,12 +33,12 @@ export interface LinksDeps {
   /** The first connection to a peer is proven, or the last one is gone. */
   readonly onChange: (peer: PeerId, up: boolean) => void;
   /** A pulse of the peer came. */
-  readonly onHeard: (peer: PeerId) => void;
+  readonly onHeartbeat: (peer: PeerId) => void;
   /** Each pulse interval, with the connections that are in use. */
   readonly onTick: (links: { peer: PeerId; connection: Connection }[]) => void;
 }
 
-const pulse = Uint8Array.of(1);
+const heartbeat = Uint8Array.of(1);
 /** Ticks until a connection must have been proven. */
 const provingTicks = 5;
 const retireMs = 1000;
@@ -61,7 +61,7 @@ export class Links {
   }
 
   start(): void {
-    this.#ticker = setInterval(() => this.#tick(), this.#options.pulseMs);
+    this.#ticker = setInterval(() => this.#tick(), this.#options.heartbeatIntervalMs);
     this.#ticker.unref();
   }
 
@@ -82,24 +82,24 @@ export class Links {
 
   /** The connection to use for a peer. */
   connectionTo(peer: PeerId): Connection | undefined {
-    const usable = this.#of(peer).filter((link) => link.proven && !link.retired);
+    const usable = this.#linksTo(peer).filter((link) => link.proven && !link.retired);
     return chooseLink(usable)?.connection;
   }
 
   /** Whether there is any connection, proven or not. */
   has(peer: PeerId): boolean {
-    return this.#of(peer).length > 0;
+    return this.#linksTo(peer).length > 0;
   }
 
   /** Number of open connections to a peer. */
   count(peer: PeerId): number {
-    return this.#of(peer).length;
+    return this.#linksTo(peer).length;
   }
 
   /** Whether we dialled this peer just now with success, so that its own dial at the same time is one too many. */
   justDialed(peer: PeerId): boolean {
     const since = this.#deps.now() - simultaneousMs;
-    return this.#of(peer).some(
+    return this.#linksTo(peer).some(
       ({ connection, proven, openedAt }) =>
         connection.direction === "outbound" && proven && openedAt >= since,
     );
@@ -107,17 +107,17 @@ export class Links {
 
   /** Cut all connections to a peer, now. */
   cut(peer: PeerId, reason: string): void {
-    for (const link of this.#of(peer)) cutLink(link, reason);
+    for (const link of this.#linksTo(peer)) abortLink(link, reason);
   }
 
   /** Cut those to a peer that this node dialled; one that the other side wants stays. */
   release(peer: PeerId, reason: string): void {
-    for (const link of this.#of(peer)) if (link.connection.direction === "outbound") cutLink(link, reason);
+    for (const link of this.#linksTo(peer)) if (link.connection.direction === "outbound") abortLink(link, reason);
   }
 
   /** Cuts the connections to members that lack the required format. */
   cutOutdated(): void {
-    for (const link of [...this.#links.values()]) if (link.pulse) this.#checkFormat(link, link.pulse);
+    for (const link of [...this.#links.values()]) if (link.heartbeatStream) this.#checkFormat(link, link.heartbeatStream);
   }
 
   /** A connection was opened, by either side. */
@@ -126,7 +126,7 @@ export class Links {
     if (!this.#deps.admits(peer)) {
       // The gater let it pass: it was removed while the handshake ran.
       this.#deps.log.info({ peer }, "Closed a connection from a peer that is not a member");
-      cutConnection(connection, "not a member");
+      abortConnection(connection, "not a member");
       return;
     }
     const dialedBySelf = connection.direction === "outbound";
@@ -138,33 +138,33 @@ export class Links {
       openedAt: this.#deps.now(),
       health: new LinkHealth(),
       proven: false,
-      pulse: undefined,
+      heartbeatStream: undefined,
       retired: false,
       cut: false,
     };
     this.#links.set(link.id, link);
     connection.addEventListener("close", () => this.#closed(link), { once: true });
     if (connection.status !== "open") this.#closed(link);
-    else if (dialedBySelf) void this.#openPulse(link);
+    else if (dialedBySelf) void this.#openHeartbeatStream(link);
   }
 
   /** Handler of the pulse protocol: the dialling side opens the stream. */
   accept(stream: Stream, connection: Connection): void {
     const link = this.#links.get(connection.id);
-    if (link === undefined || link.pulse !== undefined) stream.abort(new Error("unexpected pulse"));
+    if (link === undefined || link.heartbeatStream !== undefined) stream.abort(new Error("unexpected pulse"));
     else this.#attach(link, stream);
   }
 
-  async #openPulse(link: Link): Promise<void> {
+  async #openHeartbeatStream(link: Link): Promise<void> {
     try {
-      const signal = AbortSignal.timeout(provingTicks * this.#options.pulseMs);
+      const signal = AbortSignal.timeout(provingTicks * this.#options.heartbeatIntervalMs);
       this.#attach(link, await link.connection.newStream(this.#deps.formats.protocols, { signal }));
     } catch (error) {
       this.#deps.log.debug(
         { peer: link.peer, error: messageOf(error) },
         "a new connection to a member delivered no heartbeat",
       );
-      cutLink(link, "no pulse");
+      abortLink(link, "no pulse");
     }
   }
 
@@ -177,21 +177,21 @@ export class Links {
       { peer: link.peer },
       "refused a connection to a member, because one of the two versions does not support the cluster's format",
     );
-    cutLink(link, "the cluster's format is not supported");
+    abortLink(link, "the cluster's format is not supported");
     return false;
   }
 
   #attach(link: Link, stream: Stream): void {
     // No version sends a request or opens a tunnel before it has received a heartbeat on the connection.
     if (!this.#checkFormat(link, stream)) return;
-    link.pulse = stream;
+    link.heartbeatStream = stream;
     stream.addEventListener("message", () => {
-      link.health.heard();
+      link.health.recordHeartbeat();
       if (!link.proven) this.#prove(link);
-      this.#deps.onHeard(link.peer);
+      this.#deps.onHeartbeat(link.peer);
     });
-    stream.addEventListener("close", () => cutLink(link, "the pulse ended"));
-    if (stream.status === "open") stream.send(pulse);
+    stream.addEventListener("close", () => abortLink(link, "the pulse ended"));
+    if (stream.status === "open") stream.send(heartbeat);
   }
 
   #prove(link: Link): void {
@@ -206,7 +206,7 @@ export class Links {
   }
 
   #retireOthers(peer: PeerId): void {
-    const links = this.#of(peer).filter((link) => link.proven && !link.retired);
+    const links = this.#linksTo(peer).filter((link) => link.proven && !link.retired);
     const keep = chooseLink(links);
     for (const link of links) {
       if (link === keep) continue;
@@ -214,7 +214,7 @@ export class Links {
       this.#deps.log.debug({ peer }, "closed a duplicate connection to a member");
       const timer = setTimeout(() => {
         this.#timers.delete(timer);
-        cutLink(link, "this connection duplicates another connection to the member");
+        abortLink(link, "this connection duplicates another connection to the member");
       }, retireMs);
       timer.unref();
       this.#timers.add(timer);
@@ -223,14 +223,14 @@ export class Links {
 
   #closed(link: Link): void {
     if (!this.#links.delete(link.id)) return;
-    const left = this.#of(link.peer).some(({ proven }) => proven);
+    const left = this.#linksTo(link.peer).some(({ proven }) => proven);
     if (!left && this.#up.delete(link.peer)) this.#deps.onChange(link.peer, false);
   }
 
   #tick(): void {
     for (const link of [...this.#links.values()]) {
       try {
-        link.pulse?.send(pulse);
+        link.heartbeatStream?.send(heartbeat);
       } catch {
         // Its close event follows.
       }
@@ -239,7 +239,7 @@ export class Links {
           { peer: link.peer, proven: link.proven },
           "closed a connection to a member, because its heartbeats stopped",
         );
-        cutLink(link, "silent");
+        abortLink(link, "silent");
       }
     }
     this.#deps.onTick(
@@ -250,13 +250,13 @@ export class Links {
     );
   }
 
-  #of(peer: PeerId): Link[] {
+  #linksTo(peer: PeerId): Link[] {
     return [...this.#links.values()].filter((link) => link.peer === peer);
   }
 }
 
-function cutLink(link: Link, reason: string): void {
+function abortLink(link: Link, reason: string): void {
   if (link.cut) return;
   link.cut = true;
-  cutConnection(link.connection, reason);
+  abortConnection(link.connection, reason);
 }

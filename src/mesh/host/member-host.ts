@@ -5,13 +5,13 @@ import { ping } from "@libp2p/ping";
 import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
 import { libp2pLogger } from "./libp2p-logger.ts";
-import { noteProtocolsOnce } from "./noted-protocols.ts";
-import type { TcpDoor } from "./tcp-door.ts";
-import { thriftyYamux } from "./thrifty-yamux.ts";
+import { recordProtocolsOnce } from "./noted-protocols.ts";
+import type { TcpListener } from "./tcp-door.ts";
+import { yamuxWithFewerUpdates } from "./thrifty-yamux.ts";
 
 export interface MemberHostOptions {
   readonly privateKey: PrivateKey;
-  readonly door: TcpDoor;
+  readonly listener: TcpListener;
   readonly gossip: Gossip;
   /** Whether to end a connection at its Noise handshake, when the other end's PeerId is proved. */
   readonly refuses: (remote: { toString(): string }, inbound: boolean) => boolean;
@@ -20,7 +20,7 @@ export interface MemberHostOptions {
 /** The libp2p host of a member, not started: its parts and their limits. */
 export async function createMemberHost({
   privateKey,
-  door,
+  listener,
   gossip,
   refuses,
 }: MemberHostOptions): Promise<Libp2p> {
@@ -29,10 +29,10 @@ export async function createMemberHost({
     start: false,
     privateKey,
     addresses: { listen: [] },
-    transports: [door.factory],
+    transports: [listener.factory],
     connectionEncrypters: [noise()],
     streamMuxers: [
-      thriftyYamux({
+      yamuxWithFewerUpdates({
         maxInboundStreams: 2048,
         maxOutboundStreams: 2048,
         streamOptions: {
@@ -56,6 +56,6 @@ export async function createMemberHost({
     },
     services: { identify: identify(), ping: ping(), pubsub: gossip.factory },
   });
-  noteProtocolsOnce(host.peerStore);
+  recordProtocolsOnce(host.peerStore);
   return host;
 }

@@ -16,8 +16,8 @@ import { createMemberHost } from "./member-host.ts";
 import type { Endpoint } from "./redial.ts";
 import { Relay, relayMethod } from "./relay.ts";
 import { type MemberContact, Roster } from "./roster.ts";
-import { openReply, type RequestOptions, Rpc, type RpcHandler, rpcProtocol } from "./rpc.ts";
-import { TcpDoor } from "./tcp-door.ts";
+import { unwrapReply, type RequestOptions, Rpc, type RpcHandler, rpcProtocol } from "./rpc.ts";
+import { TcpListener } from "./tcp-door.ts";
 import type { Topic } from "./topics.ts";
 import { type TunnelOpener, Tunnels, tunnelProtocol } from "./tunnel.ts";
 
@@ -32,7 +32,7 @@ export interface MeshHostOptions {
   readonly port: number;
   readonly cluster: ClusterId;
   /** Time between pulses on each connection, milliseconds; one that is silent for 3 to 4 of them is cut. */
-  readonly pulseMs?: number;
+  readonly heartbeatIntervalMs?: number;
   /** The newest format that this host offers. Default: the newest that this version supports. */
   readonly format?: number;
 }
@@ -45,7 +45,7 @@ export interface MeshHostDeps {
   readonly now?: () => number;
   readonly random?: () => number;
   /** Whether this member says that its relayed requests name the memory that they are for. */
-  readonly namesMemory?: (peer: PeerId) => boolean;
+  readonly sendsCacheId?: (peer: PeerId) => boolean;
 }
 
 export type ConnectionListener = (peer: PeerId, up: boolean) => void;
@@ -61,7 +61,7 @@ export class MeshHost {
   readonly self: PeerId;
   readonly #options: MeshHostOptions;
   readonly #log: Logger;
-  readonly #door = new TcpDoor({ maxConnections: 512, idleMs: 60_000 });
+  readonly #listener = new TcpListener({ maxConnections: 512, idleMs: 60_000 });
   readonly #formats: LinkFormats;
   readonly #links: Links;
   readonly #dialer: Dialer;
@@ -71,8 +71,8 @@ export class MeshHost {
   readonly #listeners = new Set<ConnectionListener>();
   /** Members whose connection was lost, until there is another one or nothing listens there. */
   readonly #lost = new Set<PeerId>();
-  readonly #endListeners = new Set<(peer: PeerId) => void>();
-  readonly #hearers = new Set<(peer: PeerId) => void>();
+  readonly #exitListeners = new Set<(peer: PeerId) => void>();
+  readonly #heartbeatListeners = new Set<(peer: PeerId) => void>();
   readonly #roster: Roster;
   readonly #relay: Relay;
   #overlay: Overlay | undefined;
@@ -93,34 +93,34 @@ export class MeshHost {
       identity: options.identity,
       ask: (peer, method, body, deadline) => this.#rpc.request(peer, method, body, deadline),
       serve: (author, method, body, deadline) => this.#rpc.serveFor(author, method, body, deadline),
-      open: openReply,
+      open: unwrapReply,
       admits,
-      namesMemory: deps.namesMemory ?? (() => false),
+      sendsCacheId: deps.sendsCacheId ?? (() => false),
       isConnected: (peer) => this.#links.connectionTo(peer) !== undefined,
-      routes: (target, most) => this.#routes(target, most),
+      routes: (target, limit) => this.#routes(target, limit),
     });
     this.#rpc.handle(relayMethod, this.#relay.handle);
     this.#tunnels = new Tunnels({ connectionTo, log });
     this.#gossip = new Gossip({ cluster: options.cluster }, { admits, log });
     this.#formats = new LinkFormats(options.format ?? newestFormat, now);
     this.#links = new Links(
-      { self, pulseMs: options.pulseMs ?? 1000 },
+      { self, heartbeatIntervalMs: options.heartbeatIntervalMs ?? 1000 },
       {
         now,
         log,
         admits,
         formats: this.#formats,
         onChange: (peer, up) => this.#changed(peer, up),
-        onHeard: (peer) => {
-          for (const listener of this.#hearers) listener(peer);
+        onHeartbeat: (peer) => {
+          for (const listener of this.#heartbeatListeners) listener(peer);
         },
-        onTick: (links) => this.#gossip.mend(links),
+        onTick: (links) => this.#gossip.repair(links),
       },
     );
     this.#dialer = new Dialer(
       { self, dialMs },
       {
-        dial: ({ address, port }, peer, signal) => this.#door.dial(address, port, peer, signal),
+        dial: ({ address, port }, peer, signal) => this.#listener.dial(address, port, peer, signal),
         isLinked: (peer) => this.#links.has(peer),
         onRefused: (peer) => this.#refused(peer),
         isNewcomer: deps.isNewcomer ?? (() => false),
@@ -135,7 +135,7 @@ export class MeshHost {
   async start(): Promise<void> {
     this.#host = await createMemberHost({
       privateKey: this.#options.identity.privateKey,
-      door: this.#door,
+      listener: this.#listener,
       gossip: this.#gossip,
       refuses: (remote, inbound) => this.#refuses(remote, inbound),
     });
@@ -153,7 +153,7 @@ export class MeshHost {
     this.#gossip.start();
     this.#links.start();
     try {
-      await this.#door.listen(this.#options.listen, this.#options.port);
+      await this.#listener.listen(this.#options.listen, this.#options.port);
     } catch (error) {
       await this.stop();
       throw error;
@@ -165,14 +165,14 @@ export class MeshHost {
     await this.#dialer.stop();
     await this.#rpc.stop();
     await this.#tunnels.stop();
-    await this.#door.close();
+    await this.#listener.close();
     await this.#host?.stop();
     this.#links.stop();
   }
 
   /** The port that it listens on. */
   get port(): number {
-    return this.#door.port;
+    return this.#listener.port;
   }
 
   /** All members; this node itself may be among them. Who is no longer named is cut before this returns. */
@@ -237,15 +237,15 @@ export class MeshHost {
    * Called when a connection was lost and a dial is refused because nothing listens there: the daemon of that
    * member has ended. Once for each connection; a host that is away refuses nothing. @returns stops listening
    */
-  onEnded(listener: (peer: PeerId) => void): () => void {
-    this.#endListeners.add(listener);
-    return () => this.#endListeners.delete(listener);
+  onDaemonExit(listener: (peer: PeerId) => void): () => void {
+    this.#exitListeners.add(listener);
+    return () => this.#exitListeners.delete(listener);
   }
 
   /** Called for each pulse of a connected member, about once a second. @returns stops listening */
-  onHeard(listener: (peer: PeerId) => void): () => void {
-    this.#hearers.add(listener);
-    return () => this.#hearers.delete(listener);
+  onHeartbeat(listener: (peer: PeerId) => void): () => void {
+    this.#heartbeatListeners.add(listener);
+    return () => this.#heartbeatListeners.delete(listener);
   }
 
   /** The peer was seen at these addresses: dial at once if it is a member that is not connected. */
@@ -303,7 +303,7 @@ export class MeshHost {
     // One that the overlay does not know yet is a neighbour until it does.
     const wants = (peer: PeerId): boolean =>
       linked === undefined || linked.has(peer) || !this.#overlay?.members.has(peer);
-    for (const peer of this.#dialer.wanted()) {
+    for (const peer of this.#dialer.targets()) {
       if (!this.#roster.admits(peer) || !wants(peer)) this.#dialer.forget(peer);
     }
     for (const peer of this.#links.all()) {
@@ -312,21 +312,21 @@ export class MeshHost {
         this.#links.release(peer, "this node no longer needs a direct connection to the member");
     }
     for (const contact of this.#roster.contacts()) {
-      if (wants(contact.peer)) this.#dialer.want(contact.peer, endpointsOf(contact));
+      if (wants(contact.peer)) this.#dialer.setTarget(contact.peer, endpointsOf(contact));
     }
   }
 
-  #routes(target: PeerId, most: number): PeerId[][] {
+  #routes(target: PeerId, limit: number): PeerId[][] {
     const overlay = this.#overlay;
     if (overlay === undefined) return [];
     const facts = { overlay, self: this.self, target, connected: this.connected(), isUp: this.#isUp };
-    return routesTo(facts, most);
+    return routesTo(facts, limit);
   }
 
   #refused(peer: PeerId): void {
     if (!this.#lost.delete(peer)) return;
     this.#log.debug({ peer }, "microcephd on another member has exited");
-    for (const listener of this.#endListeners) listener(peer);
+    for (const listener of this.#exitListeners) listener(peer);
   }
 
   #changed(peer: PeerId, up: boolean): void {

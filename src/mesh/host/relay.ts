@@ -7,7 +7,7 @@ import type { Json } from "../../ids/json.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { maxRelays } from "../overlay/routes.ts";
 import type { Deadline } from "./deadline.ts";
-import { memoryOf, nonceFor, RelayMemory, unknownMemory } from "./relay-memory.ts";
+import { cacheIdOf, nonceFor, ReplayCache, unknownCacheId } from "./relay-memory.ts";
 import type { RpcHandler } from "./rpc.ts";
 
 /** The method by which a member hands on a request that is not for itself. */
@@ -19,16 +19,16 @@ export interface RelayLimits {
   /** Requests that are carried for others at the same time: each may be as large as a frame. */
   readonly carried: number;
   /** Of these, for the same neighbour. */
-  readonly carriedFor: number;
+  readonly carriedPerPeer: number;
   /** Requests that are remembered under one id, so that none is carried out a second time. */
   readonly remembered: number;
   /** Ways that are tried, one after the other. */
-  readonly ways: number;
+  readonly routes: number;
 }
 
 /** How often a target may have started anew while it is asked. */
-const mostTries = 3;
-const defaultLimits: RelayLimits = { carried: 64, carriedFor: 16, remembered: 16_384, ways: 3 };
+const maxAttempts = 3;
+const defaultLimits: RelayLimits = { carried: 64, carriedPerPeer: 16, remembered: 16_384, routes: 3 };
 
 const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
 const json = z.custom<Json>((value) => value !== undefined);
@@ -51,11 +51,11 @@ const replySchema = z.looseObject({
   signature,
 });
 /** Signed by a target as its reply: the request is for a memory that it does not have, and was not begun. */
-const forgottenSchema = z.looseObject({
+const expiredCacheSchema = z.looseObject({
   error: z.looseObject({ data: z.looseObject({ relayMemory: z.string().regex(/^[0-9a-f]{12}$/) }) }),
 });
 type Request = z.infer<typeof requestSchema>;
-type Asked = Pick<Request, "author" | "target" | "method" | "body" | "nonce">;
+type SignedFields = Pick<Request, "author" | "target" | "method" | "body" | "nonce">;
 
 export interface RelayDeps {
   readonly identity: NodeIdentity;
@@ -67,7 +67,7 @@ export interface RelayDeps {
   readonly open: (reply: Json) => Json;
   readonly admits: (peer: PeerId) => boolean;
   /** Whether requests of this member name the memory that they are for; it runs an earlier version when they do not. */
-  readonly namesMemory: (author: PeerId) => boolean;
+  readonly sendsCacheId: (author: PeerId) => boolean;
   readonly isConnected: (peer: PeerId) => boolean;
   /** Ways to a member without a link, best first: the members that carry a request, in order. */
   readonly routes: (target: PeerId, most: number) => PeerId[][];
@@ -81,16 +81,16 @@ export interface RelayDeps {
 export class Relay {
   readonly #deps: RelayDeps;
   readonly #limits: RelayLimits;
-  readonly #memory: RelayMemory;
+  readonly #replayCache: ReplayCache;
   /** The memory of each target that was asked. */
-  readonly #memories = new Map<PeerId, string>();
-  readonly #carried = new Map<PeerId, number>();
+  readonly #targetCacheIds = new Map<PeerId, string>();
+  readonly #forwarding = new Map<PeerId, number>();
   readonly #counters = { carried: 0, refused: 0 };
 
   constructor(deps: RelayDeps, limits: Partial<RelayLimits> = {}) {
     this.#deps = deps;
     this.#limits = { ...defaultLimits, ...limits };
-    this.#memory = new RelayMemory(this.#limits.remembered);
+    this.#replayCache = new ReplayCache(this.#limits.remembered);
   }
 
   /** Requests that were carried for others, and those that were refused, since the start. */
@@ -110,25 +110,25 @@ export class Relay {
   async request(target: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
     const endsAt = performance.now() + deadline.deadlineMs;
     for (let tries = 1; ; tries += 1) {
-      const reply = await this.#ask(target, method, body, { ...deadline, endsAt });
-      const memory = forgottenSchema.safeParse(reply).data?.error.data.relayMemory;
+      const reply = await this.#send(target, method, body, { ...deadline, endsAt });
+      const cacheId = expiredCacheSchema.safeParse(reply).data?.error.data.relayMemory;
       // It has started anew, or was never asked by this node.
-      if (memory === undefined || tries === mostTries) return this.#deps.open(reply);
-      this.#memories.set(target, memory);
+      if (cacheId === undefined || tries === maxAttempts) return this.#deps.open(reply);
+      this.#targetCacheIds.set(target, cacheId);
     }
   }
 
   /** The target's own reply. */
-  async #ask(
+  async #send(
     target: PeerId,
     method: string,
     body: Json,
     { endsAt, ...deadline }: Deadline & { readonly endsAt: number },
   ): Promise<Json> {
-    const routes = this.#deps.routes(target, this.#limits.ways);
-    const nonce = nonceFor(this.#memories.get(target) ?? unknownMemory);
-    const asked = { author: this.#deps.identity.peerId, target, method, body, nonce };
-    const signed = { ...asked, signature: await this.#sign(requestBytes(asked)) };
+    const routes = this.#deps.routes(target, this.#limits.routes);
+    const nonce = nonceFor(this.#targetCacheIds.get(target) ?? unknownCacheId);
+    const fields = { author: this.#deps.identity.peerId, target, method, body, nonce };
+    const signed = { ...fields, signature: await this.#sign(requestBytes(fields)) };
     let failure: unknown = unreachable(`${method} to ${target}: no route to the member`, {
       peer: target,
       method,
@@ -145,11 +145,11 @@ export class Relay {
           { ...deadline, deadlineMs },
         );
       } catch (error) {
-        failure = ofRelay(error, asked);
-        if (!wasNotCarried(error)) break;
+        failure = toRelayError(error, fields);
+        if (!wasNotForwarded(error)) break;
         continue;
       }
-      return this.#verified(asked, reply);
+      return this.#verified(fields, reply);
     }
     throw failure;
   }
@@ -164,7 +164,7 @@ export class Relay {
     }
     return target === this.#deps.identity.peerId
       ? this.#answer(request.data, signal)
-      : this.#carry(from, request.data, signal);
+      : this.#forward(from, request.data, signal);
   };
 
   async #answer(request: Request, signal: AbortSignal): Promise<Json> {
@@ -173,31 +173,31 @@ export class Relay {
     if (!(await isSigned(author, () => requestBytes(request), request.signature))) {
       return this.#refuse("its signature is invalid");
     }
-    if (memoryOf(nonce) === null && this.#deps.namesMemory(author)) {
+    if (cacheIdOf(nonce) === null && this.#deps.sendsCacheId(author)) {
       return this.#refuse("it has an old format that its sender no longer uses");
     }
-    const taken = this.#memory.take(nonce);
+    const taken = this.#replayCache.take(nonce);
     if (taken === "known") return this.#refuse("it is a duplicate");
     const reply =
       taken === "new"
         ? await this.#deps.serve(author, method, body, { deadlineMs, signal })
-        : forgotten(this.#memory.id);
+        : expiredCacheReply(this.#replayCache.id);
     return { reply, signature: await this.#sign(replyBytes(nonce, reply)) };
   }
 
-  async #carry(from: PeerId, request: Request, signal: AbortSignal): Promise<Json> {
+  async #forward(from: PeerId, request: Request, signal: AbortSignal): Promise<Json> {
     const [next = request.target, ...via] = request.via;
     const { deadlineMs, author } = request;
     if (next === from || next === author || next === this.#deps.identity.peerId) {
       return this.#refuse("its route contains a loop");
     }
     if (!this.#deps.admits(next) || !this.#deps.isConnected(next))
-      throw notCarried("the next hop is not connected");
-    const all = [...this.#carried.values()].reduce((sum, count) => sum + count, 0);
-    const mine = this.#carried.get(from) ?? 0;
-    if (all >= this.#limits.carried || mine >= this.#limits.carriedFor)
-      throw notCarried("too many requests are being relayed");
-    this.#carried.set(from, mine + 1);
+      throw notForwarded("the next hop is not connected");
+    const all = [...this.#forwarding.values()].reduce((sum, count) => sum + count, 0);
+    const mine = this.#forwarding.get(from) ?? 0;
+    if (all >= this.#limits.carried || mine >= this.#limits.carriedPerPeer)
+      throw notForwarded("too many requests are being relayed");
+    this.#forwarding.set(from, mine + 1);
     this.#counters.carried += 1;
     try {
       return await this.#deps.ask(next, relayMethod, { ...request, via } as unknown as Json, {
@@ -205,13 +205,13 @@ export class Relay {
         signal,
       });
     } finally {
-      const left = (this.#carried.get(from) ?? 1) - 1;
-      if (left > 0) this.#carried.set(from, left);
-      else this.#carried.delete(from);
+      const left = (this.#forwarding.get(from) ?? 1) - 1;
+      if (left > 0) this.#forwarding.set(from, left);
+      else this.#forwarding.delete(from);
     }
   }
 
-  async #verified({ target, method, nonce }: Asked, value: Json): Promise<Json> {
+  async #verified({ target, method, nonce }: SignedFields, value: Json): Promise<Json> {
     const parsed = replySchema.safeParse(value);
     const isGenuine = async ({ reply, signature }: z.infer<typeof replySchema>): Promise<boolean> =>
       isSigned(target, () => replyBytes(nonce, reply), signature);
@@ -234,7 +234,7 @@ export class Relay {
   }
 }
 
-function forgotten(relayMemory: string): Json {
+function expiredCacheReply(relayMemory: string): Json {
   const message = "a request that was relayed through another member is outdated, and must be sent again";
   return { v: 1, error: { code: "NOT_READY", message, data: { relayMemory } } };
 }
@@ -250,7 +250,7 @@ async function isSigned(by: PeerId, bytes: () => Uint8Array, signature: string):
   }
 }
 
-function requestBytes({ author, target, method, body, nonce }: Asked): Uint8Array {
+function requestBytes({ author, target, method, body, nonce }: SignedFields): Uint8Array {
   return Buffer.from(`${requestDomain}\n${canonicalJson({ author, target, method, body, nonce })}`);
 }
 
@@ -263,9 +263,9 @@ function unreachable(message: string, data: Record<string, unknown>): MicrocephE
 }
 
 /** What a relay says for itself, unsigned: it can tell that it did not get through, and nothing else. */
-function ofRelay(error: unknown, { target, method }: Asked): unknown {
-  const isItsOwn = ["PEER_UNREACHABLE", "DEADLINE_EXCEEDED", "CANCELLED"] as const;
-  if (!isMicrocephError(error) || isItsOwn.some((code) => error.code === code)) return error;
+function toRelayError(error: unknown, { target, method }: SignedFields): unknown {
+  const transportErrors = ["PEER_UNREACHABLE", "DEADLINE_EXCEEDED", "CANCELLED"] as const;
+  if (!isMicrocephError(error) || transportErrors.some((code) => error.code === code)) return error;
   return new MicrocephError("PEER_UNREACHABLE", `${method} to ${target}: ${error.message}`, {
     data: { peer: target, method },
     cause: error,
@@ -273,10 +273,10 @@ function ofRelay(error: unknown, { target, method }: Asked): unknown {
 }
 
 /** Not even begun: another way may be tried. */
-function notCarried(why: string): MicrocephError {
+function notForwarded(why: string): MicrocephError {
   return unreachable(`a request could not be relayed: ${why}`, { carried: false });
 }
 
-function wasNotCarried(error: unknown): boolean {
+function wasNotForwarded(error: unknown): boolean {
   return isMicrocephError(error, "PEER_UNREACHABLE") && error.data.carried === false;
 }

@@ -8,13 +8,13 @@ import { fieldsOf, type Json } from "../../ids/json.ts";
 import { meshProtocol } from "../../version/protocol.ts";
 import { type Deadline, withDeadline } from "./deadline.ts";
 import { type JsonFrames, jsonFrames } from "./frames.ts";
-import { type FramedStream, IdleStreams, idleMs } from "./idle-streams.ts";
+import { type FramedStream, IdleStreams, streamIdleTimeoutMs } from "./idle-streams.ts";
 
 export const rpcProtocol = `/microceph/rpc/${meshProtocol}`;
 /** Longest request or reply, in bytes of its JSON. */
 export const maxRpcFrameBytes = 4 * 1024 * 1024;
 /** Time for a request to arrive whole; a member with a slow link gets 4 MiB through at 3 Mbit/s. */
-const receiveMs = 10_000;
+const receiveTimeoutMs = 10_000;
 const maxHandlingMs = 600_000;
 
 /** Answers one request of a member. The signal aborts when the asker gives up or this host stops. */
@@ -25,7 +25,7 @@ export interface RequestOptions extends Deadline {
    * It does no harm when it arrives after its asker has given up, as a question does. Then it may go over the stream of
    * an earlier one. Any other is sent only once the member has taken up a new stream, and so has answered just now.
    */
-  readonly mayComeLate?: boolean;
+  readonly mayArriveLate?: boolean;
 }
 
 const requestSchema = z.looseObject({
@@ -89,15 +89,15 @@ export class Rpc {
   async request(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
     this.#counters.asked += 1;
     try {
-      return await this.#ask(peer, method, body, options);
+      return await this.#send(peer, method, body, options);
     } catch (error) {
       this.#counters.askedFailed += 1;
       throw error;
     }
   }
 
-  async #ask(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
-    const { deadlineMs, mayComeLate: keep = false } = options;
+  async #send(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
+    const { deadlineMs, mayArriveLate: keep = false } = options;
     const what = `${method} to ${peer}`;
     const connection = this.#deps.connectionTo(peer);
     if (connection === undefined) {
@@ -113,7 +113,7 @@ export class Rpc {
           this.#idle.keep(connection, framed);
           framed = undefined;
         } else await framed.stream.close({ signal });
-        return openReply(reply);
+        return unwrapReply(reply);
       });
     } catch (error) {
       framed?.stream.abort(error instanceof Error ? error : new Error(String(error)));
@@ -151,19 +151,19 @@ export class Rpc {
     const { signal } = gone;
     try {
       const frames = jsonFrames(stream, maxRpcFrameBytes);
-      let next = await readRequest(frames, { deadlineMs: receiveMs, signal });
+      let next = await readRequest(frames, { deadlineMs: receiveTimeoutMs, signal });
       for (;;) {
         await this.#reply(from, next, frames, signal);
         if (!next.keep) break;
         try {
-          next = await readRequest(frames, { deadlineMs: idleMs + receiveMs, signal });
+          next = await readRequest(frames, { deadlineMs: streamIdleTimeoutMs + receiveTimeoutMs, signal });
         } catch (error) {
           // Its asker resets a stream that it no longer needs.
           if (stream.status !== "open") return;
           throw error;
         }
       }
-      await withDeadline({ deadlineMs: receiveMs, signal }, "reply", (within) =>
+      await withDeadline({ deadlineMs: receiveTimeoutMs, signal }, "reply", (within) =>
         stream.close({ signal: within }),
       );
     } finally {
@@ -176,7 +176,7 @@ export class Rpc {
     const deadlineMs = Math.min(request.deadlineMs, maxHandlingMs);
     this.#counters.served += 1;
     const reply = await this.#answer(from, method, body, { deadlineMs, signal });
-    await withDeadline({ deadlineMs: receiveMs, signal }, "reply", async (within) => {
+    await withDeadline({ deadlineMs: receiveTimeoutMs, signal }, "reply", async (within) => {
       try {
         await frames.write({ ...reply, ...(keep && { keep }) }, within);
       } catch (error) {
@@ -220,7 +220,7 @@ function readRequest(frames: JsonFrames, deadline: Deadline): Promise<Request> {
 }
 
 /** What is in a reply; throws the error that is. */
-export function openReply(value: unknown): Json {
+export function unwrapReply(value: unknown): Json {
   const reply = replySchema.parse(value);
   if ("error" in reply) throw remoteError(reply.error as z.infer<typeof errorSchema>);
   return reply.body as Json;

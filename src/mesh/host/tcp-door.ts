@@ -6,14 +6,14 @@ import type { Libp2pOptions } from "libp2p";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { gatheringUpgrader } from "./gathered-writes.ts";
+import { batchingUpgrader } from "./gathered-writes.ts";
 import { endpointOf, parseIpAddress, tcpMultiaddr } from "./ip-address.ts";
 
 /** What libp2p hands to the factories of its parts. */
 export type Libp2pComponents = Parameters<NonNullable<Libp2pOptions["transports"]>[number]>[0];
 type TcpTransport = ReturnType<ReturnType<typeof tcp>> & Transport;
 
-export interface TcpDoorOptions {
+export interface TcpListenerOptions {
   /** Most inbound sockets at a time; further ones are closed at once. */
   readonly maxConnections: number;
   /** A socket on which nothing moved for so long is closed, milliseconds. */
@@ -25,8 +25,8 @@ export interface TcpDoorOptions {
  * would share one between callers, and the first to finish would close it under the other), a busy port comes
  * out as a coded error with its address, and IPv6 link-local peers work both ways, which plain libp2p can't.
  */
-export class TcpDoor {
-  readonly #options: TcpDoorOptions;
+export class TcpListener {
+  readonly #options: TcpListenerOptions;
   #components: Libp2pComponents | undefined;
   #transport: TcpTransport | undefined;
   readonly #listeners: Listener[] = [];
@@ -34,7 +34,7 @@ export class TcpDoor {
   readonly #zones = new Map<string, string>();
   #port = 0;
 
-  constructor(options: TcpDoorOptions) {
+  constructor(options: TcpListenerOptions) {
     this.#options = options;
   }
 
@@ -81,11 +81,11 @@ export class TcpDoor {
   async #listenOn(text: string): Promise<void> {
     const address = parseIpAddress(text);
     if (address === undefined) throw new TypeError("not an IP address");
-    const upgrader = gatheringUpgrader(this.components.upgrader);
+    const upgrader = batchingUpgrader(this.components.upgrader);
     const listener = this.#requireTransport().createListener({ upgrader });
     // @libp2p/tcp refuses sockets whose remote address has a zone; the server is a private field of its listener.
     const server: unknown = Reflect.get(listener, "server");
-    if (server instanceof Server) server.prependListener("connection", (socket) => this.#takeOffZone(socket));
+    if (server instanceof Server) server.prependListener("connection", (socket) => this.#stripZone(socket));
     await listener.listen(tcpMultiaddr(address, this.#port));
     this.#listeners.push(listener);
     if (this.#port === 0) {
@@ -98,7 +98,7 @@ export class TcpDoor {
     }
   }
 
-  #takeOffZone(socket: Socket): void {
+  #stripZone(socket: Socket): void {
     const { ip, zone } = parseIpAddress(socket.remoteAddress ?? "") ?? {};
     if (ip === undefined || zone === undefined) return;
     const key = `${ip} ${socket.remotePort}`;
@@ -126,7 +126,7 @@ export class TcpDoor {
     if (parsed === undefined) throw new TypeError(`not an IP address: ${address}`);
     const plain = tcpMultiaddr(parsed, port);
     const target = expect === undefined ? plain : plain.encapsulate(`/p2p/${peerIdFromString(expect)}`);
-    const upgrader = gatheringUpgrader(this.components.upgrader);
+    const upgrader = batchingUpgrader(this.components.upgrader);
     // The transport gives its options to net.connect after the multiaddr's, so the zone can be handed in here.
     const host = parsed.zone === undefined ? {} : { host: `${parsed.ip}%${parsed.zone}` };
     // Node keeps the signal of a connect for the life of the socket: the caller's must not cut it later.

@@ -13,7 +13,7 @@ interface Window {
  * (hashicorp/yamux, spec.md: "Flow Control" leaves the moment open). @libp2p/yamux answers each frame of data with an
  * update, which doubles the packets of small messages (docs/design/mesh.md).
  */
-export function thriftyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
+export function yamuxWithFewerUpdates(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
   const make = yamux(init);
   return () => {
     const factory = make();
@@ -22,14 +22,14 @@ export function thriftyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactor
       const muxer = create(connection);
       const open: unknown = Reflect.get(muxer, "_newStream");
       if (typeof open !== "function") return muxer;
-      Reflect.set(muxer, "_newStream", (...of: unknown[]) => thrifty(open.apply(muxer, of) as YamuxStream));
+      Reflect.set(muxer, "_newStream", (...args: unknown[]) => deferWindowUpdates(open.apply(muxer, args) as YamuxStream));
       return muxer;
     };
     return factory;
   };
 }
 
-function thrifty(stream: YamuxStream): YamuxStream {
+function deferWindowUpdates(stream: YamuxStream): YamuxStream {
   const update = stream.sendWindowUpdate.bind(stream);
   stream.sendWindowUpdate = () => {
     const { recvWindow, recvWindowCapacity } = stream as unknown as Window;

@@ -14,7 +14,7 @@ export const tunnelProtocol = `/microceph/tunnel/${meshProtocol}`;
 export type TunnelOpener = (from: PeerId) => Duplex | Promise<Duplex>;
 
 const maxHeaderBytes = 1024;
-const setupMs = 5000;
+const setupTimeoutMs = 5000;
 const openSchema = z.looseObject({ v: z.literal(1), service: z.string().min(1).max(128) });
 const replySchema = z.looseObject({
   v: z.literal(1),
@@ -63,7 +63,7 @@ export class Tunnels {
     }
     let duplex: Duplex | undefined;
     try {
-      return await withDeadline({ deadlineMs: setupMs, signal }, what, async (within) => {
+      return await withDeadline({ deadlineMs: setupTimeoutMs, signal }, what, async (within) => {
         const stream = await connection.newStream(tunnelProtocol, { signal: within });
         duplex = this.#adopt(stream);
         if (within.aborted) duplex.destroy();
@@ -96,7 +96,7 @@ export class Tunnels {
   }
 
   async #serve(duplex: Duplex, from: PeerId): Promise<void> {
-    const local = await withDeadline({ deadlineMs: setupMs }, "tunnel", async (within) => {
+    const local = await withDeadline({ deadlineMs: setupTimeoutMs }, "tunnel", async (within) => {
       const { service } = openSchema.parse(await readHeader(duplex));
       const open = this.#services.get(service);
       if (open === undefined || this.#stopped) {
@@ -130,14 +130,14 @@ export class Tunnels {
 
 /** Copy both ways; an end on one side is an end on the other, a failure is a failure. */
 function joinDuplexes(a: Duplex, b: Duplex): void {
-  const follow = (one: Duplex, other: Duplex): void => {
+  const propagateFailure = (one: Duplex, other: Duplex): void => {
     one.on("error", () => undefined);
     one.once("close", () => {
       if (one.errored || !one.readableEnded || !one.writableFinished) other.destroy(one.errored ?? undefined);
     });
   };
-  follow(a, b);
-  follow(b, a);
+  propagateFailure(a, b);
+  propagateFailure(b, a);
   if (a.destroyed || b.destroyed) {
     a.destroy();
     b.destroy();

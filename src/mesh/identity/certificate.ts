@@ -44,7 +44,7 @@ export interface MemberCertificate extends SignedByCluster {
 }
 
 /** Milliseconds for which a certificate is good; members renew it when half of that is left. */
-export const certificateMs = 7 * 86_400_000;
+export const certificateLifetimeMs = 7 * 86_400_000;
 
 /** Proof that the cluster removed this peer; later than any certificate with a lower (generation, decision). */
 export interface Tombstone extends SignedByCluster {
@@ -82,20 +82,20 @@ export function signCertificate(
   key: ClusterKey,
 ): MemberCertificate {
   const { until, sealsJournal } = member;
-  const said = {
+  const statement = {
     ...signedFields(member, key),
     ...(until === undefined ? {} : { until: Math.floor(until) }),
     ...(sealsJournal === undefined ? {} : { sealsJournal }),
   };
   const { successor } = key;
-  const body = successor === undefined ? said : { ...said, seal: sealOf(said, successor) };
+  const body = successor === undefined ? statement : { ...statement, seal: sealOf(statement, successor) };
   return { ...body, signature: signWithClusterKey(key, certificateDomain, canonicalJson(body)) };
 }
 
-function sealOf(said: object, successor: KeyPair): { key: string; signature: string } {
+function sealOf(statement: object, successor: KeyPair): { key: string; signature: string } {
   return {
     key: successor.publicKey,
-    signature: signWithClusterKey(successor, sealDomain, canonicalJson(said)),
+    signature: signWithClusterKey(successor, sealDomain, canonicalJson(statement)),
   };
 }
 
@@ -126,17 +126,17 @@ export function verifyCertificate(value: unknown, expected: Expected = {}): Memb
   if (!parsed.success || !isSigned(parsed.data, certificateDomain, expected)) return undefined;
   // A field that is there is not `undefined`: the text was JSON.
   const certificate = parsed.data as MemberCertificate;
-  return hasEnded(certificate, expected.at) || !isSealSound(certificate) ? undefined : certificate;
+  return hasExpired(certificate, expected.at) || !isSealValid(certificate) ? undefined : certificate;
 }
 
 /** Never without a time to compare with, nor where it has no end. */
-export function hasEnded({ until }: Pick<MemberCertificate, "until">, at: number | undefined): boolean {
+export function hasExpired({ until }: Pick<MemberCertificate, "until">, at: number | undefined): boolean {
   return until !== undefined && at !== undefined && until <= at;
 }
 
-function isSealSound({ seal, signature: _, ...said }: MemberCertificate): boolean {
+function isSealValid({ seal, signature: _, ...statement }: MemberCertificate): boolean {
   if (seal === undefined) return true;
-  return verifyWithClusterKey(seal.key, sealDomain, canonicalJson(said), seal.signature);
+  return verifyWithClusterKey(seal.key, sealDomain, canonicalJson(statement), seal.signature);
 }
 
 /** The tombstone in `value`, under the same checks. */

@@ -30,10 +30,10 @@ export async function generateIdentity(): Promise<NodeIdentity> {
  */
 export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdentity> {
   const path = join(stateDir, nodeKeyFile);
-  const kept = await readFileIfPresent(path);
-  if (kept !== undefined) {
+  const stored = await readFileIfPresent(path);
+  if (stored !== undefined) {
     if (((await stat(path)).mode & 0o077) !== 0) await chmod(path, ownerOnly);
-    return parseKey(kept, path);
+    return parseKey(stored, path);
   }
   await mkdir(stateDir, { recursive: true, mode: 0o700 });
   const identity = await generateIdentity();

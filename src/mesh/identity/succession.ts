@@ -14,7 +14,7 @@ export const keyStepSchema = z.object({
 });
 export type KeyStep = z.infer<typeof keyStepSchema>;
 
-export function succeed(before: KeyPair, key: string): KeyStep {
+export function signKeyStep(before: KeyPair, key: string): KeyStep {
   return { key, before: before.publicKey, signature: signWithClusterKey(before, domain, key) };
 }
 
@@ -22,13 +22,13 @@ export function succeed(before: KeyPair, key: string): KeyStep {
  * The key that a verified certificate was made by, and those from which a line of signatures leads to it: who takes one
  * of them for the key in use has only been away while it was replaced. `steps`: the oldest first.
  */
-export function lineOf(certificate: MemberCertificate, steps: readonly KeyStep[]): ReadonlySet<string> {
+export function keyChainOf(certificate: MemberCertificate, steps: readonly KeyStep[]): ReadonlySet<string> {
   let last = signerOf(certificate);
-  const line = new Set([last]);
+  const chain = new Set([last]);
   for (const { key, before, signature } of steps.toReversed()) {
     if (key !== last || !verifyWithClusterKey(before, domain, key, signature)) break;
-    line.add(before);
+    chain.add(before);
     last = before;
   }
-  return line;
+  return chain;
 }

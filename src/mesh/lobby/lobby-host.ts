@@ -7,11 +7,11 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import { isPeerId, type PeerId, peerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { meshProtocol } from "../../version/protocol.ts";
-import { cutConnection } from "../host/cut-connection.ts";
+import { abortConnection } from "../host/cut-connection.ts";
 import { withDeadline } from "../host/deadline.ts";
 import { jsonFrames } from "../host/frames.ts";
 import { libp2pLogger } from "../host/libp2p-logger.ts";
-import { TcpDoor } from "../host/tcp-door.ts";
+import { TcpListener } from "../host/tcp-door.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { type Rate, RateLimiter, rateKey } from "./rate-limit.ts";
 
@@ -72,7 +72,7 @@ export class LobbyHost {
   readonly #deps: LobbyHostDeps;
   readonly #clock: () => number;
   readonly #rates: RateLimiter;
-  readonly #door: TcpDoor;
+  readonly #listener: TcpListener;
   readonly #counters: Record<string, number> = {};
   readonly #busy = new Set<Promise<unknown>>();
   readonly #stopped = new AbortController();
@@ -85,7 +85,7 @@ export class LobbyHost {
     this.#clock = deps.clock ?? (() => performance.now());
     const { perAddress: perKey, total, maxConnections, connectionMs } = this.#limits;
     this.#rates = new RateLimiter({ perKey, total, maxKeys: 1024 });
-    this.#door = new TcpDoor({ maxConnections, idleMs: connectionMs });
+    this.#listener = new TcpListener({ maxConnections, idleMs: connectionMs });
   }
 
   /** @throws PORT_IN_USE, ADDRESS_UNAVAILABLE */
@@ -97,7 +97,7 @@ export class LobbyHost {
       start: false,
       privateKey: identity.privateKey,
       addresses: { listen: [] },
-      transports: [this.#door.factory],
+      transports: [this.#listener.factory],
       connectionEncrypters: [noise()],
       streamMuxers: [yamux({ enableKeepAlive: false, maxInboundStreams: 4 })],
       connectionMonitor: { enabled: false },
@@ -111,18 +111,18 @@ export class LobbyHost {
       },
       connectionGater: {
         denyInboundConnection: (socket) =>
-          !this.#rates.take(rateKey(this.#door.addressOf(socket)), this.#clock()) && this.#drop("rate"),
+          !this.#rates.take(rateKey(this.#listener.addressOf(socket)), this.#clock()) && this.#drop("rate"),
         denyInboundEncryptedConnection: (peer) => !isPeerId(peer.toString()) && this.#drop("key-type"),
       },
     });
-    this.#host.addEventListener("connection:open", ({ detail }) => this.#limitLife(detail));
+    this.#host.addEventListener("connection:open", ({ detail }) => this.#limitLifetime(detail));
     await this.#host.handle(lobbyProtocol, (stream, connection) => this.#accept(stream, connection), {
       maxInboundStreams: 4,
       maxOutboundStreams: 4,
     });
     await this.#host.start();
     try {
-      await this.#door.listen(listen, port);
+      await this.#listener.listen(listen, port);
     } catch (error) {
       await this.stop();
       throw error;
@@ -131,14 +131,14 @@ export class LobbyHost {
 
   async stop(): Promise<void> {
     this.#stopped.abort();
-    await this.#door.close();
+    await this.#listener.close();
     await this.#host?.stop();
     await Promise.allSettled(this.#busy);
   }
 
   /** The port that it listens on. */
   get port(): number {
-    return this.#door.port;
+    return this.#listener.port;
   }
 
   counters(): Record<string, number> {
@@ -163,10 +163,10 @@ export class LobbyHost {
     let connection: Connection | undefined;
     try {
       return await withDeadline({ deadlineMs: options.deadlineMs, signal }, what, async (within) => {
-        connection = await this.#door.dial(address, port, undefined, within);
+        connection = await this.#listener.dial(address, port, undefined, within);
         if (within.aborted) {
           // The caller has its answer already, so nobody else will hang up.
-          this.#track(hangUp(connection));
+          this.#track(closeConnection(connection));
           throw within.reason;
         }
         const peer = connection.remotePeer.toString();
@@ -186,15 +186,15 @@ export class LobbyHost {
         cause: error,
       });
     } finally {
-      if (connection !== undefined) this.#track(hangUp(connection));
+      if (connection !== undefined) this.#track(closeConnection(connection));
     }
   }
 
   #accept(stream: Stream, connection: Connection): void {
-    const address = this.#door.addressOf(connection);
+    const address = this.#listener.addressOf(connection);
     if (!this.#rates.take(rateKey(address), this.#clock())) {
       this.#drop("rate");
-      cutConnection(connection, "too many requests");
+      abortConnection(connection, "too many requests");
       return;
     }
     this.#track(this.#serve(stream, connection, address));
@@ -217,7 +217,7 @@ export class LobbyHost {
         { ...from, error: messageOf(error) },
         "dropped a request on the port for joining nodes (the lobby)",
       );
-      cutConnection(connection, "bad request");
+      abortConnection(connection, "bad request");
     }
   }
 
@@ -242,10 +242,10 @@ export class LobbyHost {
   }
 
   /** Nobody keeps a connection: it is for a question or two. */
-  #limitLife(connection: Connection): void {
+  #limitLifetime(connection: Connection): void {
     if (connection.direction !== "inbound") return;
     this.#count("connections");
-    const timer = setTimeout(() => cutConnection(connection, "idle"), this.#limits.connectionMs);
+    const timer = setTimeout(() => abortConnection(connection, "idle"), this.#limits.connectionMs);
     timer.unref();
     connection.addEventListener("close", () => clearTimeout(timer), { once: true });
   }
@@ -269,10 +269,10 @@ function frameBytes(value: Json): number {
   return Buffer.byteLength(JSON.stringify(value));
 }
 
-async function hangUp(connection: Connection): Promise<void> {
+async function closeConnection(connection: Connection): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(500) });
   } catch {
-    cutConnection(connection, "the connection did not close in time");
+    abortConnection(connection, "the connection did not close in time");
   }
 }

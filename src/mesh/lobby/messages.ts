@@ -48,7 +48,7 @@ export interface DecisionNumber {
 const founding = z.object({ cluster, founder: peer.nullable(), firm: z.boolean() });
 
 /** What a node sees: the grounds on which a founder decides whether it has a majority. */
-const sight = {
+const lobbyViewFields = {
   /** Nodes without a cluster that answered it, at most 24 of them; `seesCount` is the full number. */
   sees: z.array(peer).max(maxSeenPeers),
   seesCount: count,
@@ -59,11 +59,11 @@ const sight = {
   /** Subnets (CIDR) of its interfaces. */
   networks: z.array(z.string().max(64)).max(maxListedNetworks),
 };
-const sightSchema = z.object(sight);
-export type Sight = z.infer<typeof sightSchema>;
+const lobbyViewSchema = z.object(lobbyViewFields);
+export type LobbyView = z.infer<typeof lobbyViewSchema>;
 
 /** Reply to `hello`: who answers. Only `id` is proved by the connection, and a cluster only by `certificate`. */
-export const greetingSchema = z.object({
+export const helloReplySchema = z.object({
   v: version,
   id: peer,
   name: label,
@@ -84,12 +84,12 @@ export const greetingSchema = z.object({
     .nullable(),
   /** The cluster that its operator wants it in. */
   joining: cluster.nullable(),
-  ...sight,
+  ...lobbyViewFields,
   cluster: z.object({ id: cluster, name: label }).nullable(),
   certificate: signed.nullable(),
   meshPort: port.nullable(),
 });
-export type Greeting = z.infer<typeof greetingSchema>;
+export type HelloReply = z.infer<typeof helloReplySchema>;
 
 const contactSchema = z.object({
   peer,
@@ -229,7 +229,7 @@ export type Refusal = z.infer<typeof refusal>;
 const failure = z.object({ error: z.string().max(64) });
 
 /** Reply to `claim` and `confirm` when the node has it on disk. */
-const accepted = z.object({ v: version, ok: z.literal(true), ...sight });
+const accepted = z.object({ v: version, ok: z.literal(true), ...lobbyViewFields });
 export type Accepted = z.infer<typeof accepted>;
 export const claimReplySchema = z.union([accepted, refusal, failure]);
 
@@ -243,8 +243,8 @@ const introduced = z.object({
   meshPort: port.nullable(),
   succession,
 });
-const buried = z.object({ v: version, tombstone: signed });
-export const introduceReplySchema = z.union([introduced, buried, refusal, failure]);
+const tombstoneReply = z.object({ v: version, tombstone: signed });
+export const introduceReplySchema = z.union([introduced, tombstoneReply, refusal, failure]);
 
 /**
  * founding: I am its provisional founder. reserved: the journal has it open, or will. admitted: here is the

@@ -14,9 +14,9 @@ import { chooseHandle } from "./handle-choice.ts";
 import { mergeReports, type SeenNode } from "./merge-reports.ts";
 
 /** An approval is an operator's word about a node in sight: it does not last for ever. */
-export const approvalMs = 24 * 3_600_000;
+export const approvalLifetimeMs = 24 * 3_600_000;
 /** Pause before a node that refused is claimed again. */
-export const refusalRestMs = 60_000;
+export const refusalBackoffMs = 60_000;
 /** A reserved node that no member has seen for so long loses its reservation. */
 export const unseenMs = 600_000;
 /** Admissions under way at once, so that a rack that boots does not flood the journal. */
@@ -67,7 +67,7 @@ export function planAdmission(facts: AdmissionFacts): AdmissionPlan {
     if (reserved.has(node.peer)) continue;
     const member = facts.journal.members.get(node.peer);
     if (member !== undefined) planMember(draft, facts, node, member);
-    else planStranger(draft, facts, node);
+    else planNonMember(draft, facts, node);
   }
   return { steps: draft.steps, pending: draft.pending, conflicts: draft.conflicts };
 }
@@ -87,25 +87,25 @@ function planReservation(
   node: SeenNode | undefined,
 ): void {
   const { entry, peer, handle, openedNumber } = reservation;
-  const dead = whyAbandoned(facts, reservation, node);
-  if (dead !== undefined) {
-    draft.steps.push({ do: "abandon", entry, peer, reason: dead });
+  const abandonReason = reasonToAbandon(facts, reservation, node);
+  if (abandonReason !== undefined) {
+    draft.steps.push({ do: "abandon", entry, peer, reason: abandonReason });
     return;
   }
-  const held = node !== undefined && isOurs(node, facts) && node.report.claim?.entry === entry;
+  const held = node !== undefined && holdsOurClaim(node, facts) && node.report.claim?.entry === entry;
   if (held || facts.outcomes.get(entry)?.outcome === "accepted") {
     const isOutdated = node?.report.state === "fresh";
     draft.steps.push({ do: "close", entry, peer, handle, ...(isOutdated && { admitVia: node.via }) });
-    if (node) show(draft, facts, node, "claimed", "has accepted the cluster's invitation to join");
+    if (node) addPending(draft, facts, node, "claimed", "has accepted the cluster's invitation to join");
     return;
   }
   if (node === undefined) return;
   draft.steps.push({ do: "claim", peer, via: node.via, entry, number: openedNumber });
-  show(draft, facts, node, "reserved", "is being claimed");
+  addPending(draft, facts, node, "reserved", "is being claimed");
 }
 
 /** Why a reservation comes to nothing; undefined while it may still lead to an admission. */
-function whyAbandoned(
+function reasonToAbandon(
   facts: AdmissionFacts,
   { entry, peer, openedAt }: Reservation,
   node: SeenNode | undefined,
@@ -135,12 +135,12 @@ function planMember(
   member: { readonly handle: Handle } & Pick<Reservation, "entry" | "openedNumber">,
 ): void {
   const { peer, report, via } = node;
-  if (isOurs(node, facts)) {
+  if (holdsOurClaim(node, facts)) {
     draft.steps.push({ do: "admit", peer, via });
     return;
   }
   // Its operator released it in the moment of admission: the same claim leads it back.
-  if (report.state === "fresh" && report.windowOpen && isFreeForUs(node, facts)) {
+  if (report.state === "fresh" && report.windowOpen && wouldAcceptOurClaim(node, facts)) {
     draft.steps.push({ do: "claim", peer, via, entry: member.entry, number: member.openedNumber });
     return;
   }
@@ -151,9 +151,9 @@ function planMember(
   });
 }
 
-function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void {
+function planNonMember(draft: Draft, facts: AdmissionFacts, node: SeenNode): void {
   const { peer, report, via } = node;
-  const ours = isOurs(node, facts);
+  const ours = holdsOurClaim(node, facts);
   if (facts.journal.tombstones.has(peer)) {
     if (ours) draft.steps.push({ do: "release", peer, via });
     draft.conflicts.push({
@@ -165,12 +165,12 @@ function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void
   if (!ours && report.state !== "fresh") return;
   if (facts.verdicts.get(peer)?.verdict === "deny") {
     if (ours) draft.steps.push({ do: "release", peer, via });
-    show(draft, facts, node, "denied", "an operator denied the node");
+    addPending(draft, facts, node, "denied", "an operator denied the node");
     return;
   }
-  const obstacle = whyNot(draft, facts, node, ours);
+  const obstacle = reasonNotToClaim(draft, facts, node, ours);
   if (obstacle !== undefined) {
-    show(draft, facts, node, "waiting", obstacle);
+    addPending(draft, facts, node, "waiting", obstacle);
     return;
   }
   const handle = chooseHandle(report.name, draft.handles);
@@ -178,11 +178,11 @@ function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void
   draft.free -= 1;
   const token = facts.verdicts.get(peer)?.token;
   draft.steps.push({ do: "reserve", peer, name: report.name, handle, ...(token ? { token } : {}) });
-  show(draft, facts, node, "reserved", "is being claimed");
+  addPending(draft, facts, node, "reserved", "is being claimed");
 }
 
 /** Why a node in sight is not claimed now; undefined when it is. */
-function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boolean): string | undefined {
+function reasonNotToClaim(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boolean): string | undefined {
   const { peer, report } = node;
   const { now, steadyNow, cluster } = facts;
   if (isTooOld(node, facts)) return tooOld;
@@ -190,7 +190,7 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
     if (!report.windowOpen) return routineWaits.windowClosed;
     if (report.joining !== null && report.joining !== cluster.id)
       return "an operator chose another cluster for the node by running `microceph mesh join`";
-    if (!isFreeForUs(node, facts)) {
+    if (!wouldAcceptOurClaim(node, facts)) {
       draft.conflicts.push({
         kind: "two-clusters",
         detail: `${nameOf(node)} sees more than one cluster; run \`microceph mesh join CLUSTER\` on that node to choose one`,
@@ -204,8 +204,8 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
   const refusal = facts.refusals.get(peer);
   if (
     refusal !== undefined &&
-    steadyNow - refusal.at < refusalRestMs &&
-    !isRefusalOver(node, facts, refusal)
+    steadyNow - refusal.at < refusalBackoffMs &&
+    !isRefusalObsolete(node, facts, refusal)
   ) {
     return `the node refused to join: ${refusalText(refusal.code)}`;
   }
@@ -221,7 +221,7 @@ function refusalText(code: string): string {
 }
 
 /** Its operator has run `mesh join` since. */
-function isRefusalOver(
+function isRefusalObsolete(
   { report, heardAt }: SeenNode,
   { cluster }: AdmissionFacts,
   refusal: { readonly code: string; readonly at: number },
@@ -239,16 +239,16 @@ function isAllowed(facts: AdmissionFacts, peer: PeerId): boolean {
   const mode = effectiveMode(facts.admission, facts.now);
   if (mode !== "approve") return mode === "auto";
   const verdict = facts.verdicts.get(peer);
-  return verdict?.verdict === "approve" && facts.now - verdict.at < approvalMs;
+  return verdict?.verdict === "approve" && facts.now - verdict.at < approvalLifetimeMs;
 }
 
 /** It holds a claim of this cluster. */
-function isOurs({ report }: SeenNode, { cluster }: AdmissionFacts): boolean {
+function holdsOurClaim({ report }: SeenNode, { cluster }: AdmissionFacts): boolean {
   return report.state === "claimed" && report.claim?.cluster === cluster.id;
 }
 
 /** A fresh node that would accept a claim of this cluster. */
-function isFreeForUs({ report }: SeenNode, { cluster }: AdmissionFacts): boolean {
+function wouldAcceptOurClaim({ report }: SeenNode, { cluster }: AdmissionFacts): boolean {
   if (report.joining !== null) return report.joining === cluster.id;
   return report.clusters.every((id) => id === cluster.id);
 }
@@ -265,7 +265,7 @@ function otherClusters(seen: ReadonlyMap<PeerId, SeenNode>, { cluster }: Admissi
   }));
 }
 
-function show(
+function addPending(
   draft: Draft,
   facts: AdmissionFacts,
   node: SeenNode,

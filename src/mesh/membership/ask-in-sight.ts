@@ -2,13 +2,13 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { LobbyRequest } from "../lobby/messages.ts";
-import type { LobbyAsker } from "./context.ts";
+import type { LobbyClient } from "./context.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
 /** Ask a node in its lobby. Throws PEER_UNREACHABLE for one that is not in sight. */
-export async function askInSight(
-  lobby: LobbyAsker,
+export async function askNeighbour(
+  lobby: LobbyClient,
   peer: PeerId,
   neighbour: Pick<Neighbour, "address" | "port"> | undefined,
   request: LobbyRequest,
@@ -20,7 +20,7 @@ export async function askInSight(
     });
   }
   const { address, port } = neighbour;
-  const call = { deadlineMs: protocolTimes.askMs, signal };
+  const call = { deadlineMs: protocolTimes.requestTimeoutMs, signal };
   const { reply } = await lobby.ask({ address, port, expect: peer }, request as unknown as Json, call);
   return reply;
 }

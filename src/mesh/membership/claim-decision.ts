@@ -12,7 +12,7 @@ export interface ClaimFacts {
   /** Epoch milliseconds of the start of this run. */
   readonly startedAt: number;
   /** Since when it has a link on which others are, in epoch milliseconds; null while nobody was sighted. */
-  readonly lookingSince: number | null;
+  readonly discoveringSince: number | null;
   /** Sighted lobbies that have neither answered nor failed yet. */
   readonly untried: number;
   readonly quietMs: number;
@@ -100,12 +100,12 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
       return refuse("two-clusters", "the node sees more than one cluster, and no operator has chosen one");
     }
     // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
-    const left = (facts.lookingSince ?? facts.startedAt) + protocolTimes.lookAroundMs - facts.now;
-    if (left <= 0 && facts.untried === 0) return { answer: "hold", claim };
-    const retryInMs = Math.min(left, protocolTimes.lookAroundMs);
+    const remainingMs = (facts.discoveringSince ?? facts.startedAt) + protocolTimes.minDiscoveryMs - facts.now;
+    if (remainingMs <= 0 && facts.untried === 0) return { answer: "hold", claim };
+    const retryInMs = Math.min(remainingMs, protocolTimes.minDiscoveryMs);
     return {
       ...refuse("listening", "the node is still discovering other nodes"),
-      ...(left > 0 && { retryInMs }),
+      ...(remainingMs > 0 && { retryInMs }),
     };
   }
   if (facts.clusters.length > 0)
@@ -135,6 +135,6 @@ function refuse(code: RefusalCode, reason: string): Extract<ClaimDecision, { ans
 }
 
 /** Whether a founder's claim that is not confirmed has outlived its founder's silence. */
-export function isClaimForsaken(claim: HeldClaim, heardAt: number, now: number): boolean {
+export function hasClaimTimedOut(claim: HeldClaim, heardAt: number, now: number): boolean {
   return claim.by === "founder" && !claim.confirmed && now - heardAt >= protocolTimes.founderSilenceMs;
 }

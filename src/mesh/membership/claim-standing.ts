@@ -5,7 +5,7 @@ import type { Lifecycle } from "./lifecycle.ts";
 import { clusterOf } from "./lifecycle.ts";
 
 /** What a member's copy of the journal says of one node. */
-export interface JournalStanding {
+export interface JournalStatus {
   /** Last number in the copy, or null when it is empty. */
   readonly head: DecisionNumber | null;
   /** Of a node that is admitted and not removed since. */
@@ -17,7 +17,7 @@ export interface JournalStanding {
   readonly denied: boolean;
 }
 
-export type StandingAnswer =
+export type ClaimStatus =
   | { readonly status: "founding" | "reserved" | "behind" | "unknown" }
   | { readonly status: "admitted"; readonly certificate: MemberCertificate };
 
@@ -27,10 +27,10 @@ export type StandingAnswer =
  */
 export function claimStatus(
   lifecycle: Lifecycle,
-  journal: ((peer: PeerId) => JournalStanding) | null,
-  asker: PeerId,
+  journal: ((peer: PeerId) => JournalStatus) | null,
+  requester: PeerId,
   { cluster, number }: Pick<ClaimStatusRequest, "cluster" | "number">,
-): StandingAnswer {
+): ClaimStatus {
   // A founder that gave up has forgotten the cluster's key, so it can no longer be founded.
   if (clusterOf(lifecycle) !== cluster) return { status: "unknown" };
   switch (lifecycle.state) {
@@ -45,18 +45,18 @@ export function claimStatus(
       return { status: "unknown" };
   }
   if (journal === null) return { status: lifecycle.state === "founded" ? "reserved" : "behind" };
-  return standingOf(journal(asker), number);
+  return statusFromJournal(journal(requester), number);
 }
 
-function standingOf(standing: JournalStanding, number: DecisionNumber | null): StandingAnswer {
-  if (standing.certificate !== null) return { status: "admitted", certificate: standing.certificate };
-  if (standing.tombstone !== null) return { status: "unknown" };
-  if (standing.admission === "open") return { status: "reserved" };
+function statusFromJournal(known: JournalStatus, number: DecisionNumber | null): ClaimStatus {
+  if (known.certificate !== null) return { status: "admitted", certificate: known.certificate };
+  if (known.tombstone !== null) return { status: "unknown" };
+  if (known.admission === "open") return { status: "reserved" };
   if (number !== null) {
-    return { status: isBefore(standing.head, number) ? "behind" : "unknown" };
+    return { status: isBefore(known.head, number) ? "behind" : "unknown" };
   }
   // A founder's claim has no number: the cluster reserves it on its own, unless it has decided otherwise.
-  return { status: standing.admission === "abandoned" || standing.denied ? "unknown" : "reserved" };
+  return { status: known.admission === "abandoned" || known.denied ? "unknown" : "reserved" };
 }
 
 function isBefore(head: DecisionNumber | null, number: DecisionNumber): boolean {

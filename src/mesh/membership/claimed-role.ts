@@ -3,14 +3,14 @@ import type { PeerId } from "../../ids/ids.ts";
 import { verifyCertificate } from "../identity/certificate.ts";
 import type { ClaimStatusReply } from "../lobby/messages.ts";
 import { claimStatusReplySchema, lobbyVersion } from "../lobby/messages.ts";
-import { isClaimForsaken } from "./claim-decision.ts";
+import { hasClaimTimedOut } from "./claim-decision.ts";
 import type { Context, Role } from "./context.ts";
 import type { HeldClaim } from "./lifecycle.ts";
 import { provenClusters } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
 /** Members asked after one claim at a time. */
-const askedAtOnce = 2;
+const maxConcurrentPolls = 2;
 
 /** A claimed node: waits to be admitted, asks after its claim, and frees itself when it comes to nothing. */
 export class ClaimedRole implements Role {
@@ -45,17 +45,17 @@ export class ClaimedRole implements Role {
     const { clock } = this.#context;
     const now = clock.now();
     const claim = state.claim;
-    const bound = claim.by === "founder" && !claim.confirmed;
-    if (isClaimForsaken(claim, this.#heardAt, now)) {
+    const canTimeOut = claim.by === "founder" && !claim.confirmed;
+    if (hasClaimTimedOut(claim, this.#heardAt, now)) {
       this.#release("the node that was creating the cluster has not answered for 30 s");
       return null;
     }
     if (this.#asking === 0 && now - this.#askedAt >= protocolTimes.pollMs) {
       this.#askedAt = now;
-      for (const peer of this.#whomToAsk(claim)) this.#askAfter(claim, peer);
+      for (const peer of this.#peersToPoll(claim)) this.#pollStatus(claim, peer);
     }
-    const forsakenAt = bound ? this.#heardAt + protocolTimes.founderSilenceMs : Number.POSITIVE_INFINITY;
-    return Math.min(forsakenAt, this.#askedAt + protocolTimes.pollMs + this.#context.random() * 200);
+    const timeoutAt = canTimeOut ? this.#heardAt + protocolTimes.founderSilenceMs : Number.POSITIVE_INFINITY;
+    return Math.min(timeoutAt, this.#askedAt + protocolTimes.pollMs + this.#context.random() * 200);
   }
 
   waitingFor(): string | null {
@@ -67,7 +67,7 @@ export class ClaimedRole implements Role {
     const answer = this.#lastAnswer === null ? "" : `; last answer: ${this.#lastAnswer}`;
     if (claim.by === "member")
       return `this node has agreed to join ${cluster} and is waiting to be admitted${answer}`;
-    const founder = this.#context.neighbour(claim.founder)?.greeting.name ?? "?";
+    const founder = this.#context.neighbour(claim.founder)?.hello.name ?? "?";
     const who = `${founder} (…${claim.founder.slice(-6)})`;
     const silence = silent > 5 ? ` (no answer for ${silent} s)` : "";
     if (!claim.confirmed)
@@ -79,17 +79,17 @@ export class ClaimedRole implements Role {
   }
 
   /** The founder, and members that have proved the cluster: two of them, in turn. */
-  #whomToAsk(claim: HeldClaim): PeerId[] {
+  #peersToPoll(claim: HeldClaim): PeerId[] {
     const { clock, neighbours, neighbour } = this.#context;
     const proven = provenClusters(neighbours(), clock.now()).find(({ id }) => id === claim.cluster);
     const candidates = new Set<PeerId>(proven?.members ?? []);
     if (claim.by === "founder" && neighbour(claim.founder) !== undefined) candidates.add(claim.founder);
     const all = [...candidates].sort();
     this.#turn += 1;
-    return all.slice(0, askedAtOnce).map((_, i) => all[(this.#turn + i) % all.length] as PeerId);
+    return all.slice(0, maxConcurrentPolls).map((_, i) => all[(this.#turn + i) % all.length] as PeerId);
   }
 
-  #askAfter(claim: HeldClaim, peer: PeerId): void {
+  #pollStatus(claim: HeldClaim, peer: PeerId): void {
     this.#asking += 1;
     this.#context.background("asking the cluster whether it still intends to admit this node", async () => {
       try {

@@ -3,9 +3,9 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MemberCertificate } from "../identity/certificate.ts";
 import type { KeyStep } from "../identity/succession.ts";
-import type { Contact, LobbyRequest, Sight } from "../lobby/messages.ts";
+import type { Contact, LobbyRequest, LobbyView } from "../lobby/messages.ts";
 import type { InterfaceFact } from "./cidr.ts";
-import type { JournalStanding } from "./claim-standing.ts";
+import type { JournalStatus } from "./claim-standing.ts";
 import type { Clock } from "./clock.ts";
 import type { FormationDecisions } from "./decisions.ts";
 import type { Founded, Lifecycle, LifecycleRecord, Removed } from "./lifecycle.ts";
@@ -14,7 +14,7 @@ import type { MembershipSettings } from "./settings.ts";
 import type { ClaimWindow } from "./window.ts";
 
 /** The lobby's asking side: dial, check the Noise identity when `expect` is given, one request, one reply. */
-export interface LobbyAsker {
+export interface LobbyClient {
   ask(
     target: { readonly address: string; readonly port: number; readonly expect?: PeerId },
     request: Json,
@@ -23,7 +23,7 @@ export interface LobbyAsker {
 }
 
 /** A lobby that mDNS announces: a hint where to knock. */
-export interface LobbySighting {
+export interface DiscoveredLobby {
   readonly instance: string;
   readonly port: number;
   readonly addresses: readonly string[];
@@ -31,20 +31,20 @@ export interface LobbySighting {
 }
 
 /** What this room needs of discovery. */
-export interface LobbySightings {
-  sightings(): readonly LobbySighting[];
-  on(event: "seen" | "changed" | "lost", listener: (sighting: LobbySighting) => void): () => void;
+export interface LobbyDiscovery {
+  discovered(): readonly DiscoveredLobby[];
+  on(event: "seen" | "changed" | "lost", listener: (lobby: DiscoveredLobby) => void): () => void;
 }
 
 /** Who knocks: the PeerId is proved by the connection. */
-export interface Knocker {
+export interface LobbyCaller {
   readonly peer: PeerId;
   /** IP address. */
   readonly address: string;
 }
 
 /** How a fellow member can be reached in the mesh. */
-export interface Fellow {
+export interface IntroducedMember {
   readonly certificate: MemberCertificate;
   readonly address: string;
   readonly meshPort: number | null;
@@ -53,24 +53,24 @@ export interface Fellow {
 }
 
 /** What a node has to show of a join token. */
-export type ShownToken = { readonly secret: string } | { readonly id: string; readonly proof: string };
+export type PresentedToken = { readonly secret: string } | { readonly id: string; readonly proof: string };
 
 /** What a running member answers from in the lobby. */
 export interface MemberView {
   readonly clusterName: string;
   readonly meshPort: number | null;
   /** What its copy of the journal, and the document's denials, say of a node. */
-  standing(peer: PeerId): JournalStanding;
+  journalStatus(peer: PeerId): JournalStatus;
   /** How the cluster's keys followed each other, by its copy of the journal. */
   succession(): readonly KeyStep[];
   /** Members to dial first, best first. */
   contacts(): readonly Contact[];
   /** Someone knocks with a valid certificate of this cluster and no tombstone: the journal may have news of it. */
-  introduced(fellow: Fellow): void;
+  introduced(member: IntroducedMember): void;
   /** Whether this node takes it for a member: a certificate alone proves that to nobody who has the journal. */
   isMember(peer: PeerId): boolean;
   /** A node proves, or shows, that it has a join token: whether it may join by it; "closed": not by any, now. */
-  honourToken(peer: PeerId, shown: ShownToken): boolean | "closed";
+  honourToken(peer: PeerId, presented: PresentedToken): boolean | "closed";
   /** Whether the mesh holds a connection with that member now. */
   connected(peer: PeerId): boolean;
 }
@@ -84,7 +84,7 @@ export interface MembershipHooks {
   onReleased(reason: string): void | Promise<void>;
   onRemoved(removed: Removed): void | Promise<void>;
   /** Someone has answered in its lobby with a certificate of this cluster. */
-  onFellow(fellow: Fellow): void;
+  onMemberIntroduced(member: IntroducedMember): void;
   /** State, cluster or name as announced has changed. */
   onAnnouncement(): void;
   /** A lobby has answered: who is in sight, or what it says of itself, may have changed. */
@@ -106,10 +106,10 @@ export interface Context {
   /** Sighted lobbies that have neither answered nor failed yet. */
   untried(): number;
   /** Since when (epoch milliseconds) this node has a link on which others are; null while nobody was sighted. */
-  lookingSince(): number | null;
+  discoveringSince(): number | null;
   interfaces(): readonly InterfaceFact[];
   window(): ClaimWindow;
-  sight(): Sight;
+  lobbyView(): LobbyView;
   memberView(): MemberView | null;
   hooks(): MembershipHooks;
   /** Put the next state on disk, then act on it. */

@@ -1,6 +1,6 @@
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
-import { hasEnded, type MemberCertificate } from "../identity/certificate.ts";
+import { hasExpired, type MemberCertificate } from "../identity/certificate.ts";
 import {
   type Contact,
   claimReplySchema,
@@ -11,7 +11,7 @@ import {
 } from "../lobby/messages.ts";
 import type { ClaimOutcome } from "./admission-facts.ts";
 import type { Context } from "./context.ts";
-import { admission } from "./lobby-door.ts";
+import { admissionMessage } from "./lobby-door.ts";
 
 /** What came of handing something to a node in the lobby. */
 export type DeliveryOutcome = ClaimOutcome;
@@ -34,7 +34,7 @@ export class Deliveries {
   ): Promise<ClaimOutcome> {
     const state = this.#context.record.current;
     if (state.state !== "member") return notAMember;
-    if (hasEnded(state.certificate, this.#context.clock.now())) return hasNoProof;
+    if (hasExpired(state.certificate, this.#context.clock.now())) return certificateExpired;
     return this.#deliver(
       peer,
       {
@@ -61,7 +61,7 @@ export class Deliveries {
     const { certificate, clusterName, contacts } = admitted;
     // The sender's own check: a certificate goes to the node that it names, and to no other.
     if (certificate.peer !== peer) return { outcome: "refused", code: "bad-proof" };
-    const request = admission("request", certificate, clusterName, contacts) as unknown as LobbyRequest;
+    const request = admissionMessage("request", certificate, clusterName, contacts) as unknown as LobbyRequest;
     return this.#deliver(peer, request, plainReplySchema);
   }
 
@@ -103,7 +103,7 @@ export class Deliveries {
 
 // The node itself has said nothing: its reservation must not be abandoned for that.
 const notAMember: ClaimOutcome = { outcome: "unreachable", detail: "this node is not a member yet" };
-const hasNoProof: ClaimOutcome = {
+const certificateExpired: ClaimOutcome = {
   outcome: "unreachable",
   detail: "the certificate of this member has expired and is being renewed",
 };

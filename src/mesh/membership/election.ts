@@ -13,7 +13,7 @@ export interface ElectionFacts {
   readonly quietMs: number;
   readonly windowOpen: boolean;
   /** Epoch milliseconds until which it founds nothing after a failed attempt. */
-  readonly restsUntil: number;
+  readonly backoffUntil: number;
   readonly joining: ClusterId | null;
   readonly neighbours: readonly Neighbour[];
   readonly clusters: readonly ProvenCluster[];
@@ -80,19 +80,19 @@ export function electFounder(facts: ElectionFacts): Election {
         "or run `microceph cluster bootstrap` here",
     );
   }
-  const choice = choosePublicNetwork(facts.interfaces, peers.map(reached));
+  const choice = choosePublicNetwork(facts.interfaces, peers.map(toReachedNode));
   if (choice === undefined || choice.nodes.length + 1 < expect) {
-    const places = peers.map((one) => `${nameOf(one)} in ${placesOf(one.greeting.networks)}`).join(", ");
-    const own = placesOf(ownNetworks(facts.interfaces));
+    const subnets = peers.map((one) => `${nameOf(one)} in ${describeSubnets(one.hello.networks)}`).join(", ");
+    const own = describeSubnets(ownNetworks(facts.interfaces));
     return wait(
-      `a new cluster needs ${expect} nodes in one subnet, but no subnet contains that many (this node is in ${own}; seen: ${places}); check the nodes' addresses and prefix lengths, or specify a network that contains all the nodes: \`microceph cluster bootstrap --public-network CIDR\``,
+      `a new cluster needs ${expect} nodes in one subnet, but no subnet contains that many (this node is in ${own}; seen: ${subnets}); check the nodes' addresses and prefix lengths, or specify a network that contains all the nodes: \`microceph cluster bootstrap --public-network CIDR\``,
     );
   }
   const group = peers.filter(({ peer }) => choice.nodes.includes(peer));
-  const before = group.filter(({ peer, greeting }) => peer < self && greeting.mayFound);
+  const before = group.filter(({ peer, hello }) => peer < self && hello.mayFound);
   const [first] = before.sort((a, b) => (a.peer < b.peer ? -1 : 1));
-  if (now < facts.restsUntil) {
-    return wait("pausing after a failed attempt to create a cluster", facts.restsUntil);
+  if (now < facts.backoffUntil) {
+    return wait("pausing after a failed attempt to create a cluster", facts.backoffUntil);
   }
   if (facts.untried > 0)
     return wait(`${counted(facts.untried, "discovered node has", "discovered nodes have")} not answered yet`);
@@ -106,20 +106,20 @@ export function electFounder(facts: ElectionFacts): Election {
   return { verdict: "found", network: choice.network, nodes: choice.nodes };
 }
 
-export function reached({ peer, address, greeting }: Neighbour): ReachedNode {
-  return { peer, address, networks: greeting.networks };
+export function toReachedNode({ peer, address, hello }: Neighbour): ReachedNode {
+  return { peer, address, networks: hello.networks };
 }
 
 /** Most subnets of a node that an operator is told. */
-const placesShown = 3;
+const maxSubnetsShown = 3;
 
-function placesOf(networks: readonly string[]): string {
-  const more = networks.length > placesShown ? " …" : "";
-  return networks.length === 0 ? "none" : networks.slice(0, placesShown).join(" ") + more;
+function describeSubnets(networks: readonly string[]): string {
+  const more = networks.length > maxSubnetsShown ? " …" : "";
+  return networks.length === 0 ? "none" : networks.slice(0, maxSubnetsShown).join(" ") + more;
 }
 
-function nameOf({ greeting, peer }: Neighbour): string {
-  return `${greeting.name || "?"} (…${peer.slice(-6)})`;
+function nameOf({ hello, peer }: Neighbour): string {
+  return `${hello.name || "?"} (…${peer.slice(-6)})`;
 }
 
 function wait(reason: string, wakeAt: number | null = null): Election {
@@ -127,14 +127,14 @@ function wait(reason: string, wakeAt: number | null = null): Election {
 }
 
 /** Since when the set of fresh nodes has been quiet. */
-export interface Quiet {
+export interface QuietPeriod {
   readonly since: number;
   readonly present: ReadonlySet<PeerId>;
   /** When each node was last among them. */
   readonly known: ReadonlyMap<PeerId, number>;
 }
 
-export function quietFrom(now: number): Quiet {
+export function quietFrom(now: number): QuietPeriod {
   return { since: now, present: new Set(), known: new Map() };
 }
 
@@ -142,7 +142,7 @@ export function quietFrom(now: number): Quiet {
  * Fold a new set in. A newcomer starts the quiet time again, and so does the loss of a lower PeerId, whose
  * part another takes over; one that only flaps does not.
  */
-export function trackQuiet(quiet: Quiet, present: ReadonlySet<PeerId>, self: PeerId, now: number): Quiet {
+export function trackQuiet(quiet: QuietPeriod, present: ReadonlySet<PeerId>, self: PeerId, now: number): QuietPeriod {
   const known = new Map([...quiet.known].filter(([, at]) => now - at < protocolTimes.flapMs));
   const newcomer = [...present].some((peer) => !known.has(peer));
   const lower = [...quiet.present].some((peer) => peer < self && !present.has(peer));

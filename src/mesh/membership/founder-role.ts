@@ -6,12 +6,12 @@ import {
   type AttemptStep,
   newAttempt,
   withAnswer,
-  withAsked,
+  withRequestSent,
   withConfirming,
 } from "./attempt.ts";
 import { founderClaim } from "./claim-proof.ts";
 import type { Context, Role } from "./context.ts";
-import { reached } from "./election.ts";
+import { toReachedNode } from "./election.ts";
 import type { Founding } from "./lifecycle.ts";
 import { isEligible, isSeen } from "./neighbours.ts";
 import { choosePublicNetwork, type NetworkChoice } from "./public-network.ts";
@@ -19,14 +19,14 @@ import { choosePublicNetwork, type NetworkChoice } from "./public-network.ts";
 /** A provisional founder: claims the fresh nodes, has them confirm, and commits. */
 export class FounderRole implements Role {
   readonly #context: Context;
-  readonly #onRest: (failed: boolean) => void;
+  readonly #onGiveUp: (failed: boolean) => void;
   #attempt: Attempt | null = null;
   #lastStep: AttemptStep | null = null;
 
   /** `onRest`: the attempt came to nothing; `failed`: by itself, not for another founding. */
-  constructor(context: Context, onRest: (failed: boolean) => void) {
+  constructor(context: Context, onGiveUp: (failed: boolean) => void) {
     this.#context = context;
-    this.#onRest = onRest;
+    this.#onGiveUp = onGiveUp;
   }
 
   step(): number | null {
@@ -40,7 +40,7 @@ export class FounderRole implements Role {
       now: clock.now(),
       listensUntil: this.#context.startedAt + this.#context.settings.quietMs,
       expect: this.#context.settings.expect,
-      sight: this.#context.sight(),
+      lobbyView: this.#context.lobbyView(),
       reachable: choice?.nodes ?? [],
     });
     this.#lastStep = step;
@@ -56,14 +56,14 @@ export class FounderRole implements Role {
         this.#commit(state, step.acceptors, choice);
         return null;
       case "yield":
-        this.giveUp(step.reason, step.rest);
+        this.giveUp(step.reason, step.backOff);
         return null;
     }
   }
 
   waitingFor(): string | null {
     const asked = [...(this.#attempt?.participants.values() ?? [])];
-    const agreed = asked.filter(({ standing }) => standing === "accepted" || standing === "confirmed").length;
+    const agreed = asked.filter(({ status }) => status === "accepted" || status === "confirmed").length;
     const phase = this.#lastStep?.step === "confirm" ? "to confirm" : "to agree";
     return `creating a cluster: ${agreed + 1} of ${asked.length + 1} nodes agreed, waiting for the others ${phase}`;
   }
@@ -73,7 +73,7 @@ export class FounderRole implements Role {
     const state = this.#context.record.current;
     if (state.state !== "founding") return;
     this.#context.become({ state: "fresh" }, reason);
-    this.#onRest(failed);
+    this.#onGiveUp(failed);
     this.releaseAll(state.key.id);
   }
 
@@ -108,11 +108,11 @@ export class FounderRole implements Role {
     const now = clock.now();
     const nodes = neighbours().filter((one) => {
       if (!isSeen(one, now)) return false;
-      const standing = attempt.participants.get(one.peer)?.standing;
-      const holds = standing === "accepted" || standing === "confirmed";
-      return holds || isEligible(one) || one.greeting.claim?.cluster === cluster;
+      const status = attempt.participants.get(one.peer)?.status;
+      const holds = status === "accepted" || status === "confirmed";
+      return holds || isEligible(one) || one.hello.claim?.cluster === cluster;
     });
-    return choosePublicNetwork(interfaces(), nodes.map(reached));
+    return choosePublicNetwork(interfaces(), nodes.map(toReachedNode));
   }
 
   #commit(state: Founding, acceptors: readonly PeerId[], choice: NetworkChoice | undefined): void {
@@ -134,17 +134,17 @@ export class FounderRole implements Role {
     this.#ask(cluster, peer, { v: lobbyVersion, kind: "confirm", cluster }, "confirmed");
   }
 
-  #ask(cluster: ClusterId, peer: PeerId, request: LobbyRequest, standing: "accepted" | "confirmed"): void {
+  #ask(cluster: ClusterId, peer: PeerId, request: LobbyRequest, status: "accepted" | "confirmed"): void {
     const { clock, log } = this.#context;
-    this.#update(cluster, (attempt) => withAsked(attempt, peer, clock.now()));
+    this.#update(cluster, (attempt) => withRequestSent(attempt, peer, clock.now()));
     this.#context.background(request.kind, async () => {
       try {
         const reply = claimReplySchema.parse(await this.#context.ask(peer, request));
         if ("ok" in reply) {
-          this.#update(cluster, (attempt) => withAnswer(attempt, peer, { standing, sight: reply }));
+          this.#update(cluster, (attempt) => withAnswer(attempt, peer, { status, lobbyView: reply }));
         } else {
           log.debug({ peer, kind: request.kind, reply }, "a node refused to join the new cluster");
-          this.#update(cluster, (attempt) => withAnswer(attempt, peer, { standing: "refused", sight: null }));
+          this.#update(cluster, (attempt) => withAnswer(attempt, peer, { status: "refused", lobbyView: null }));
         }
       } catch (error) {
         log.debug({ peer, kind: request.kind, reason: messageOf(error) }, "no answer");

@@ -1,14 +1,14 @@
 import type { PeerId } from "../../ids/ids.ts";
 import { generateClusterKey } from "../identity/cluster-key.ts";
 import type { Context, Role } from "./context.ts";
-import { type Election, type Quiet, quietFrom, trackQuiet } from "./election.ts";
+import { type Election, type QuietPeriod, quietFrom, trackQuiet } from "./election.ts";
 import { isEligible, isSeen, provenClusters, seenFoundings } from "./neighbours.ts";
 
 /** A fresh node: listens, and founds when it is the one to do so. */
 export class FreshRole implements Role {
   readonly #context: Context;
-  #quiet: Quiet;
-  #restsUntil = 0;
+  #quiet: QuietPeriod;
+  #backoffUntil = 0;
 
   constructor(context: Context) {
     this.#context = context;
@@ -16,14 +16,14 @@ export class FreshRole implements Role {
   }
 
   /** Found nothing before then: an attempt came to nothing. */
-  rest(until: number): void {
-    this.#restsUntil = until;
+  backOff(until: number): void {
+    this.#backoffUntil = until;
   }
 
   /** Whether this node would found now: others take the next PeerId when not. */
   mayFound(): boolean {
     const { clock, record, window } = this.#context;
-    return window().open && record.joining === null && clock.now() >= this.#restsUntil;
+    return window().open && record.joining === null && clock.now() >= this.#backoffUntil;
   }
 
   /** Keep the quiet time also while the node is claimed or founding. */
@@ -65,7 +65,7 @@ export class FreshRole implements Role {
       expect: settings.expect,
       quietMs: settings.quietMs,
       windowOpen: window().open,
-      restsUntil: this.#restsUntil,
+      backoffUntil: this.#backoffUntil,
       joining: record.joining,
       neighbours: seen,
       clusters: provenClusters(seen, now),

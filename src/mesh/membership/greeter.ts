@@ -3,10 +3,10 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { type MemberCertificate, verifyCertificate } from "../identity/certificate.ts";
-import { type Greeting, greetingSchema, lobbyVersion } from "../lobby/messages.ts";
+import { type HelloReply, helloReplySchema, lobbyVersion } from "../lobby/messages.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import type { Clock } from "./clock.ts";
-import type { Knocker, LobbyAsker, LobbySighting, LobbySightings } from "./context.ts";
+import type { LobbyCaller, LobbyClient, DiscoveredLobby, LobbyDiscovery } from "./context.ts";
 import { dialOrder } from "./dial-order.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
@@ -29,9 +29,9 @@ interface Target {
   readonly since: number;
 }
 
-export interface GreeterDeps {
-  readonly lobby: LobbyAsker;
-  readonly discovery: LobbySightings;
+export interface NeighbourPollerDeps {
+  readonly lobby: LobbyClient;
+  readonly discovery: LobbyDiscovery;
   /** Lobbies given by hand, for networks without multicast. */
   readonly staticPeers: () => readonly { readonly address: string; readonly port: number }[];
   readonly interfaces: () => readonly InterfaceFact[];
@@ -39,7 +39,7 @@ export interface GreeterDeps {
   readonly random: () => number;
   readonly log: Logger;
   /** Milliseconds until a neighbour that answered is greeted again. */
-  readonly pace: (neighbour: Neighbour, tracked: number) => number;
+  readonly pollIntervalMs: (neighbour: Neighbour, tracked: number) => number;
   /** The set of neighbours, or what one of them says, has changed or was confirmed. */
   readonly onAnswer: () => void;
 }
@@ -47,19 +47,19 @@ export interface GreeterDeps {
 /** Most lobbies and neighbours that are tracked; more are counted and left out. */
 export const maxTracked = 256;
 /** Most of them known only because they knocked: strangers must not crowd out those that mDNS names. */
-const maxKnockers = 64;
-const greetedAtOnce = 8;
-const longestFirstDelayMs = 100;
+const maxCallers = 64;
+const maxConcurrentHellos = 8;
+const maxInitialDelayMs = 100;
 /** A sighted lobby holds up a founding for so long at most. */
 const untriedMs = 10_000;
 const forgetMs = 60_000;
-const retriesMs = [500, 1_000, 2_000, 5_000, 15_000, 30_000];
+const retryDelaysMs = [500, 1_000, 2_000, 5_000, 15_000, 30_000];
 
 /** Greets every sighted lobby again and again, and keeps what they answer. */
-export class Greeter {
+export class NeighbourPoller {
   readonly #self: PeerId;
   readonly #ownPort: () => number | null;
-  readonly #deps: GreeterDeps;
+  readonly #deps: NeighbourPollerDeps;
   readonly #targets = new Map<string, Target>();
   readonly #neighbours = new Map<PeerId, Neighbour>();
   readonly #running = new Set<Promise<void>>();
@@ -68,11 +68,11 @@ export class Greeter {
   #cancelTimer: (() => void) | null = null;
   #started = false;
   #startedAt = 0;
-  #lookingSince: number | null = null;
+  #discoveringSince: number | null = null;
   /** Lobbies and knockers left out because too many are tracked, and answers that made no sense. */
   readonly counters = { leftOut: 0, malformed: 0 };
 
-  constructor(options: { self: PeerId; ownPort: () => number | null }, deps: GreeterDeps) {
+  constructor(options: { self: PeerId; ownPort: () => number | null }, deps: NeighbourPollerDeps) {
     this.#self = options.self;
     this.#ownPort = options.ownPort;
     this.#deps = deps;
@@ -84,13 +84,13 @@ export class Greeter {
     this.#abort = new AbortController();
     const { discovery } = this.#deps;
     this.#unsubscribe = (["seen", "changed", "lost"] as const).map((event) =>
-      discovery.on(event, (sighting) => {
-        if (event === "lost") this.#lose(sighting);
-        else this.#sight(sighting);
+      discovery.on(event, (lobby) => {
+        if (event === "lost") this.#onLost(lobby);
+        else this.#onDiscovered(lobby);
         this.#schedule();
       }),
     );
-    for (const sighting of discovery.sightings()) this.#sight(sighting);
+    for (const lobby of discovery.discovered()) this.#onDiscovered(lobby);
     this.refreshStatic();
   }
 
@@ -115,8 +115,8 @@ export class Greeter {
    * Since when this node has a link that works: its start, if a lobby was sighted by mDNS, or knocked, within one
    * probe interval; else when the first one was. Null while none was.
    */
-  get lookingSince(): number | null {
-    return this.#lookingSince;
+  get discoveringSince(): number | null {
+    return this.#discoveringSince;
   }
 
   /** Sighted lobbies that neither answered nor failed twice yet. */
@@ -133,20 +133,20 @@ export class Greeter {
 
   /** Take the static addresses anew. */
   refreshStatic(): void {
-    const wanted = new Set<string>();
+    const configured = new Set<string>();
     for (const { address, port } of this.#deps.staticPeers()) {
       const key = `static:${address}:${port}`;
-      wanted.add(key);
+      configured.add(key);
       this.#track(key, [address], port, null, "");
     }
     for (const key of this.#targets.keys()) {
-      if (key.startsWith("static:") && !wanted.has(key)) this.#targets.delete(key);
+      if (key.startsWith("static:") && !configured.has(key)) this.#targets.delete(key);
     }
     this.#schedule();
   }
 
   /** Someone greeted us: greet back unless it is known already, for multicast may work one way only. */
-  knocked({ peer, address }: Knocker, port: number): void {
+  helloReceived({ peer, address }: LobbyCaller, port: number): void {
     if (peer === this.#self) return;
     const known = [...this.#targets.values()].find((target) => target.peer === peer || target.hint === peer);
     if (known === undefined) this.#track(`knock:${peer}`, [address], port, peer, "");
@@ -155,14 +155,14 @@ export class Greeter {
   }
 
   /** Greet one neighbour now: something about it is to be known soon. */
-  hurry(peer: PeerId): void {
+  pollNow(peer: PeerId): void {
     for (const target of this.#targets.values()) {
       if (target.peer === peer) target.dueAt = Math.min(target.dueAt, this.#deps.clock.now());
     }
     this.#schedule();
   }
 
-  #sight({ instance, addresses, port, txt }: LobbySighting): void {
+  #onDiscovered({ instance, addresses, port, txt }: DiscoveredLobby): void {
     const hint = isPeerId(txt.id) ? txt.id : null;
     if (hint === this.#self || addresses.length === 0) return;
     for (const [key, target] of this.#targets) {
@@ -174,17 +174,17 @@ export class Greeter {
   #track(key: string, addresses: readonly string[], port: number, hint: PeerId | null, txt: string): void {
     const now = this.#deps.clock.now();
     const isProbing = now - this.#startedAt < protocolTimes.probeMs;
-    if (!key.startsWith("static:")) this.#lookingSince ??= isProbing ? this.#startedAt : now;
+    if (!key.startsWith("static:")) this.#discoveringSince ??= isProbing ? this.#startedAt : now;
     const sorted = dialOrder(addresses, this.#deps.interfaces());
     const known = this.#targets.get(key);
     if (known !== undefined) {
       const changed = known.txt !== txt || known.port !== port || known.addresses.join() !== sorted.join();
       Object.assign(known, { addresses: sorted, port, hint, txt });
-      if (changed) known.dueAt = Math.min(known.dueAt, now + this.#deps.random() * longestFirstDelayMs);
+      if (changed) known.dueAt = Math.min(known.dueAt, now + this.#deps.random() * maxInitialDelayMs);
       return;
     }
-    const knockers = [...this.#targets.keys()].filter((one) => one.startsWith("knock:")).length;
-    if (this.#targets.size >= maxTracked || (key.startsWith("knock:") && knockers >= maxKnockers)) {
+    const callers = [...this.#targets.keys()].filter((one) => one.startsWith("knock:")).length;
+    if (this.#targets.size >= maxTracked || (key.startsWith("knock:") && callers >= maxCallers)) {
       this.counters.leftOut += 1;
       return;
     }
@@ -198,14 +198,14 @@ export class Greeter {
       failures: 0,
       turn: 0,
       // A little apart, or every node of a rack that boots knocks at the same door at once.
-      dueAt: now + this.#deps.random() * longestFirstDelayMs,
+      dueAt: now + this.#deps.random() * maxInitialDelayMs,
       inFlight: false,
       since: now,
     });
   }
 
   /** A goodbye is a hint too: ask at once, and believe the silence that follows. */
-  #lose({ instance }: LobbySighting): void {
+  #onLost({ instance }: DiscoveredLobby): void {
     const target = this.#targets.get(`mdns:${instance}`);
     if (target === undefined) return;
     if (target.peer === null) this.#targets.delete(target.key);
@@ -220,23 +220,23 @@ export class Greeter {
     let next = Number.POSITIVE_INFINITY;
     for (const target of [...this.#targets.values()].sort((a, b) => a.dueAt - b.dueAt)) {
       if (target.inFlight) continue;
-      if (this.#running.size >= greetedAtOnce) break;
-      if (target.dueAt <= now) this.#greet(target);
+      if (this.#running.size >= maxConcurrentHellos) break;
+      if (target.dueAt <= now) this.#sendHello(target);
       else next = Math.min(next, target.dueAt);
     }
-    if (next < Number.POSITIVE_INFINITY && this.#running.size < greetedAtOnce) {
+    if (next < Number.POSITIVE_INFINITY && this.#running.size < maxConcurrentHellos) {
       this.#cancelTimer = this.#deps.clock.after(next - now, () => this.#schedule());
     }
   }
 
-  #greet(target: Target): void {
+  #sendHello(target: Target): void {
     target.inFlight = true;
     const address = target.addresses[target.turn % target.addresses.length] ?? "";
     const { port } = target;
     const run = async (): Promise<void> => {
       try {
         const { peer, reply } = await this.#deps.lobby.ask({ address, port }, this.#hello(), {
-          deadlineMs: protocolTimes.askMs,
+          deadlineMs: protocolTimes.requestTimeoutMs,
           signal: this.#abort.signal,
         });
         this.#answered(target, address, port, peer, reply);
@@ -268,7 +268,7 @@ export class Greeter {
       target.dueAt = now + forgetMs;
       return;
     }
-    const parsed = greetingSchema.safeParse(reply);
+    const parsed = helloReplySchema.safeParse(reply);
     if (!parsed.success || parsed.data.id !== peer) {
       this.counters.malformed += 1;
       this.#failed(target, "its hello message is invalid");
@@ -285,7 +285,7 @@ export class Greeter {
       peer,
       address,
       port,
-      greeting: parsed.data,
+      hello: parsed.data,
       certificate: provenCertificate(known, parsed.data, peer),
       firstSeen: known?.firstSeen ?? now,
       answeredAt: now,
@@ -298,13 +298,13 @@ export class Greeter {
       }
     }
     this.#neighbours.set(peer, neighbour);
-    const pace = this.#deps.pace(neighbour, this.#targets.size);
-    target.dueAt = now + pace * (0.9 + 0.2 * this.#deps.random());
+    const intervalMs = this.#deps.pollIntervalMs(neighbour, this.#targets.size);
+    target.dueAt = now + intervalMs * (0.9 + 0.2 * this.#deps.random());
   }
 
   #failed(target: Target, reason: string): void {
     const { clock, log, random } = this.#deps;
-    const pause = retriesMs[Math.min(target.failures, retriesMs.length - 1)] ?? 0;
+    const pause = retryDelaysMs[Math.min(target.failures, retryDelaysMs.length - 1)] ?? 0;
     target.failures += 1;
     target.turn += 1;
     target.dueAt = clock.now() + pause * (0.8 + 0.4 * random());
@@ -322,7 +322,7 @@ export class Greeter {
     for (const [peer, { answeredAt }] of this.#neighbours) {
       if (now - answeredAt > forgetMs) this.#neighbours.delete(peer);
     }
-    const announced = new Set(discovery.sightings().map(({ instance }) => `mdns:${instance}`));
+    const announced = new Set(discovery.discovered().map(({ instance }) => `mdns:${instance}`));
     for (const [key, { failures, inFlight }] of this.#targets) {
       if (failures < 3 || inFlight || key.startsWith("static:") || announced.has(key)) continue;
       this.#targets.delete(key);
@@ -333,7 +333,7 @@ export class Greeter {
 /** Verify the certificate of a greeting; one that was verified before is known by its signature. */
 function provenCertificate(
   known: Neighbour | undefined,
-  { state, certificate }: Greeting,
+  { state, certificate }: HelloReply,
   peer: PeerId,
 ): MemberCertificate | null {
   if (state !== "member" || certificate === null) return null;

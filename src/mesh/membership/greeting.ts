@@ -1,5 +1,5 @@
 import { newestFormat } from "../../version/formats.ts";
-import { type Greeting, lobbyVersion } from "../lobby/messages.ts";
+import { type HelloReply, lobbyVersion } from "../lobby/messages.ts";
 import type { Context } from "./context.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { shownCluster, shownState, timeText } from "./status.ts";
@@ -8,17 +8,17 @@ import { shownCluster, shownState, timeText } from "./status.ts";
 export const maxSeenByMember = 12;
 
 /** How this node answers `hello`. */
-export function greetingOf(
-  { self, record, window, sight, memberView }: Context,
+export function helloReplyOf(
+  { self, record, window, lobbyView, memberView }: Context,
   { name, version }: { readonly name: string; readonly version: string },
   disks: { readonly count: number; readonly bytes: number },
   mayFound: boolean,
-): Greeting {
+): HelloReply {
   const state = record.current;
   const { open, until } = window();
   const cluster = shownCluster(state);
   const founding = state.state === "founding" || state.state === "founded";
-  const greeting: Greeting = {
+  const hello: HelloReply = {
     v: lobbyVersion,
     id: self,
     name: name.slice(0, 63),
@@ -32,23 +32,23 @@ export function greetingOf(
     founded: state.state === "founded",
     claim: claimOf(state),
     joining: record.joining,
-    ...sight(),
+    ...lobbyView(),
     cluster: null,
     certificate: null,
     meshPort: null,
   };
-  if (state.state !== "member" || cluster === null) return greeting;
+  if (state.state !== "member" || cluster === null) return hello;
   return {
-    ...greeting,
+    ...hello,
     // Only founders count on whom a node sees: the certificate needs the room.
-    sees: greeting.sees.slice(0, maxSeenByMember),
+    sees: hello.sees.slice(0, maxSeenByMember),
     cluster: { id: cluster.id, name: cluster.name },
     certificate: { ...state.certificate },
     meshPort: memberView()?.meshPort ?? null,
   };
 }
 
-function claimOf(state: Lifecycle): Greeting["claim"] {
+function claimOf(state: Lifecycle): HelloReply["claim"] {
   if (state.state !== "claimed") return null;
   const { claim } = state;
   return claim.by === "founder"

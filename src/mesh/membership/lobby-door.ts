@@ -8,7 +8,7 @@ import {
   type Contact,
   type FounderClaimRequest,
   frameBytes,
-  type Greeting,
+  type HelloReply,
   type IntroduceRequest,
   type LobbyRequest,
   lobbyVersion,
@@ -23,16 +23,16 @@ import {
 } from "../lobby/messages.ts";
 import { isFounderClaimProved } from "./claim-proof.ts";
 import { claimStatus } from "./claim-standing.ts";
-import type { Context, Knocker } from "./context.ts";
+import type { Context, LobbyCaller } from "./context.ts";
 import type { HeldClaim } from "./lifecycle.ts";
 import { isLater } from "./member-role.ts";
 import { provenClusters, seenFoundings } from "./neighbours.ts";
 
 /** What the door tells the rest of the node. */
-export interface DoorEvents {
-  greeting(): Greeting;
+export interface LobbyResponderEvents {
+  helloReply(): HelloReply;
   /** Someone who can be greeted back at this port. */
-  knocked(from: Knocker, port: number): void;
+  helloReceived(from: LobbyCaller, port: number): void;
   /** The claimer of this node was heard of. */
   claimerHeard(): void;
   /** A claim takes the place of the own founding of that cluster: give its claims back. */
@@ -43,20 +43,20 @@ export interface DoorEvents {
  * Answers the lobby's requests. Every answer is made in one go, without waiting for anything, so requests
  * cannot cross each other; what is promised is on disk before the answer leaves.
  */
-export class LobbyDoor {
+export class LobbyResponder {
   readonly #context: Context;
-  readonly #events: DoorEvents;
+  readonly #events: LobbyResponderEvents;
 
-  constructor(context: Context, events: DoorEvents) {
+  constructor(context: Context, events: LobbyResponderEvents) {
     this.#context = context;
     this.#events = events;
   }
 
-  answer(from: Knocker, request: LobbyRequest): Json {
+  answer(from: LobbyCaller, request: LobbyRequest): Json {
     switch (request.kind) {
       case "hello":
-        if (request.port !== undefined) this.#events.knocked(from, request.port);
-        return toJson(this.#events.greeting());
+        if (request.port !== undefined) this.#events.helloReceived(from, request.port);
+        return toJson(this.#events.helloReply());
       case "claim":
         return request.as === "founder"
           ? this.#founderClaims(from, request)
@@ -77,7 +77,7 @@ export class LobbyDoor {
     }
   }
 
-  #token(from: Knocker, request: TokenRequest | TokenProofRequest): Json {
+  #token(from: LobbyCaller, request: TokenRequest | TokenProofRequest): Json {
     const state = this.#context.record.current;
     const view = this.#context.memberView();
     if (state.state !== "member" || view === null) return refused("not-a-member");
@@ -87,13 +87,13 @@ export class LobbyDoor {
     return honoured ? done() : refused("bad-token");
   }
 
-  #founderClaims(from: Knocker, request: FounderClaimRequest): Json {
+  #founderClaims(from: LobbyCaller, request: FounderClaimRequest): Json {
     if (!isFounderClaimProved(request, from.peer, this.#context.self)) return refused("bad-proof");
     const { cluster, clusterKey, name } = request;
     return this.#decide({ by: "founder", cluster, clusterKey, name, founder: from.peer, confirmed: false });
   }
 
-  #memberClaims(from: Knocker, request: MemberClaimRequest): Json {
+  #memberClaims(from: LobbyCaller, request: MemberClaimRequest): Json {
     const at = this.#context.clock.now();
     const certificate = verifyCertificate(request.certificate, { peer: from.peer, at });
     if (certificate === undefined) return refused("bad-proof");
@@ -110,14 +110,14 @@ export class LobbyDoor {
 
   #decide(claim: HeldClaim): Json {
     const { self, clock, startedAt, settings, record, window, neighbours, decisions, log } = this.#context;
-    const { lookingSince, untried } = this.#context;
+    const { discoveringSince, untried } = this.#context;
     const now = clock.now();
     const decision = decisions.decideClaim(
       {
         self,
         now,
         startedAt,
-        lookingSince: lookingSince(),
+        discoveringSince: discoveringSince(),
         untried: untried(),
         quietMs: settings.quietMs,
         lifecycle: record.current,
@@ -146,7 +146,7 @@ export class LobbyDoor {
     return this.#accepted();
   }
 
-  #confirm(from: Knocker, { cluster }: ConfirmRequest): Json {
+  #confirm(from: LobbyCaller, { cluster }: ConfirmRequest): Json {
     const { record, clock, startedAt, settings } = this.#context;
     const state = record.current;
     // Taken further already: it is promised to that cluster for good.
@@ -164,7 +164,7 @@ export class LobbyDoor {
     return this.#accepted();
   }
 
-  #release(from: Knocker, request: ReleaseRequest): Json {
+  #release(from: LobbyCaller, request: ReleaseRequest): Json {
     const state = this.#context.record.current;
     if (state.state !== "claimed" || state.claim.cluster !== request.cluster) return done();
     const { claim } = state;
@@ -202,14 +202,14 @@ export class LobbyDoor {
     return done();
   }
 
-  #introduce(from: Knocker, request: IntroduceRequest): Json {
+  #introduce(from: LobbyCaller, request: IntroduceRequest): Json {
     const state = this.#context.record.current;
     const view = this.#context.memberView();
     if (state.state !== "member" || view === null) return refused("not-a-member");
     const { cluster } = state.certificate;
     const certificate = verifyCertificate(request.certificate, { cluster, peer: from.peer });
     if (certificate === undefined) return refused("bad-proof");
-    const { tombstone } = view.standing(from.peer);
+    const { tombstone } = view.journalStatus(from.peer);
     if (tombstone !== null) return toJson({ v: lobbyVersion, tombstone });
     const { meshPort, succession = [] } = request;
     view.introduced({ certificate, address: from.address, meshPort, succession });
@@ -217,16 +217,16 @@ export class LobbyDoor {
     return toJson({ v: lobbyVersion, ok: true, ...own });
   }
 
-  #claimStatus(from: Knocker, request: ClaimStatusRequest): Json {
+  #claimStatus(from: LobbyCaller, request: ClaimStatusRequest): Json {
     const view = this.#context.memberView();
-    const journal = view === null ? null : (peer: PeerId) => view.standing(peer);
+    const journal = view === null ? null : (peer: PeerId) => view.journalStatus(peer);
     const answer = claimStatus(this.#context.record.current, journal, from.peer, request);
     if (answer.status !== "admitted" || view === null) return toJson({ v: lobbyVersion, ...answer });
-    return admission("status", answer.certificate, view.clusterName, view.contacts());
+    return admissionMessage("status", answer.certificate, view.clusterName, view.contacts());
   }
 
   #accepted(): Json {
-    return toJson({ v: lobbyVersion, ok: true, ...this.#context.sight() });
+    return toJson({ v: lobbyVersion, ok: true, ...this.#context.lobbyView() });
   }
 }
 
@@ -243,7 +243,7 @@ function done(): Json {
 }
 
 /** A certificate with as many contacts as one frame holds: the `admit` request, or the reply to a question. */
-export function admission(
+export function admissionMessage(
   form: "status" | "request",
   certificate: MemberCertificate,
   clusterName: string,

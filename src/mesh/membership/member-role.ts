@@ -7,9 +7,9 @@ import type { Member } from "./lifecycle.ts";
 import { isSeen } from "./neighbours.ts";
 
 /** Pause between two introductions to the same fellow member while the mesh has no connection with it. */
-const introduceMs = 30_000;
+const introduceIntervalMs = 30_000;
 /** Fellows that it introduces itself to at once. */
-const introducedAtOnce = 4;
+const maxConcurrentIntroductions = 4;
 
 /** A member: introduces itself to fellow members that the mesh is not connected with, and learns of its removal. */
 export class MemberRole implements Role {
@@ -35,8 +35,8 @@ export class MemberRole implements Role {
         continue;
       }
       if (this.#inFlight.has(one.peer)) continue;
-      const due = (this.#introducedAt.get(one.peer) ?? Number.NEGATIVE_INFINITY) + introduceMs;
-      if (now >= due && this.#inFlight.size < introducedAtOnce)
+      const due = (this.#introducedAt.get(one.peer) ?? Number.NEGATIVE_INFINITY) + introduceIntervalMs;
+      if (now >= due && this.#inFlight.size < maxConcurrentIntroductions)
         this.#introduce(state, one.peer, view.meshPort);
       else wakeAt = Math.min(wakeAt ?? Number.POSITIVE_INFINITY, Math.max(due, now + 1_000));
     }
@@ -66,15 +66,15 @@ export class MemberRole implements Role {
         if ("tombstone" in reply) {
           const tombstone = verifyTombstone(reply.tombstone, { cluster, peer: self });
           // A voter that was removed can sign one for anybody: it counts from the hands of a member only.
-          const isBelieved = this.#context.memberView()?.isMember(peer) === true;
-          if (isBelieved && tombstone !== undefined && isLater(tombstone, state.certificate))
-            this.#bury(tombstone);
+          const isFromMember = this.#context.memberView()?.isMember(peer) === true;
+          if (isFromMember && tombstone !== undefined && isLater(tombstone, state.certificate))
+            this.#becomeRemoved(tombstone);
         } else if ("ok" in reply) {
           const certificate = verifyCertificate(reply.certificate, { cluster, peer });
           const address = this.#context.neighbour(peer)?.address;
           if (certificate && address) {
             const { meshPort: port, succession = [] } = reply;
-            this.#context.hooks().onFellow({ certificate, address, meshPort: port, succession });
+            this.#context.hooks().onMemberIntroduced({ certificate, address, meshPort: port, succession });
           }
         }
       } catch (error) {
@@ -86,7 +86,7 @@ export class MemberRole implements Role {
     });
   }
 
-  #bury(tombstone: NonNullable<ReturnType<typeof verifyTombstone>>): void {
+  #becomeRemoved(tombstone: NonNullable<ReturnType<typeof verifyTombstone>>): void {
     if (this.#context.record.current.state !== "member") return;
     this.#context.become(
       { state: "removed", tombstone },

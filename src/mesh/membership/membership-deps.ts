@@ -2,7 +2,7 @@ import type { Logger } from "pino";
 import type { PeerId } from "../../ids/ids.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import type { Clock } from "./clock.ts";
-import type { LobbyAsker, LobbySightings, MembershipHooks, MemberView } from "./context.ts";
+import type { LobbyClient, LobbyDiscovery, MembershipHooks, MemberView } from "./context.ts";
 import type { FormationDecisions } from "./decisions.ts";
 import type { DurableStore } from "./lifecycle.ts";
 import type { MembershipSettings } from "./settings.ts";
@@ -18,10 +18,10 @@ export interface MembershipOptions {
 
 export interface MembershipDeps {
   readonly identity: { readonly peerId: PeerId };
-  readonly lobby: LobbyAsker;
+  readonly lobby: LobbyClient;
   /** Port of the own lobby; null while it is not known. */
   readonly lobbyPort: () => number | null;
-  readonly discovery: LobbySightings;
+  readonly discovery: LobbyDiscovery;
   readonly staticPeers?: () => readonly { readonly address: string; readonly port: number }[];
   readonly store: DurableStore;
   readonly clock?: Clock;

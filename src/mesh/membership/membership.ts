@@ -2,28 +2,28 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Tombstone } from "../identity/certificate.ts";
-import { type Greeting, parseLobbyRequest, type Sight } from "../lobby/messages.ts";
+import { type HelloReply, parseLobbyRequest, type LobbyView } from "../lobby/messages.ts";
 import type { ClaimOutcome } from "./admission-facts.ts";
-import { askInSight } from "./ask-in-sight.ts";
+import { askNeighbour } from "./ask-in-sight.ts";
 import { ClaimedRole } from "./claimed-role.ts";
 import { type Clock, monotonicClock } from "./clock.ts";
-import type { Context, Knocker, Role } from "./context.ts";
+import type { Context, LobbyCaller, Role } from "./context.ts";
 import { formationDecisions } from "./decisions.ts";
 import { Deliveries } from "./deliveries.ts";
 import { FounderRole } from "./founder-role.ts";
 import { FreshRole } from "./fresh-role.ts";
-import { Greeter } from "./greeter.ts";
-import { announcementOf, greetingOf } from "./greeting.ts";
+import { NeighbourPoller } from "./greeter.ts";
+import { announcementOf, helloReplyOf } from "./greeting.ts";
 import { clusterOf, type Lifecycle, LifecycleRecord } from "./lifecycle.ts";
-import { LobbyDoor } from "./lobby-door.ts";
+import { LobbyResponder } from "./lobby-door.ts";
 import { MemberRole } from "./member-role.ts";
 import type { MembershipDeps, MembershipOptions } from "./membership-deps.ts";
 import { type NeighbourReport, reportNeighbours } from "./neighbour-report.ts";
-import { type Neighbour, provenClusters, sightOf } from "./neighbours.ts";
+import { type Neighbour, provenClusters, lobbyViewOf } from "./neighbours.ts";
 import { type Admission, type BootstrapOptions, Operator, type Restoration } from "./operator.ts";
 import { ownNetworks } from "./public-network.ts";
 import { defaultMembershipSettings, type MembershipSettings } from "./settings.ts";
-import { showToken, type TokenOutcome, type TokenShowing } from "./show-token.ts";
+import { presentToken, type TokenOutcome, type TokenPresentation } from "./show-token.ts";
 import {
   conflictsOf,
   type MembershipStatus,
@@ -46,8 +46,8 @@ export class Membership {
   readonly #clock: Clock;
   readonly #random: () => number;
   readonly #record: LifecycleRecord;
-  readonly #greeter: Greeter;
-  readonly #door: LobbyDoor;
+  readonly #poller: NeighbourPoller;
+  readonly #responder: LobbyResponder;
   readonly #deliveries: Deliveries;
   readonly #stepper: Stepper;
   readonly #context: Context;
@@ -74,7 +74,7 @@ export class Membership {
     this.#startedAt = this.#clock.now();
     this.#stepper = new Stepper({ clock: this.#clock, log: deps.log, step: () => this.#step() });
     const self = deps.identity.peerId;
-    this.#greeter = new Greeter(
+    this.#poller = new NeighbourPoller(
       { self, ownPort: deps.lobbyPort },
       {
         lobby: deps.lobby,
@@ -84,7 +84,7 @@ export class Membership {
         clock: this.#clock,
         random: this.#random,
         log: deps.log,
-        pace: (neighbour, tracked) => this.#pace(neighbour, tracked),
+        pollIntervalMs: (neighbour, tracked) => this.#pollIntervalMs(neighbour, tracked),
         onAnswer: () => {
           this.#stepper.wake();
           deps.hooks.onNeighbours?.();
@@ -94,14 +94,14 @@ export class Membership {
     const context = this.#buildContext(self);
     this.#context = context;
     this.#fresh = new FreshRole(context);
-    this.#founder = new FounderRole(context, (failed) => this.#rest(failed));
+    this.#founder = new FounderRole(context, (failed) => this.#backOff(failed));
     this.#claimed = new ClaimedRole(context);
     this.#member = new MemberRole(context);
     this.#deliveries = new Deliveries(context);
     this.#operator = new Operator(context, this.#founder);
-    this.#door = new LobbyDoor(context, {
-      greeting: () => this.greeting(),
-      knocked: (from, port) => this.#greeter.knocked(from, port),
+    this.#responder = new LobbyResponder(context, {
+      helloReply: () => this.helloReply(),
+      helloReceived: (from, port) => this.#poller.helloReceived(from, port),
       claimerHeard: () => this.#claimed.heard(),
       foundingOvertaken: () => this.#overtaken(),
     });
@@ -111,15 +111,15 @@ export class Membership {
     if (this.#started) return;
     this.#started = true;
     this.#abort = new AbortController();
-    this.#greeter.start();
-    this.#tell(this.#record.current, null);
+    this.#poller.start();
+    this.#callHooks(this.#record.current, null);
     this.#stepper.start();
   }
 
   async stop(): Promise<void> {
     this.#started = false;
     this.#abort.abort();
-    await Promise.all([this.#greeter.stop(), this.#stepper.stop()]);
+    await Promise.all([this.#poller.stop(), this.#stepper.stop()]);
   }
 
   get lifecycle(): Lifecycle {
@@ -127,7 +127,7 @@ export class Membership {
   }
 
   /** Answer one request of the lobby. Requests are answered one after the other, each in one go. */
-  async handleLobby(from: Knocker, value: Json): Promise<Json> {
+  async handleLobby(from: LobbyCaller, value: Json): Promise<Json> {
     const parsed = parseLobbyRequest(value);
     if (!parsed.ok) {
       this.#count(parsed.error);
@@ -135,7 +135,7 @@ export class Membership {
     }
     this.#count(parsed.request.kind);
     try {
-      return this.#door.answer(from, parsed.request);
+      return this.#responder.answer(from, parsed.request);
     } catch (error) {
       this.#deps.log.error({ kind: parsed.request.kind, reason: messageOf(error) }, "lobby request failed");
       return { error: "internal" };
@@ -146,11 +146,11 @@ export class Membership {
 
   /** Requests by kind, and those that were dropped with the reason. */
   counters(): Readonly<Record<string, number>> {
-    return { ...this.#counters, ...this.#greeter.counters };
+    return { ...this.#counters, ...this.#poller.counters };
   }
 
-  greeting(): Greeting {
-    return greetingOf(this.#context, this.#options, this.#deps.disks(), this.#fresh.mayFound());
+  helloReply(): HelloReply {
+    return helloReplyOf(this.#context, this.#options, this.#deps.disks(), this.#fresh.mayFound());
   }
 
   /** TXT strings of the announcement: hints, nothing more. */
@@ -161,7 +161,7 @@ export class Membership {
   status(): MembershipStatus {
     const state = this.#record.current;
     const now = this.#clock.now();
-    const neighbours = this.#greeter.neighbours();
+    const neighbours = this.#poller.neighbours();
     const clusters = provenClusters(neighbours, now);
     const window = this.#window();
     return {
@@ -179,22 +179,22 @@ export class Membership {
 
   /** What this node sees, for the lease holder (by gossip or rpc). */
   neighbours(): NeighbourReport[] {
-    return reportNeighbours(this.#greeter.neighbours(), this.#clock.now(), clusterOf(this.#record.current));
+    return reportNeighbours(this.#poller.neighbours(), this.#clock.now(), clusterOf(this.#record.current));
   }
 
   /** Greet that neighbour now instead of at its next turn. */
-  hurry(peer: PeerId): void {
-    this.#greeter.hurry(peer);
+  pollNow(peer: PeerId): void {
+    this.#poller.pollNow(peer);
   }
 
   /** See `showToken`. */
-  showToken(showing: TokenShowing): Promise<TokenOutcome> {
-    return showToken(this.#deps.lobby, this.#context.self, showing);
+  presentToken(presentation: TokenPresentation): Promise<TokenOutcome> {
+    return presentToken(this.#deps.lobby, this.#context.self, presentation);
   }
 
   /** The static addresses have changed. */
   refreshStaticPeers(): void {
-    this.#greeter.refreshStatic();
+    this.#poller.refreshStatic();
   }
 
   /**
@@ -284,18 +284,18 @@ export class Membership {
       random: this.#random,
       log,
       record: this.#record,
-      neighbours: () => this.#greeter.neighbours(),
-      neighbour: (peer) => this.#greeter.neighbour(peer),
-      untried: () => this.#greeter.untried(),
-      lookingSince: () => this.#greeter.lookingSince,
+      neighbours: () => this.#poller.neighbours(),
+      neighbour: (peer) => this.#poller.neighbour(peer),
+      untried: () => this.#poller.untried(),
+      discoveringSince: () => this.#poller.discoveringSince,
       interfaces: () => this.#deps.interfaces(),
       window: () => this.#window(),
-      sight: () => this.#sight(),
+      lobbyView: () => this.#lobbyView(),
       memberView: () => this.#deps.memberView(),
       hooks: () => this.#deps.hooks,
       become: (next, why) => this.#become(next, why),
       ask: (peer, request) =>
-        askInSight(this.#deps.lobby, peer, this.#greeter.neighbour(peer), request, this.#abort.signal),
+        askNeighbour(this.#deps.lobby, peer, this.#poller.neighbour(peer), request, this.#abort.signal),
       wake: () => this.#stepper.wake(),
       background: (what, run) => this.#stepper.background(what, run),
     };
@@ -328,12 +328,12 @@ export class Membership {
     this.#deps.log.info({ from: before.state, to: next.state, cluster: clusterOf(next), why }, "lifecycle");
     if (next.state === "claimed") this.#claimed.begin();
     if (next.state === "member" && this.#record.joining !== null) this.#record.bindTo(null);
-    this.#tell(next, before.state === next.state ? null : why);
+    this.#callHooks(next, before.state === next.state ? null : why);
     this.#stepper.wake();
   }
 
   /** Call the hook of a state. `why` null: nothing has changed, it is told at start. */
-  #tell(state: Lifecycle, why: string | null): void {
+  #callHooks(state: Lifecycle, why: string | null): void {
     const { hooks } = this.#deps;
     hooks.onAnnouncement();
     this.#stepper.background("hook", async () => {
@@ -351,10 +351,10 @@ export class Membership {
   }
 
   /** After a failed attempt others go first for a while, longer each time; after yielding, a moment. */
-  #rest(failed: boolean): void {
+  #backOff(failed: boolean): void {
     this.#failedAttempts = failed ? this.#failedAttempts + 1 : 0;
     const base = failed ? 10_000 * Math.min(this.#failedAttempts, 4) : this.#settings.quietMs;
-    this.#fresh.rest(this.#clock.now() + base * (1 + this.#random()));
+    this.#fresh.backOff(this.#clock.now() + base * (1 + this.#random()));
   }
 
   #window(): { open: boolean; until: number | null } {
@@ -367,9 +367,9 @@ export class Membership {
     });
   }
 
-  #sight(): Sight {
-    return sightOf(
-      this.#greeter.neighbours(),
+  #lobbyView(): LobbyView {
+    return lobbyViewOf(
+      this.#poller.neighbours(),
       this.#clock.now(),
       clusterOf(this.#record.current),
       ownNetworks(this.#deps.interfaces()),
@@ -377,7 +377,7 @@ export class Membership {
   }
 
   /** Fellow members seldom, for the mesh knows them; the rest often enough to stay in sight. */
-  #pace(neighbour: Neighbour, tracked: number): number {
+  #pollIntervalMs(neighbour: Neighbour, tracked: number): number {
     const own = clusterOf(this.#record.current);
     if (own !== null && neighbour.certificate?.cluster === own) return 60_000;
     return Math.min(10_000, Math.max(5_000, tracked * 250));

@@ -54,21 +54,21 @@ export function reportNeighbours(
     .filter((one) => isSeen(one, now) && (one.certificate === null || one.certificate.cluster !== own))
     .sort((a, b) => clusterless(a) - clusterless(b) || a.firstSeen - b.firstSeen)
     .slice(0, maxReportedNeighbours)
-    .map(({ peer, address, port, greeting, certificate, firstSeen, answeredAt }) => ({
+    .map(({ peer, address, port, hello, certificate, firstSeen, answeredAt }) => ({
       peer,
-      name: greeting.name,
-      version: greeting.version,
-      ...(greeting.format !== undefined && { format: greeting.format }),
+      name: hello.name,
+      version: hello.version,
+      ...(hello.format !== undefined && { format: hello.format }),
       address,
       port,
-      state: greeting.state,
-      windowOpen: greeting.window.open,
-      joining: greeting.joining,
-      claim: greeting.claim,
-      founding: greeting.founding,
-      clusters: greeting.clusters,
-      proven: certificate === null ? null : { id: certificate.cluster, name: greeting.cluster?.name ?? "" },
-      disks: greeting.disks,
+      state: hello.state,
+      windowOpen: hello.window.open,
+      joining: hello.joining,
+      claim: hello.claim,
+      founding: hello.founding,
+      clusters: hello.clusters,
+      proven: certificate === null ? null : { id: certificate.cluster, name: hello.cluster?.name ?? "" },
+      disks: hello.disks,
       firstSeenAgoMs: Math.max(0, Math.round(now - firstSeen)),
       answeredAgoMs: Math.max(0, Math.round(now - answeredAt)),
     }));

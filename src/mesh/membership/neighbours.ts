@@ -1,6 +1,6 @@
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
-import { hasEnded, type MemberCertificate } from "../identity/certificate.ts";
-import type { Greeting, Sight } from "../lobby/messages.ts";
+import { hasExpired, type MemberCertificate } from "../identity/certificate.ts";
+import type { HelloReply, LobbyView } from "../lobby/messages.ts";
 import { maxListedClusters, maxListedFoundings, maxListedNetworks, maxSeenPeers } from "../lobby/messages.ts";
 import { protocolTimes } from "./settings.ts";
 
@@ -10,7 +10,7 @@ export interface Neighbour {
   /** Address and lobby port where it answered. */
   readonly address: string;
   readonly port: number;
-  readonly greeting: Greeting;
+  readonly hello: HelloReply;
   /** Its certificate, verified and its own, or null. */
   readonly certificate: MemberCertificate | null;
   /** Epoch milliseconds. */
@@ -28,14 +28,14 @@ export function isSeen(neighbour: Neighbour, now: number): boolean {
 }
 
 /** A node that could take part in a founding: fresh, window open, not waiting for another cluster. */
-export function isEligible({ greeting }: Neighbour): boolean {
-  return greeting.state === "fresh" && greeting.window.open && greeting.joining === null;
+export function isEligible({ hello }: Neighbour): boolean {
+  return hello.state === "fresh" && hello.window.open && hello.joining === null;
 }
 
 /** A node without a cluster: it may be in the majority of some founding. */
-function isClusterless({ greeting }: Neighbour): boolean {
-  if (greeting.state === "fresh") return greeting.window.open;
-  return greeting.state === "claimed" && (greeting.founding !== null || greeting.claim?.founder != null);
+function isClusterless({ hello }: Neighbour): boolean {
+  if (hello.state === "fresh") return hello.window.open;
+  return hello.state === "claimed" && (hello.founding !== null || hello.claim?.founder != null);
 }
 
 export interface ProvenCluster {
@@ -57,15 +57,15 @@ export interface ProvenCluster {
 export function provenClusters(neighbours: Iterable<Neighbour>, now: number): ProvenCluster[] {
   const found = new Map<ClusterId, ProvenCluster>();
   for (const neighbour of neighbours) {
-    const { certificate, answeredAt, peer, greeting } = neighbour;
+    const { certificate, answeredAt, peer, hello } = neighbour;
     if (certificate === null || now - answeredAt > protocolTimes.proofMs) continue;
     const known = found.get(certificate.cluster);
-    const good = hasEnded(certificate, now) ? [] : [peer];
+    const unexpired = hasExpired(certificate, now) ? [] : [peer];
     found.set(certificate.cluster, {
       id: certificate.cluster,
-      name: known?.name ?? greeting.cluster?.name ?? "",
+      name: known?.name ?? hello.cluster?.name ?? "",
       publicKey: certificate.clusterKey,
-      members: [...(known?.members ?? []), ...good].sort(),
+      members: [...(known?.members ?? []), ...unexpired].sort(),
       lastProof: Math.max(known?.lastProof ?? 0, answeredAt),
     });
   }
@@ -96,15 +96,15 @@ export function seenFoundings(
     });
   };
   for (const neighbour of neighbours) {
-    const { greeting, peer } = neighbour;
-    if (greeting.state !== "claimed") continue;
+    const { hello, peer } = neighbour;
+    if (hello.state !== "claimed") continue;
     // A claim by a member means that the cluster exists, even when no member of it is seen here.
-    const firm = greeting.founded || greeting.claim?.founder === null || greeting.claim?.confirmed === true;
+    const firm = hello.founded || hello.claim?.founder === null || hello.claim?.confirmed === true;
     // What may be a cluster is remembered like one that was proven: its nodes may only have lost power together.
     const remembered = firm && now - neighbour.answeredAt <= protocolTimes.proofMs;
     if (!remembered && !isSeen(neighbour, now)) continue;
-    if (greeting.founding !== null) add(greeting.founding, peer, firm);
-    if (greeting.claim !== null) add(greeting.claim.cluster, greeting.claim.founder, firm);
+    if (hello.founding !== null) add(hello.founding, peer, firm);
+    if (hello.claim !== null) add(hello.claim.cluster, hello.claim.founder, firm);
   }
   return [...found.values()].sort(
     (a, b) => Number(b.firm) - Number(a.firm) || (a.cluster < b.cluster ? -1 : 1),
@@ -112,12 +112,12 @@ export function seenFoundings(
 }
 
 /** What this node tells others of its view. Lists are cut at their limits, numbers are not. */
-export function sightOf(
+export function lobbyViewOf(
   neighbours: readonly Neighbour[],
   now: number,
   own: ClusterId | null,
   networks: readonly string[],
-): Sight {
+): LobbyView {
   const sees = neighbours
     .filter((neighbour) => isSeen(neighbour, now) && isClusterless(neighbour))
     .map(({ peer }) => peer)

@@ -62,7 +62,7 @@ export function choosePublicNetwork(
   nodes: readonly ReachedNode[],
 ): NetworkChoice | undefined {
   const own = candidates(interfaces);
-  const choices = [...own, ...narrower(own, nodes)].map((candidate) => ({
+  const choices = [...own, ...narrowerCandidates(own, nodes)].map((candidate) => ({
     ...candidate,
     nodes: nodes.filter((node) => {
       const through = interfaceTowards(node.address, interfaces);
@@ -79,23 +79,23 @@ export function choosePublicNetwork(
 function isOn({ address, networks }: ReachedNode, subnet: Subnet): boolean {
   if (networks.includes(subnet.text)) return true;
   if (!subnetContains(subnet, address)) return false;
-  const around = networks
+  const enclosing = networks
     .flatMap((text) => subnetOf(text) ?? [])
     .filter((one) => subnetContains(one, address));
   // A full list may have been cut.
-  if (around.length === 0) return networks.length === 0 || networks.length >= maxListedNetworks;
-  return around.some((wider) => subnetCovers(wider, subnet));
+  if (enclosing.length === 0) return networks.length === 0 || networks.length >= maxListedNetworks;
+  return enclosing.some((wider) => subnetCovers(wider, subnet));
 }
 
 /** Subnets of others inside own ones, with this node's address in them. */
-function narrower(own: readonly Candidate[], nodes: readonly ReachedNode[]): Candidate[] {
+function narrowerCandidates(own: readonly Candidate[], nodes: readonly ReachedNode[]): Candidate[] {
   const known = new Set(own.map(({ subnet }) => subnet.text));
-  const said = new Set(nodes.flatMap(({ networks }) => networks).filter((text) => !known.has(text)));
-  return [...said].flatMap((text) => {
+  const reported = new Set(nodes.flatMap(({ networks }) => networks).filter((text) => !known.has(text)));
+  return [...reported].flatMap((text) => {
     const subnet = subnetOf(text);
-    const around = subnet && own.find((one) => subnetCovers(one.subnet, subnet));
-    if (subnet === undefined || around === undefined) return [];
-    return around.addresses.some((address) => subnetContains(subnet, address)) ? [{ ...around, subnet }] : [];
+    const enclosing = subnet && own.find((one) => subnetCovers(one.subnet, subnet));
+    if (subnet === undefined || enclosing === undefined) return [];
+    return enclosing.addresses.some((address) => subnetContains(subnet, address)) ? [{ ...enclosing, subnet }] : [];
   });
 }
 
@@ -198,11 +198,11 @@ export function parseNetworks(list: string): string[] {
 export function checkNetworks(list: string, own: readonly string[]): void {
   const parts = parseNetworks(list);
   const ours = own.flatMap((text) => subnetOf(text) ?? []);
-  const holds = (part: string): boolean => {
+  const coversOwnSubnet = (part: string): boolean => {
     const subnet = subnetOf(part);
     return subnet !== undefined && ours.some((one) => subnetCovers(subnet, one));
   };
-  if (!parts.some(holds)) {
+  if (!parts.some(coversOwnSubnet)) {
     throw new MicrocephError(
       "USAGE",
       `this node has no address in ${list} (its subnets are: ${own.join(", ") || "none"})`,

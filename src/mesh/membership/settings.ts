@@ -45,9 +45,9 @@ export const protocolTimes = {
    * three probes, and a responder that may repeat a record only once a second (RFC 6762 section 6) has answered. Wi-Fi
    * delays multicast by some hundred milliseconds, so a shorter time could hide a second cluster.
    */
-  lookAroundMs: 1_000,
+  minDiscoveryMs: 1_000,
   /** Deadline of one lobby request. */
-  askMs: 3_000,
+  requestTimeoutMs: 3_000,
   /** Pause between two questions of a claimed node after its claim. */
   pollMs: 2_000,
 } as const;

@@ -2,11 +2,11 @@ import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
 import { verifyCertificate } from "../identity/certificate.ts";
 import { proveToken, tokenIdOf } from "../identity/token-proof.ts";
-import { greetingSchema, lobbyVersion, plainReplySchema } from "../lobby/messages.ts";
-import type { LobbyAsker } from "./context.ts";
+import { helloReplySchema, lobbyVersion, plainReplySchema } from "../lobby/messages.ts";
+import type { LobbyClient } from "./context.ts";
 import { protocolTimes } from "./settings.ts";
 
-export interface TokenShowing {
+export interface TokenPresentation {
   readonly lobbies: readonly { readonly address: string; readonly port: number }[];
   readonly cluster: ClusterId;
   readonly secret: string;
@@ -25,18 +25,18 @@ export type TokenOutcome = "honoured" | "refused" | "closed" | "silent";
  * of no use to it, and a token that was made by the release before has to be shown. `silent`: none answered that
  * understands it; `closed`: the cluster takes nobody in, and none said otherwise.
  */
-export async function showToken(
-  lobby: LobbyAsker,
+export async function presentToken(
+  lobby: LobbyClient,
   self: PeerId,
-  { lobbies, cluster, secret, proved, at: now, signal }: TokenShowing,
+  { lobbies, cluster, secret, proved, at: now, signal }: TokenPresentation,
 ): Promise<TokenOutcome> {
   let outcome = "silent" as TokenOutcome;
   for (const at of lobbies) {
-    const call = { deadlineMs: protocolTimes.askMs, signal };
+    const call = { deadlineMs: protocolTimes.requestTimeoutMs, signal };
     try {
       const { peer, reply } = await lobby.ask(at, { v: lobbyVersion, kind: "hello" }, call);
-      const greeting = greetingSchema.safeParse(reply);
-      const certificate = greeting.success ? greeting.data.certificate : null;
+      const hello = helloReplySchema.safeParse(reply);
+      const certificate = hello.success ? hello.data.certificate : null;
       const expected = { cluster, peer, at: now };
       if (certificate === null || verifyCertificate(certificate, expected) === undefined) continue;
       const proof = proveToken(secret, { cluster, joiner: self, member: peer });
@@ -44,11 +44,11 @@ export async function showToken(
         ? { v: lobbyVersion, kind: "token-proof", cluster, id: tokenIdOf(secret), proof }
         : { v: lobbyVersion, kind: "token", cluster, secret };
       const answer = await lobby.ask({ ...at, expect: peer }, request, call);
-      const said = plainReplySchema.safeParse(answer.reply);
-      if (answer.peer === peer && said.success && "ok" in said.data) return "honoured";
+      const parsed = plainReplySchema.safeParse(answer.reply);
+      if (answer.peer === peer && parsed.success && "ok" in parsed.data) return "honoured";
       // A member of the release before cannot check a proof: another one can.
-      if (said.success && "error" in said.data && said.data.error === "unknown-kind") continue;
-      const isClosed = said.success && "refused" in said.data && said.data.refused === "admission-closed";
+      if (parsed.success && "error" in parsed.data && parsed.data.error === "unknown-kind") continue;
+      const isClosed = parsed.success && "refused" in parsed.data && parsed.data.refused === "admission-closed";
       outcome = isClosed || outcome === "closed" ? "closed" : "refused";
     } catch (error) {
       if (signal.aborted) throw error;

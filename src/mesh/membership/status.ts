@@ -74,14 +74,14 @@ export function shownCluster(lifecycle: Lifecycle): MembershipStatus["cluster"] 
 export function shownNeighbours(neighbours: readonly Neighbour[], now: number): ShownNeighbour[] {
   return neighbours
     .filter((one) => isSeen(one, now))
-    .map(({ peer, address, port, greeting, certificate, firstSeen, answeredAt }) => ({
+    .map(({ peer, address, port, hello, certificate, firstSeen, answeredAt }) => ({
       id: peer,
-      name: greeting.name,
-      version: greeting.version,
+      name: hello.name,
+      version: hello.version,
       address,
       port,
-      state: greeting.state,
-      windowOpen: greeting.window.open,
+      state: hello.state,
+      windowOpen: hello.window.open,
       cluster: certificate?.cluster ?? null,
       firstSeen: new Date(firstSeen).toISOString(),
       lastSeen: new Date(answeredAt).toISOString(),

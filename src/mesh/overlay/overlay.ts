@@ -52,34 +52,34 @@ export class Overlay {
    * Those that ping a member and are pinged by it: its neighbours in the rings; while one of them is down the
    * next one in that ring besides; and of a voter the other voters. Symmetric.
    */
-  watchers(of: PeerId): ReadonlySet<PeerId> {
-    const known = this.#watchers.get(of);
+  watchers(member: PeerId): ReadonlySet<PeerId> {
+    const known = this.#watchers.get(member);
     if (known !== undefined) return known;
-    const found = this.#findWatchers(of);
-    this.#watchers.set(of, found);
+    const found = this.#findWatchers(member);
+    this.#watchers.set(member, found);
     return found;
   }
 
   /** Those with whom a member keeps a link: its watchers, and a voter. Symmetric. */
-  linked(of: PeerId): ReadonlySet<PeerId> {
-    const known = this.#linked.get(of);
+  linked(member: PeerId): ReadonlySet<PeerId> {
+    const known = this.#linked.get(member);
     if (known !== undefined) return known;
-    const found = this.#findLinked(of);
-    this.#linked.set(of, found);
+    const found = this.#findLinked(member);
+    this.#linked.set(member, found);
     return found;
   }
 
   /** Whether these two keep a link, without looking at all links of a voter. */
   areLinked(a: PeerId, b: PeerId): boolean {
     if (a === b) return false;
-    return this.watchers(a).has(b) || this.homeOf(a) === b || this.homeOf(b) === a;
+    return this.watchers(a).has(b) || this.homeVoterOf(a) === b || this.homeVoterOf(b) === a;
   }
 
   /**
    * The voter that a member without a vote keeps a link to: one, as hundreds of links on each voter would be
    * the price of more, and its neighbours mostly have others. While it is down, the next in the member's order.
    */
-  homeOf(member: PeerId): PeerId | undefined {
+  homeVoterOf(member: PeerId): PeerId | undefined {
     if (this.full || this.voters.has(member) || !this.members.has(member)) return undefined;
     let best: { voter: PeerId; weight: number } | undefined;
     for (const voter of this.#liveVoters) {
@@ -89,36 +89,36 @@ export class Overlay {
     return best?.voter;
   }
 
-  #findWatchers(of: PeerId): ReadonlySet<PeerId> {
+  #findWatchers(member: PeerId): ReadonlySet<PeerId> {
     const found = new Set<PeerId>();
-    if (!this.members.has(of)) return found;
+    if (!this.members.has(member)) return found;
     if (this.full) for (const peer of this.members) found.add(peer);
     const up = (peer: PeerId): boolean => !this.#down.has(peer);
     for (const ring of this.#rings) {
       for (const direction of [1, -1] as const) {
-        const next = ring.from(of, direction);
+        const next = ring.from(member, direction);
         if (next === undefined) continue;
         found.add(next);
         // Both ends of the gap reach over it, so the ring closes, and opens again without losing a link.
-        if (up(of) && !up(next)) {
-          const beyond = ring.from(of, direction, up);
+        if (up(member) && !up(next)) {
+          const beyond = ring.from(member, direction, up);
           if (beyond !== undefined) found.add(beyond);
         }
       }
     }
-    if (this.voters.has(of)) for (const voter of this.voters) found.add(voter);
-    found.delete(of);
+    if (this.voters.has(member)) for (const voter of this.voters) found.add(voter);
+    found.delete(member);
     return found;
   }
 
-  #findLinked(of: PeerId): ReadonlySet<PeerId> {
-    const watchers = this.watchers(of);
+  #findLinked(member: PeerId): ReadonlySet<PeerId> {
+    const watchers = this.watchers(member);
     if (this.full) return watchers;
     const found = new Set(watchers);
-    const home = this.homeOf(of);
+    const home = this.homeVoterOf(member);
     if (home !== undefined) found.add(home);
-    if (this.voters.has(of)) {
-      for (const peer of this.members) if (this.homeOf(peer) === of) found.add(peer);
+    if (this.voters.has(member)) {
+      for (const peer of this.members) if (this.homeVoterOf(peer) === member) found.add(peer);
     }
     return found;
   }

@@ -6,11 +6,11 @@ export interface HealthRound {
   readonly quiet: number;
 }
 
-const mostLag = 8;
+const maxLagScore = 8;
 /** So few that one with power sees another without it as failed after 10 s, however many packets are lost. */
-const mostMissed = 3;
-const stretchPerPoint = 0.25;
-const doubtFrom = 2;
+const maxMissedScore = 3;
+const factorPerPoint = 0.25;
+const abstainFromScore = 2;
 
 /**
  * How far this node trusts its own eyes (Lifeguard's local health, https://arxiv.org/abs/1707.00788). Points
@@ -26,7 +26,7 @@ export class LocalHealth {
 
   /** A tick came so late, as a number of ping intervals. */
   late(intervals: number): void {
-    this.#lag = Math.min(mostLag, this.#lag + Math.ceil(intervals));
+    this.#lag = Math.min(maxLagScore, this.#lag + Math.ceil(intervals));
     this.#lateSinceRound = true;
   }
 
@@ -46,21 +46,21 @@ export class LocalHealth {
     this.#witnessesHeard = 0;
     this.#witnessesSilent = 0;
     const change = mostAreQuiet || noWitness ? 1 : -1;
-    this.#missed = Math.min(mostMissed, Math.max(0, this.#missed + change));
+    this.#missed = Math.min(maxMissedScore, Math.max(0, this.#missed + change));
   }
 
   /** By how much to stretch the time until a verdict: 1 when healthy, 1.75 when it hears nobody, 3.75 at most. */
-  get stretch(): number {
-    return 1 + stretchPerPoint * (this.#lag + this.#missed);
+  get timeoutFactor(): number {
+    return 1 + factorPerPoint * (this.#lag + this.#missed);
   }
 
   /** The same for a suspicion: it harms nobody yet, so only being late itself is a reason to wait with it. */
-  get stretchOfSuspicion(): number {
-    return 1 + stretchPerPoint * this.#lag;
+  get suspicionTimeoutFactor(): number {
+    return 1 + factorPerPoint * this.#lag;
   }
 
   /** Whether to abstain from saying that others don't answer. */
-  get doubts(): boolean {
-    return this.#lag + this.#missed >= doubtFrom;
+  get shouldAbstain(): boolean {
+    return this.#lag + this.#missed >= abstainFromScore;
   }
 }

@@ -8,7 +8,7 @@ export interface PresenceSelf {
 }
 
 /** This run of this node, and how it answers those who take it for gone. */
-export class OwnRun {
+export class OwnIncarnation {
   readonly peer: PeerId;
   readonly #announceMs: number;
   #incarnation: number;
@@ -31,7 +31,7 @@ export class OwnRun {
    * Somebody takes this node for gone in that incarnation, or (0) doesn't know it. What to tell everybody: a
    * higher incarnation, or once more the present one to those who missed it.
    */
-  accused(incarnation: number, awake: number): Rumour | undefined {
+  refute(incarnation: number, awake: number): Rumour | undefined {
     if (this.#leaving) return undefined;
     if (incarnation >= this.#incarnation) this.#incarnation = incarnation + 1;
     else if (awake - this.#announcedAt < this.#announceMs) return undefined;

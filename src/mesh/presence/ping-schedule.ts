@@ -2,14 +2,14 @@ import type { PeerId } from "../../ids/ids.ts";
 
 /** In intervals. A ping is due an eighth early, as ticks are never quite on time. */
 const dueAfter = 0.875;
-const pulseLateAfter = 1.15;
+const heartbeatLateAfter = 1.15;
 /** Pulses in a row that came in time, after which a link is calm. */
-const calmAfter = 15;
-const calmDueAfter = 60;
+const steadyAfter = 15;
+const steadyDueAfter = 60;
 
 interface Contact {
   pingedAt: number;
-  pulseAt: number;
+  heartbeatAt: number;
   punctual: number;
 }
 
@@ -25,15 +25,15 @@ export class PingSchedule {
     this.#intervalMs = intervalMs;
   }
 
-  pulse(peer: PeerId, now: number): void {
+  heartbeat(peer: PeerId, now: number): void {
     const contact = this.#contacts.get(peer);
     if (contact === undefined) return;
-    contact.punctual = this.#since(contact.pulseAt, now) > pulseLateAfter ? 0 : contact.punctual + 1;
-    contact.pulseAt = now;
+    contact.punctual = this.#since(contact.heartbeatAt, now) > heartbeatLateAfter ? 0 : contact.punctual + 1;
+    contact.heartbeatAt = now;
   }
 
   /** A connection came or went: behind the next one there may be another run of the member. */
-  disturbed(peer: PeerId): void {
+  connectionChanged(peer: PeerId): void {
     const contact = this.#contacts.get(peer);
     if (contact !== undefined) contact.punctual = 0;
   }
@@ -42,12 +42,12 @@ export class PingSchedule {
   take(peer: PeerId, now: number, accused: boolean): boolean {
     const contact = this.#contacts.get(peer);
     if (contact === undefined) {
-      this.#contacts.set(peer, { pingedAt: now, pulseAt: now, punctual: 0 });
+      this.#contacts.set(peer, { pingedAt: now, heartbeatAt: now, punctual: 0 });
       return true;
     }
-    const calm =
-      !accused && contact.punctual >= calmAfter && this.#since(contact.pulseAt, now) <= pulseLateAfter;
-    if (this.#since(contact.pingedAt, now) <= (calm ? calmDueAfter : dueAfter)) return false;
+    const isSteady =
+      !accused && contact.punctual >= steadyAfter && this.#since(contact.heartbeatAt, now) <= heartbeatLateAfter;
+    if (this.#since(contact.pingedAt, now) <= (isSteady ? steadyDueAfter : dueAfter)) return false;
     contact.pingedAt = now;
     return true;
   }

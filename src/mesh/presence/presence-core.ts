@@ -1,11 +1,11 @@
 import type { PeerId } from "../../ids/ids.ts";
-import { Hearsay } from "./hearsay.ts";
+import { RumourTable } from "./hearsay.ts";
 import { LocalHealth } from "./local-health.ts";
-import { OwnRun, type PresenceSelf } from "./own-run.ts";
+import { OwnIncarnation, type PresenceSelf } from "./own-run.ts";
 import type { PresenceChange, PresenceEntry, Testimony, Watch, WitnessCall } from "./presence-facts.ts";
 import { PresenceMember, type PresenceState } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
-import { witnessesOfGone } from "./recheck.ts";
+import { witnessesForOffline } from "./recheck.ts";
 import { type Rumour, supersedes } from "./rumour.ts";
 import { verdictOn } from "./verdict.ts";
 import { WakingClock } from "./waking-clock.ts";
@@ -15,7 +15,7 @@ export type { PresenceChange, PresenceEntry, Testimony, Watch, WitnessCall } fro
 export type { PresenceState } from "./presence-member.ts";
 export { type PresenceTimings, timingsFor } from "./presence-timings.ts";
 
-const witnessesAsked = 3;
+const maxWitnessesAsked = 3;
 
 /**
  * Who of the members is there: a core without clock or network. Silence is measured on a waking clock that
@@ -26,22 +26,22 @@ const witnessesAsked = 3;
  */
 export class PresenceCore {
   readonly #timings: PresenceTimings;
-  readonly #own: OwnRun;
+  readonly #own: OwnIncarnation;
   readonly #members = new Map<PeerId, PresenceMember>();
   readonly #health: LocalHealth;
   readonly #clock: WakingClock;
   /** Those that it watches: all, or of many a few. */
   #watched: ReadonlyMap<PeerId, PresenceMember> = this.#members;
   #watch: Watch | undefined;
-  readonly #hearsay: Hearsay;
+  readonly #rumours: RumourTable;
   /** Those that others say have failed, while they may still refute it. */
   readonly #mayRefute = new Set<PeerId>();
   #roundAt = 0;
 
   constructor(timings: PresenceTimings, self: PresenceSelf, health: LocalHealth = new LocalHealth()) {
     this.#timings = timings;
-    this.#own = new OwnRun(self, timings.announceMs);
-    this.#hearsay = new Hearsay(this.#own, this.#members);
+    this.#own = new OwnIncarnation(self, timings.announceMs);
+    this.#rumours = new RumourTable(this.#own, this.#members);
     this.#health = health;
     this.#clock = new WakingClock(timings.tickMs);
   }
@@ -52,8 +52,8 @@ export class PresenceCore {
   }
 
   /** By how much this node stretches its timeouts, as it doubts itself: 1 is not at all. */
-  get stretch(): number {
-    return this.#health.stretch;
+  get timeoutFactor(): number {
+    return this.#health.timeoutFactor;
   }
 
   /** New ones begin as suspect: nothing is known of them. */
@@ -76,13 +76,13 @@ export class PresenceCore {
       const after = watched.has(peer);
       if (after && !before) {
         member.quietSince = this.#clock.now;
-        member.isSighted = false;
+        member.wasSeen = false;
         member.votes.clear();
       }
       // From now on this node goes by what is told, as all others do.
-      const { told } = member;
-      if (before && !after && told !== undefined && told.incarnation >= member.incarnation) {
-        changes.push(...this.#believe(peer, member, told, now));
+      const { latestRumour } = member;
+      if (before && !after && latestRumour !== undefined && latestRumour.incarnation >= member.incarnation) {
+        changes.push(...this.#applyRumour(peer, member, latestRumour, now));
       }
     }
     this.#watch = watch;
@@ -111,7 +111,7 @@ export class PresenceCore {
   unreached(): PeerId[] {
     const { failedMs } = this.#timings;
     return [...this.#watched].flatMap(([peer, member]) => {
-      const isSilent = member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.stretch;
+      const isSilent = member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.timeoutFactor;
       return isSilent && member.isBehindBrokenLink(this.#clock.now, this.#timings) ? [peer] : [];
     });
   }
@@ -120,13 +120,13 @@ export class PresenceCore {
   seen(peer: PeerId, incarnation: number, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
     if (member === undefined) return [];
-    const { told } = member;
-    if (told?.kind === "left" && incarnation <= told.incarnation) return [];
+    const { latestRumour } = member;
+    if (latestRumour?.kind === "left" && incarnation <= latestRumour.incarnation) return [];
     member.incarnation = Math.max(member.incarnation, incarnation);
-    member.seenIn = incarnation;
+    member.lastPingIncarnation = incarnation;
     // Of many members all go by what is told: it says so itself, as it learns that others don't know.
-    if (this.#watch === undefined && (told === undefined || told.incarnation < incarnation)) {
-      member.told = { kind: "alive", peer, incarnation, witnesses: [] };
+    if (this.#watch === undefined && (latestRumour === undefined || latestRumour.incarnation < incarnation)) {
+      member.latestRumour = { kind: "alive", peer, incarnation, witnesses: [] };
     }
     return this.#alive(peer, member, now);
   }
@@ -144,23 +144,23 @@ export class PresenceCore {
     if (member === undefined || incarnation < member.incarnation) return [];
     member.lastSeen = now;
     const rumour: Rumour = { kind: "left", peer, incarnation, witnesses: [] };
-    if (supersedes(rumour, member.told)) this.#tell(member, rumour);
+    if (supersedes(rumour, member.latestRumour)) this.#spread(member, rumour);
     return this.#enter(peer, member, "left", now, "the member announced its shutdown");
   }
 
   /** This node is about to end: it no longer refutes that it left. */
   leave(): void {
-    this.#hearsay.spread(this.#own.leave());
+    this.#rumours.spread(this.#own.leave());
   }
 
   /** What this node testifies of a member. */
   testify(about: PeerId): Testimony {
     if (about === this.#own.peer) return true;
     const member = this.#members.get(about);
-    if (member === undefined || !this.#judges(about, member)) return null;
+    if (member === undefined || !this.#observesDirectly(about, member)) return null;
     const isQuiet = this.#silence(member) >= this.#timings.reachedMs;
     if (!isQuiet && member.state === "alive") return true;
-    return isQuiet && !this.#health.doubts ? false : null;
+    return isQuiet && !this.#health.shouldAbstain ? false : null;
   }
 
   /** A witness answered whether it reaches the peer. */
@@ -182,20 +182,20 @@ export class PresenceCore {
   accusation(peer: PeerId): number | undefined {
     const member = this.#members.get(peer);
     if (member === undefined) return undefined;
-    const { told, seenIn, incarnation } = member;
-    if (seenIn !== undefined && seenIn < incarnation) return incarnation;
-    if (told === undefined) return this.#watch === undefined ? undefined : 0;
-    return told.kind === "alive" ? undefined : told.incarnation;
+    const { latestRumour, lastPingIncarnation, incarnation } = member;
+    if (lastPingIncarnation !== undefined && lastPingIncarnation < incarnation) return incarnation;
+    if (latestRumour === undefined) return this.#watch === undefined ? undefined : 0;
+    return latestRumour.kind === "alive" ? undefined : latestRumour.incarnation;
   }
 
   /** Somebody takes this node for gone in that incarnation. */
   accused(incarnation: number): void {
-    const answer = this.#own.accused(incarnation, this.#clock.now);
-    if (answer !== undefined) this.#hearsay.spread(answer);
+    const answer = this.#own.refute(incarnation, this.#clock.now);
+    if (answer !== undefined) this.#rumours.spread(answer);
   }
 
   /** A rumour came, from a member that heard or made it. `isPulled`: by a comparison, and not by gossip. */
-  hear(rumour: Rumour, by: PeerId, now: number, isPulled = false): PresenceChange[] {
+  receiveRumour(rumour: Rumour, by: PeerId, now: number, isPulled = false): PresenceChange[] {
     if (rumour.peer === this.#own.peer) {
       const isMine = rumour.kind === "alive" && rumour.incarnation <= this.#own.incarnation;
       if (!isMine) this.accused(rumour.incarnation);
@@ -204,30 +204,30 @@ export class PresenceCore {
     const member = this.#members.get(rumour.peer);
     if (member === undefined || this.#watch === undefined) return [];
     const possible = this.#witnesses(rumour.peer).filter((peer) => peer !== by).length;
-    const told = this.#hearsay.believable(rumour, Math.min(this.#timings.witnessesNeeded, possible));
-    if (!isPulled && told.kind === "failed") member.pulledAt = Number.NEGATIVE_INFINITY;
-    if (!supersedes(told, member.told)) return [];
-    if (isPulled && member.told !== undefined) member.pulledAt = this.#clock.now;
-    this.#hearsay.note(member, told, this.#clock.now);
-    member.incarnation = Math.max(member.incarnation, told.incarnation);
-    if (this.#judges(rumour.peer, member)) return this.#heardOfJudged(rumour.peer, member, told, now);
-    if (told.kind === "alive") member.lastSeen = now;
-    return this.#believe(rumour.peer, member, told, now);
+    const latestRumour = this.#rumours.downgradeUnwitnessed(rumour, Math.min(this.#timings.witnessesNeeded, possible));
+    if (!isPulled && latestRumour.kind === "failed") member.pulledAt = Number.NEGATIVE_INFINITY;
+    if (!supersedes(latestRumour, member.latestRumour)) return [];
+    if (isPulled && member.latestRumour !== undefined) member.pulledAt = this.#clock.now;
+    this.#rumours.note(member, latestRumour, this.#clock.now);
+    member.incarnation = Math.max(member.incarnation, latestRumour.incarnation);
+    if (this.#observesDirectly(rumour.peer, member)) return this.#applyRumourToObserved(rumour.peer, member, latestRumour, now);
+    if (latestRumour.kind === "alive") member.lastSeen = now;
+    return this.#applyRumour(rumour.peer, member, latestRumour, now);
   }
 
   /** Rumours to spread, once: take them after every call that may have made some. */
   takeRumours(): Rumour[] {
-    return this.#hearsay.take();
+    return this.#rumours.take();
   }
 
   /** What is told of all, this node included, in parts, to compare with others'. */
   digests(): number[] {
-    return this.#hearsay.digests();
+    return this.#rumours.digests();
   }
 
   /** What is told of the members in these parts. */
   records(parts: ReadonlySet<number>): Rumour[] {
-    return this.#hearsay.records(parts);
+    return this.#rumours.records(parts);
   }
 
   /** A moment went by. */
@@ -236,38 +236,38 @@ export class PresenceCore {
     const changes: PresenceChange[] = [];
     const calls: WitnessCall[] = [];
     for (const [peer, member] of this.#watched) {
-      if (member.state !== "alive" || !this.#judges(peer, member) || !this.#isSilent(member)) continue;
+      if (member.state !== "alive" || !this.#observesDirectly(peer, member) || !this.#isSilent(member)) continue;
       changes.push(...this.#enter(peer, member, "suspect", now, "the member does not answer"));
     }
     for (const peer of [...this.#mayRefute]) {
       const member = this.#members.get(peer);
       this.#mayRefute.delete(peer);
-      if (member?.told === undefined || this.#judges(peer, member)) continue;
-      changes.push(...this.#believe(peer, member, member.told, now));
+      if (member?.latestRumour === undefined || this.#observesDirectly(peer, member)) continue;
+      changes.push(...this.#applyRumour(peer, member, member.latestRumour, now));
     }
     // After all silent ones are suspect: they are no witnesses.
     for (const [peer, member] of this.#watched) {
       // Of many members one that is taken for gone hears of it, and refutes it.
       if (this.#watch === undefined && (member.state === "failed" || member.state === "left")) {
         const facts = { awake: this.#clock.now, now, members: this.#members, timings: this.#timings };
-        changes.push(...this.#acquit(peer, member, now));
-        calls.push(...this.#call(peer, member, witnessesOfGone(member, this.#witnesses(peer), facts)));
+        changes.push(...this.#revertIfReached(peer, member, now));
+        calls.push(...this.#askWitnesses(peer, member, witnessesForOffline(member, this.#witnesses(peer), facts)));
         continue;
       }
-      if (member.state !== "suspect" || !this.#judges(peer, member) || !this.#isSilent(member)) continue;
+      if (member.state !== "suspect" || !this.#observesDirectly(peer, member) || !this.#isSilent(member)) continue;
       const possible = this.#witnesses(peer);
       const verdict = verdictOn(peer, member, {
         awake: this.#clock.now,
-        stretch: this.#health.stretch,
+        timeoutFactor: this.#health.timeoutFactor,
         witnesses: possible.length,
         timings: this.#timings,
       });
       if (verdict === undefined) {
-        calls.push(...this.#call(peer, member, possible));
-        this.#accuse(peer, member, possible.length);
+        calls.push(...this.#askWitnesses(peer, member, possible));
+        this.#spreadSuspicion(peer, member, possible.length);
         continue;
       }
-      if (supersedes(verdict.rumour, member.told)) this.#tell(member, verdict.rumour);
+      if (supersedes(verdict.rumour, member.latestRumour)) this.#spread(member, verdict.rumour);
       changes.push(...this.#enter(peer, member, verdict.to, now, verdict.reason));
     }
     return { changes, calls };
@@ -284,7 +284,7 @@ export class PresenceCore {
     const watched = [...this.#watched.values()].filter(
       (member) =>
         (member.state === "alive" || member.state === "suspect") &&
-        member.isSighted &&
+        member.wasSeen &&
         this.#silence(member) < aloneMs,
     );
     const quiet = watched.filter((member) => this.#silence(member) >= reachedMs).length;
@@ -292,8 +292,8 @@ export class PresenceCore {
   }
 
   /** Goes by its own eyes. Until it has seen a member, as their link is being made, it believes others. */
-  #judges(peer: PeerId, member: PresenceMember): boolean {
-    return this.isWatched(peer) && (member.isSighted || this.#silence(member) >= this.#timings.aloneMs);
+  #observesDirectly(peer: PeerId, member: PresenceMember): boolean {
+    return this.isWatched(peer) && (member.wasSeen || this.#silence(member) >= this.#timings.aloneMs);
   }
 
   #watchedBy(watch: Watch | undefined): ReadonlyMap<PeerId, PresenceMember> {
@@ -306,13 +306,13 @@ export class PresenceCore {
   }
 
   #isSilent(member: PresenceMember): boolean {
-    return this.#silence(member) >= this.#timings.suspectMs * this.#health.stretchOfSuspicion;
+    return this.#silence(member) >= this.#timings.suspectMs * this.#health.suspicionTimeoutFactor;
   }
 
   #alive(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     member.lastSeen = now;
     member.quietSince = this.#clock.now;
-    member.isSighted = true;
+    member.wasSeen = true;
     return this.#enter(peer, member, "alive", now, "it answers");
   }
 
@@ -323,45 +323,45 @@ export class PresenceCore {
   }
 
   /** One word is too little: a witness that stood still goes on for `reachedMs` to reach one that died meanwhile. */
-  #acquit(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
+  #revertIfReached(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];
-    member.told = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
+    member.latestRumour = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
     return this.#enter(peer, member, "suspect", now, "the member is still reachable from another member");
   }
 
-  #call(about: PeerId, member: PresenceMember, possible: readonly PeerId[]): WitnessCall[] {
+  #askWitnesses(about: PeerId, member: PresenceMember, possible: readonly PeerId[]): WitnessCall[] {
     if (possible.length === 0 || this.#clock.now - member.askedAt < this.#timings.askMs) return [];
     member.askedAt = this.#clock.now;
-    return [{ about, witnesses: member.nextWitnesses(possible, witnessesAsked) }];
+    return [{ about, witnesses: member.nextWitnesses(possible, maxWitnessesAsked) }];
   }
 
   /** Tell all of a suspicion, as soon as one witness shares it. Who doubts itself keeps it to itself. */
-  #accuse(peer: PeerId, member: PresenceMember, possible: number): void {
-    if (this.#watch === undefined || this.#health.doubts) return;
+  #spreadSuspicion(peer: PeerId, member: PresenceMember, possible: number): void {
+    if (this.#watch === undefined || this.#health.shouldAbstain) return;
     const accusers = member.accusers(this.#clock.now, this.#timings.voteMs);
     if (accusers === undefined || accusers.length < Math.min(1, possible)) return;
     const { incarnation } = member;
     const rumour: Rumour = { kind: "suspect", peer, incarnation, witnesses: accusers };
-    if (supersedes(rumour, member.told)) this.#tell(member, rumour);
+    if (supersedes(rumour, member.latestRumour)) this.#spread(member, rumour);
   }
 
   /**
    * What is told of one that this node does not see. A verdict out of the blue comes from a part of the network
    * that was cut off, and the refutation is mostly on its way.
    */
-  #believe(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
+  #applyRumour(peer: PeerId, member: PresenceMember, latestRumour: Rumour, now: number): PresenceChange[] {
     const { refuteMs, slowRefuteMs } = this.#timings;
     const refuteUntil = Math.max(member.accusedAt + refuteMs, member.pulledAt + slowRefuteMs);
-    const mayRefute = told.kind === "failed" && this.#clock.now < refuteUntil;
+    const mayRefute = latestRumour.kind === "failed" && this.#clock.now < refuteUntil;
     if (!mayRefute || member.state === "failed") {
-      return this.#enter(peer, member, told.kind, now, "other members reported this state");
+      return this.#enter(peer, member, latestRumour.kind, now, "other members reported this state");
     }
     this.#mayRefute.add(peer);
     return this.#enter(peer, member, "suspect", now, "other members report that the member has failed");
   }
 
-  #heardOfJudged(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
-    switch (told.kind) {
+  #applyRumourToObserved(peer: PeerId, member: PresenceMember, latestRumour: Rumour, now: number): PresenceChange[] {
+    switch (latestRumour.kind) {
       case "alive":
         return this.#alive(peer, member, now);
       case "left":
@@ -373,9 +373,9 @@ export class PresenceCore {
     }
   }
 
-  #tell(member: PresenceMember, rumour: Rumour): void {
-    this.#hearsay.note(member, rumour, this.#clock.now);
-    if (this.#watch !== undefined) this.#hearsay.spread(rumour);
+  #spread(member: PresenceMember, rumour: Rumour): void {
+    this.#rumours.note(member, rumour, this.#clock.now);
+    if (this.#watch !== undefined) this.#rumours.spread(rumour);
   }
 
   #enter(

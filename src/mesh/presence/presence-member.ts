@@ -33,13 +33,13 @@ export class PresenceMember {
   /** Its last sign of life, or since when this node watches it. */
   quietSince: number;
   /** Whether it gave a sign of life since this node watches it. */
-  isSighted = false;
+  wasSeen = false;
   /** The highest that it was heard of or seen in. */
   incarnation = 0;
   /** That of its last ping; lower, when its clock was set back between two runs. */
-  seenIn: number | undefined;
+  lastPingIncarnation: number | undefined;
   /** What was last told of it, and holds. */
-  told: Rumour | undefined;
+  latestRumour: Rumour | undefined;
   /** Since when that is no longer that it is there. */
   accusedAt = Number.NEGATIVE_INFINITY;
   /** When a comparison replaced an earlier rumour, unless gossip has confirmed the failure since. */
@@ -82,11 +82,11 @@ export class PresenceMember {
   }
 
   /** Up to `most` of them, beginning with the next each time, after one that reached it: it may be the only one. */
-  nextWitnesses(possible: readonly PeerId[], most: number): PeerId[] {
+  nextWitnesses(possible: readonly PeerId[], limit: number): PeerId[] {
     const start = this.round % possible.length;
     this.round += 1;
     const inTurn = [...possible.slice(start), ...possible.slice(0, start)];
     const reaching = possible.filter((witness) => this.votes.get(witness)?.reached).slice(0, 1);
-    return [...new Set([...reaching, ...inTurn])].slice(0, most);
+    return [...new Set([...reaching, ...inTurn])].slice(0, limit);
   }
 }

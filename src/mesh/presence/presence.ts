@@ -49,7 +49,7 @@ export interface PresenceOptions {
 export interface PresenceDeps {
   readonly mesh: Pick<
     MeshHost,
-    "self" | "request" | "handle" | "connected" | "onConnection" | "onHeard" | "publish" | "subscribe"
+    "self" | "request" | "handle" | "connected" | "onConnection" | "onHeartbeat" | "publish" | "subscribe"
   >;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
@@ -99,7 +99,7 @@ export class Presence {
       reached: this.#core.testify(witnessSchema.parse(body).peer),
     }));
     mesh.handle(methods.leave, async (from, body) => {
-      this.#tell(this.#core.left(from, pingSchema.parse(body).incarnation, now()));
+      this.#notify(this.#core.left(from, pingSchema.parse(body).incarnation, now()));
       return null;
     });
     mesh.handle(methods.compare, async (_from, body) => {
@@ -109,17 +109,17 @@ export class Presence {
     });
     const stops = [
       mesh.onConnection((other, up) => {
-        this.#pings.disturbed(other);
+        this.#pings.connectionChanged(other);
         if (up) this.#pingIfDue(other);
       }),
       // Cheaper than a ping, so it gets through when both hosts are short of CPU.
-      mesh.onHeard((other) => {
-        this.#pings.pulse(other, now());
-        this.#tell(this.#core.heard(other, now()));
+      mesh.onHeartbeat((other) => {
+        this.#pings.heartbeat(other, now());
+        this.#notify(this.#core.heard(other, now()));
       }),
       mesh.subscribe("presence", (from, body) => {
         const rumour = rumourSchema.safeParse(body);
-        if (rumour.success) this.#tell(this.#core.hear(rumour.data, from, now()));
+        if (rumour.success) this.#notify(this.#core.receiveRumour(rumour.data, from, now()));
       }),
     ];
     this.#unlisten = () => {
@@ -147,7 +147,7 @@ export class Presence {
     this.#overlay = overlay;
     const { self } = this.#deps.mesh;
     const watch = { peers: overlay.watchers(self), watchersOf: (other: PeerId) => overlay.watchers(other) };
-    this.#tell(this.#core.watch(overlay.full ? undefined : watch, this.#deps.now()));
+    this.#notify(this.#core.watch(overlay.full ? undefined : watch, this.#deps.now()));
   }
 
   stateOf(peer: PeerId): PresenceState | undefined {
@@ -155,8 +155,8 @@ export class Presence {
   }
 
   /** By how much this node doubts itself: it stretches its timeouts by this factor, 1 is not at all. */
-  get stretch(): number {
-    return this.#core.stretch;
+  get timeoutFactor(): number {
+    return this.#core.timeoutFactor;
   }
 
   /** All other members. */
@@ -207,16 +207,16 @@ export class Presence {
   #tick(): void {
     const now = this.#deps.now();
     const { changes, calls } = this.#core.tick(now);
-    this.#tell(changes);
+    this.#notify(changes);
     for (const { about, witnesses } of calls) {
       for (const witness of witnesses) this.#track(this.#ask(witness, about));
     }
     for (const other of this.#deps.mesh.connected()) this.#pingIfDue(other);
     this.#compare(now);
-    this.#tellUnreached();
+    this.#notifyUnreached();
   }
 
-  #tellUnreached(): void {
+  #notifyUnreached(): void {
     const before = this.#unreached;
     this.#unreached = this.#core.unreached().join();
     if (this.#unreached !== before) for (const listener of this.#unreachedListeners) listener();
@@ -231,7 +231,7 @@ export class Presence {
   async #ping(other: PeerId): Promise<void> {
     try {
       // Longer than the interval: an answer that comes late is a sign of life, too.
-      const options = { deadlineMs: 2.5 * this.#intervalMs, signal: this.#stopped.signal, mayComeLate: true };
+      const options = { deadlineMs: 2.5 * this.#intervalMs, signal: this.#stopped.signal, mayArriveLate: true };
       const pong = await this.#deps.mesh.request(other, methods.ping, this.#pingOf(other), options);
       this.#heardPing(other, pong);
     } catch (error) {
@@ -247,7 +247,7 @@ export class Presence {
   #heardPing(from: PeerId, body: Json): void {
     const ping = pingSchema.parse(body);
     if (ping.accused !== undefined) this.#core.accused(ping.accused);
-    this.#tell(this.#core.seen(from, ping.incarnation, this.#deps.now()));
+    this.#notify(this.#core.seen(from, ping.incarnation, this.#deps.now()));
   }
 
   async #ask(witness: PeerId, about: PeerId): Promise<void> {
@@ -279,9 +279,9 @@ export class Presence {
       const body = { digests: this.#core.digests() };
       const reply = await this.#deps.mesh.request(from, methods.compare, body, options);
       for (const record of recordsSchema.parse(reply).records) {
-        const changes = this.#core.hear(record, from, this.#deps.now(), true);
+        const changes = this.#core.receiveRumour(record, from, this.#deps.now(), true);
         if (changes.length > 0) this.#comparisons.broughtNews();
-        this.#tell(changes);
+        this.#notify(changes);
       }
     } catch (error) {
       this.#deps.log.trace(
@@ -291,7 +291,7 @@ export class Presence {
     }
   }
 
-  #tell(changes: readonly PresenceChange[]): void {
+  #notify(changes: readonly PresenceChange[]): void {
     for (const { peer: about, from, to, reason } of changes) {
       this.#deps.log.debug({ peer: about, from, to, reason }, "The presence of a member changed");
       for (const listener of this.#listeners) {

@@ -8,7 +8,7 @@ export interface VerdictFacts {
   /** The waking clock. */
   readonly awake: number;
   /** By how much this node doubts itself. */
-  readonly stretch: number;
+  readonly timeoutFactor: number;
   /** How many could testify. */
   readonly witnesses: number;
   readonly timings: PresenceTimings;
@@ -23,13 +23,13 @@ export interface Verdict {
 /** What has become of a suspect, or undefined while that is open. */
 export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFacts): Verdict | undefined {
   const { failedMs, aloneMs, voteMs, witnessesNeeded } = facts.timings;
-  const { told, incarnation } = member;
-  if (told !== undefined && told.incarnation >= incarnation) {
-    if (told.kind === "failed" || told.kind === "left") {
+  const { latestRumour, incarnation } = member;
+  if (latestRumour !== undefined && latestRumour.incarnation >= incarnation) {
+    if (latestRumour.kind === "failed" || latestRumour.kind === "left") {
       return {
-        to: told.kind,
+        to: latestRumour.kind,
         reason: "other members report that the member is offline, and it does not answer this node either",
-        rumour: told,
+        rumour: latestRumour,
       };
     }
   }
@@ -39,7 +39,7 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
   if (accusers === undefined || accusers.length < Math.min(witnessesNeeded, facts.witnesses))
     return undefined;
   const silence = facts.awake - member.quietSince;
-  if (silence < failedMs * facts.stretch) return undefined;
+  if (silence < failedMs * facts.timeoutFactor) return undefined;
   const alone = member.lastSeen === null || accusers.length === 0;
   if (alone && silence < aloneMs) return undefined;
   const reason =

@@ -3,11 +3,11 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { duplicateAction, type KeyHolder } from "../../mesh/duplicates/key-holder.ts";
+import { duplicateAction, type KeyUsage } from "../../mesh/duplicates/key-holder.ts";
 import { KeyProbe, parseKeyProbe } from "../../mesh/duplicates/key-probe.ts";
 import type { LobbyHandler } from "../../mesh/lobby/lobby-host.ts";
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
-import type { Knocker, LobbySightings } from "../../mesh/membership/context.ts";
+import type { LobbyCaller, LobbyDiscovery } from "../../mesh/membership/context.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 import { reachableAddresses } from "../interface-facts.ts";
 import { type Duplicate, DuplicateSearch } from "./duplicate-search.ts";
@@ -31,8 +31,8 @@ export interface DuplicateGuardOptions {
 
 export interface DuplicateGuardDeps {
   readonly store: Pick<LocalStore, "get" | "put">;
-  readonly binding: () => KeyHolder["binding"];
-  readonly discovery: LobbySightings;
+  readonly binding: () => KeyUsage["binding"];
+  readonly discovery: LobbyDiscovery;
   /** Configured peer addresses at which no other node has answered. */
   readonly silentPeers: () => readonly LobbyAddress[];
   readonly interfaces: () => readonly InterfaceFact[];
@@ -67,7 +67,7 @@ export class DuplicateGuard {
   readonly #running = Promise.withResolvers<void>();
   #record: MachineRecord;
   #isStored: boolean;
-  #stage: KeyHolder["stage"];
+  #stage: KeyUsage["stage"];
   /** A fresh node whose hardware has changed is checked too, but that check only delays the claims of other nodes. */
   #isChecking: boolean;
   #startedAt = 0;
@@ -101,7 +101,7 @@ export class DuplicateGuard {
     if (this.#stage === "running") this.#running.resolve();
   }
 
-  get stage(): KeyHolder["stage"] {
+  get stage(): KeyUsage["stage"] {
     return this.#stage;
   }
 
@@ -109,7 +109,7 @@ export class DuplicateGuard {
     return this.#stage === "running";
   }
 
-  get own(): KeyHolder {
+  get own(): KeyUsage {
     return {
       run: this.#run,
       name: this.#options.name.slice(0, 63),
@@ -187,7 +187,7 @@ export class DuplicateGuard {
   }
 
   /** Answers key probes. Other requests wait for the startup check, and a blocked machine refuses them. */
-  async handleLobby(from: Knocker, request: Json, next: LobbyHandler): Promise<Json> {
+  async handleLobby(from: LobbyCaller, request: Json, next: LobbyHandler): Promise<Json> {
     const probe = parseKeyProbe(request);
     if (probe === undefined) {
       await this.#checked.promise;
@@ -261,7 +261,7 @@ export class DuplicateGuard {
     // A clone that booted on an isolated network may be connected to its original's network later.
     const needsFormer = this.#isChecking || (this.#moved && binding() === "member");
     const announced = discovery
-      .sightings()
+      .discovered()
       .filter(({ txt }) => txt.id === this.#options.self)
       .flatMap(({ addresses, port }) => addresses.slice(0, 4).map((address) => ({ address, port })));
     const hints = [

@@ -1,10 +1,10 @@
 import { hostPort } from "../../ids/host-port.ts";
-import type { KeyHolder } from "../../mesh/duplicates/key-holder.ts";
+import type { KeyUsage } from "../../mesh/duplicates/key-holder.ts";
 import { dialOrder } from "../../mesh/membership/dial-order.ts";
 import type { LobbyAddress } from "./machine-record.ts";
 
 /** Another daemon that has proved that it holds this node's key. */
-export interface Duplicate extends KeyHolder, LobbyAddress {
+export interface Duplicate extends KeyUsage, LobbyAddress {
   /** Whether the duplicate answered its last probe. */
   readonly answers: boolean;
 }
@@ -12,7 +12,7 @@ export interface Duplicate extends KeyHolder, LobbyAddress {
 interface Candidate {
   readonly lobby: LobbyAddress;
   /** The last answer from this address. It is cleared after `forgetMs` without an answer. */
-  holder: KeyHolder | null;
+  holder: KeyUsage | null;
   answeredAt: number;
   probe: Promise<void> | null;
   probedAt: number | null;
@@ -21,7 +21,7 @@ interface Candidate {
 interface SearchDeps {
   /** Addresses at which a duplicate may be listening, the most trustworthy first. Anyone can forge a hint. */
   readonly hints: () => readonly LobbyAddress[];
-  readonly probe: (lobby: LobbyAddress) => Promise<KeyHolder | null>;
+  readonly probe: (lobby: LobbyAddress) => Promise<KeyUsage | null>;
   readonly onDuplicate: (duplicate: Duplicate) => void;
   readonly steadyNow: () => number;
 }

@@ -2,7 +2,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { cephPaths } from "../../ceph/config/ceph-paths.ts";
 import type { Runner } from "../../ceph/runner/runner.ts";
-import type { KeyHolder } from "../../mesh/duplicates/key-holder.ts";
+import type { KeyUsage } from "../../mesh/duplicates/key-holder.ts";
 import type { Lifecycle } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { DaemonSettings } from "../settings.ts";
@@ -16,7 +16,7 @@ interface GuardParts extends Omit<DuplicateGuardDeps, "binding" | "silentPeers">
   readonly staticPeers: StaticPeers;
 }
 
-const bindings: Readonly<Record<Lifecycle["state"], KeyHolder["binding"]>> = {
+const bindings: Readonly<Record<Lifecycle["state"], KeyUsage["binding"]>> = {
   fresh: "none",
   claimed: "claim",
   founding: "claim",

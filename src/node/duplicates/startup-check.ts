@@ -31,6 +31,6 @@ export function startupCheck({
   if (networkMs === null) return !moved && elapsedMs >= networkTimeoutMs ? "complete" : "wait";
   const movedMs = isMember ? listenMs.movedMember : listenMs.movedFreshNode;
   // Forged hints can extend the check by one probe timeout, and no further.
-  const extraMs = hasUntried ? protocolTimes.askMs : 0;
+  const extraMs = hasUntried ? protocolTimes.requestTimeoutMs : 0;
   return networkMs >= (moved ? movedMs : listenMs.sameHardware) + extraMs ? "complete" : "wait";
 }

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
 import type { EventData, EventType, MeshEvent } from "../../api/contract/events.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { EventRing, KeptEvent } from "../../state/store/event-ring.ts";
+import type { EventRing, StoredEvent } from "../../state/store/event-ring.ts";
 
 export interface EventLogDeps {
   readonly ring: EventRing;
@@ -40,10 +40,10 @@ const batchLimit = 2_048;
 export class EventLog {
   readonly #deps: EventLogDeps;
   readonly #listeners = new Set<(event: MeshEvent) => void>();
-  readonly #recent: KeptEvent[] = [];
+  readonly #recent: StoredEvent[] = [];
   readonly #cursors: Map<string, number>;
   readonly #newCursors = new Map<string, number>();
-  #unwritten: KeptEvent[] = [];
+  #unwritten: StoredEvent[] = [];
   #timer: NodeJS.Timeout | undefined;
   #seq: number;
   #reserved: number;
@@ -65,7 +65,7 @@ export class EventLog {
     this.#seq += 1;
     const { node = this.#deps.self, at = new Date(this.#deps.now()).toISOString() } = options;
     const event = { seq: this.#seq, at, node, type, data } as MeshEvent;
-    const stored: KeptEvent = { seq: event.seq, line: JSON.stringify(event), told: options.told ?? false };
+    const stored: StoredEvent = { seq: event.seq, line: JSON.stringify(event), told: options.told ?? false };
     this.#emitted += 1;
     this.#recent.push(stored);
     if (this.#recent.length > maxInMemory) this.#recent.shift();
@@ -113,7 +113,7 @@ export class EventLog {
    * The stored events after a sequence number, oldest first. `gap` describes the requested events that are not
    * available.
    */
-  read(after: number, limit: number): { readonly gap: MeshEvent | null; readonly events: KeptEvent[] } {
+  read(after: number, limit: number): { readonly gap: MeshEvent | null; readonly events: StoredEvent[] } {
     if (after > this.#seq) {
       const gap = this.#gap(this.#seq + 1, after, "unknown-number", 0);
       return { gap, events: this.#readStored(0, limit) };
@@ -128,15 +128,15 @@ export class EventLog {
    * The events after a sequence number that this node relays to other members, and the oldest number that is
    * still stored.
    */
-  readRelayed(after: number, limit: number): { readonly oldest: number; readonly events: KeptEvent[] } {
+  readRelayed(after: number, limit: number): { readonly oldest: number; readonly events: StoredEvent[] } {
     this.flush();
-    return { oldest: this.#oldest(), events: this.#deps.ring.readTold(after, limit) };
+    return { oldest: this.#oldest(), events: this.#deps.ring.readPublished(after, limit) };
   }
 
   /** The number of the newest event that this node relays to other members; 0 if no such event is stored. */
   newestRelayed(): number {
     this.flush();
-    return this.#deps.ring.newestTold() ?? 0;
+    return this.#deps.ring.newestPublished() ?? 0;
   }
 
   /** Resolves at the next event, or after `atMostMs`. Throws CANCELLED when the signal aborts. */
@@ -202,7 +202,7 @@ export class EventLog {
     return this.#deps.ring.oldest() ?? this.#recent[0]?.seq ?? this.#seq + 1;
   }
 
-  #readStored(after: number, limit: number): KeptEvent[] {
+  #readStored(after: number, limit: number): StoredEvent[] {
     const first = this.#recent[0]?.seq;
     if (first !== undefined && after + 1 >= first) {
       return this.#recent.filter(({ seq }) => seq > after).slice(0, limit);

@@ -1,6 +1,6 @@
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
 import type { CephLink } from "../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../state/document/entry-schemas.ts";
+import { factLimits } from "../../state/document/entry-schemas.ts";
 import { addressIn } from "../interface-facts.ts";
 
 /** The addresses in Ceph's networks that an operator must know about: those with an outage, and those on Wi-Fi. */
@@ -11,7 +11,7 @@ export function cephLinks(interfaces: readonly InterfaceFact[], publicNetwork: s
     .filter(({ address, outage, wireless, standby }) =>
       outage === undefined ? wireless && isPublic(address) : !standby,
     )
-    .slice(0, mostOfFacts.cephLinks)
+    .slice(0, factLimits.cephLinks)
     .map(({ name, address, outage, wireless }) => ({
       interface: name,
       address,

@@ -4,8 +4,8 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import {
-  certificateMs,
-  hasEnded,
+  certificateLifetimeMs,
+  hasExpired,
   type MemberCertificate,
   signerOf,
 } from "../../mesh/identity/certificate.ts";
@@ -38,7 +38,7 @@ const replySchema = z.object({ certificate: z.unknown() });
  */
 export function isRenewalDue(certificate: MemberCertificate, keyInUse: string, now: number): boolean {
   const { until } = certificate;
-  return until === undefined || until - now < certificateMs / 2 || signerOf(certificate) !== keyInUse;
+  return until === undefined || until - now < certificateLifetimeMs / 2 || signerOf(certificate) !== keyInUse;
 }
 
 /**
@@ -85,7 +85,7 @@ export class CertificateRenewal {
   #wait(): void {
     const { own, now } = this.#deps;
     const certificate = own();
-    const hasNone = certificate !== null && hasEnded(certificate, now());
+    const hasNone = certificate !== null && hasExpired(certificate, now());
     this.#timer = setTimeout(
       () => {
         this.check();

@@ -9,7 +9,7 @@ import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { maxGossipBytes } from "../../mesh/host/gossip.ts";
 import { MeshHost } from "../../mesh/host/mesh-host.ts";
-import type { Fellow } from "../../mesh/membership/context.ts";
+import type { IntroducedMember } from "../../mesh/membership/context.ts";
 import { Presence, type PresenceState } from "../../mesh/presence/presence.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
@@ -102,7 +102,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         log,
         now: steadyNow,
         isNewcomer: () => !this.journal.members().has(this.self),
-        namesMemory: (peer) => this.document.view().nodes[peer]?.namesMemory === true,
+        sendsCacheId: (peer) => this.document.view().nodes[peer]?.namesMemory === true,
       },
     );
     this.presence = new Presence({}, { mesh: this.mesh, now: steadyNow, random: Math.random, log });
@@ -200,7 +200,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.mesh.subscribe("events", (from, body) => this.#news.eventHeard(from, body)),
       this.mesh.subscribe("seats", (from, body) => this.#news.voteHeard(from, body)),
       this.mesh.onConnection((peer, up) => this.#connection(peer, up)),
-      this.mesh.onEnded((peer) => this.voter.memberFailed(peer)),
+      this.mesh.onDaemonExit((peer) => this.voter.memberFailed(peer)),
       this.presence.on("change", (peer, state) => this.#presenceChanged(peer, state)),
       this.presence.onUnreached(() => this.reconcilers.unreachedChanged()),
       this.deps.cephNode.deps.runner.onChange(() => this.reconcilers.publishFacts()),
@@ -275,7 +275,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
    * Reports a node that has presented a certificate of this cluster in a lobby. The journal decides whether the
    * node is a member, but the local copy may be behind.
    */
-  introduce(fellow: Fellow): void {
+  introduce(fellow: IntroducedMember): void {
     this.#links.introduce(fellow);
   }
 
@@ -346,7 +346,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.documentSync.onDisconnect(peer);
       // The peer is down, or has disconnected this node. Contacting its lobby now shows which, and gives this
       // node its tombstone if it was removed.
-      this.deps.membership.hurry(peer);
+      this.deps.membership.pollNow(peer);
     }
     this.#links.connectionChanged();
     this.deps.membership.linkChanged();

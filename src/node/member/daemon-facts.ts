@@ -2,7 +2,7 @@ import { type DeviceRecord, readDeviceRecords } from "../../ceph/daemons/osd-dev
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { NodeFacts, OsdDevice } from "../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../state/document/entry-schemas.ts";
+import { factLimits } from "../../state/document/entry-schemas.ts";
 import type { CrashLoops } from "./crash-loops.ts";
 
 export interface DaemonFacts {
@@ -31,7 +31,7 @@ export async function readDaemonFacts(
   const services = typesOf(units.map(({ unit }) => unit));
   const failingUnits = [...processes].filter(([, { state }]) => state === "waiting");
   const failing = typesOf(failingUnits.map(([unit]) => unit));
-  const exits = failingUnits.slice(0, mostOfFacts.exits).map(([unit, { reason, lastError = null }]) => {
+  const exits = failingUnits.slice(0, factLimits.exits).map(([unit, { reason, lastError = null }]) => {
     const kind = cephNode.kinds.typeOfUnit(unit);
     // A killed daemon logs nothing, so the last error in its log would be an old one.
     const error = reason === "killed by signal 9" ? reason : lastError;

@@ -6,7 +6,7 @@ import { bootstrapOf, cephOrigin, foundKind, originOf } from "../../control/moni
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { fieldsOf } from "../../ids/json.ts";
-import { certificateMs, signCertificate } from "../../mesh/identity/certificate.ts";
+import { certificateLifetimeMs, signCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";
 import { EntryKind } from "../../state/document/entry-kind.ts";
@@ -156,7 +156,7 @@ async function admitSelf(
   const draft = { kind: admitKind, body, agent: null, reason: "this node created the cluster" };
   const entry = pending ?? (await decider.open(draft, { epoch }));
   const { generation, revision } = entry.openedNumber;
-  const until = runtime.deps.now() + certificateMs;
+  const until = runtime.deps.now() + certificateLifetimeMs;
   const certificate = signCertificate(
     { peer: runtime.self, handle: runtime.handle, generation, decision: revision, until },
     key,

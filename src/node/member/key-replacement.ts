@@ -2,7 +2,7 @@ import type { Executor, Planner } from "../../control/engine/controller.ts";
 import { done } from "../../control/engine/done.ts";
 import type { EntryId } from "../../ids/ids.ts";
 import type { KeyPair } from "../../mesh/identity/cluster-key.ts";
-import { succeed } from "../../mesh/identity/succession.ts";
+import { signKeyStep } from "../../mesh/identity/succession.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import { everyVoter, keyReplacedFor } from "./cluster-facts.ts";
 import { expelledBy } from "./expulsions.ts";
@@ -45,6 +45,6 @@ export function keyReplacementExecutor(
 ): Executor {
   return async (entry) => {
     const { publicKey } = await make(entry.id);
-    return done("the cluster's key was replaced", { step: succeed(await inUse(), publicKey) });
+    return done("the cluster's key was replaced", { step: signKeyStep(await inUse(), publicKey) });
   };
 }

@@ -23,7 +23,7 @@ export function leaderContext(runtime: MemberContext, parts: LeaderParts): Leade
     ...parts,
     self: runtime.self,
     members: () => plannedMembers(runtime),
-    isAway: (peer) => runtime.isGone(peer),
+    isUnreachable: (peer) => runtime.isGone(peer),
     lostForGood: () => lostForGood(journal.entries()),
     networks: () => ({
       publicNetwork: runtime.publicNetwork(),

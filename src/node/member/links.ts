@@ -1,6 +1,6 @@
 import type { PeerId } from "../../ids/ids.ts";
-import { lineOf } from "../../mesh/identity/succession.ts";
-import type { Fellow } from "../../mesh/membership/context.ts";
+import { keyChainOf } from "../../mesh/identity/succession.ts";
+import type { IntroducedMember } from "../../mesh/membership/context.ts";
 import { Overlay } from "../../mesh/overlay/overlay.ts";
 import { isOffline } from "../../mesh/presence/presence-member.ts";
 import { keyInUse, votersAndLearners } from "./cluster-facts.ts";
@@ -29,11 +29,11 @@ export class MemberLinks {
     return this.#members;
   }
 
-  introduce({ certificate, address, meshPort, succession }: Fellow): void {
+  introduce({ certificate, address, meshPort, succession }: IntroducedMember): void {
     const { journal, journalSync, mesh } = this.#member;
     const { peer } = certificate;
     if (journal.tombstones().has(peer)) return;
-    const keys = lineOf(certificate, succession);
+    const keys = keyChainOf(certificate, succession);
     this.#introductions.note({ peer, addresses: [address], port: meshPort }, keys);
     if (this.#members.includes(peer)) {
       if (meshPort !== null) mesh.dialHint(peer, [address], meshPort);

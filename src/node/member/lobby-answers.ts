@@ -14,7 +14,7 @@ export function memberView(runtime: MemberContext): MemberView {
   return {
     clusterName: runtime.options.cluster.name,
     meshPort: runtime.mesh.port,
-    standing: (peer) => {
+    journalStatus: (peer) => {
       const admission = runtime.journal
         .entries()
         .findLast(({ kind, body }) => kind === admitKind && fieldsOf(body).peer === peer);

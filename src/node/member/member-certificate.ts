@@ -1,5 +1,5 @@
 import {
-  certificateMs,
+  certificateLifetimeMs,
   type MemberCertificate,
   type MemberFields,
   signCertificate,
@@ -15,13 +15,13 @@ export function certificateFor(
 ): MemberCertificate {
   const isWitness = key.successor !== undefined && journal.isSealedBy(key.successor.publicKey);
   const claims = isWitness ? { sealsJournal: true as const } : {};
-  return signCertificate({ ...member, until: now + certificateMs, ...claims }, key);
+  return signCertificate({ ...member, until: now + certificateLifetimeMs, ...claims }, key);
 }
 
 /**
  * The key that, according to this certificate, also signs the journal's records; null if the certificate makes
  * no such statement.
  */
-export function witnessOf({ sealsJournal, seal }: MemberCertificate): string | null {
+export function trustedSealKeyOf({ sealsJournal, seal }: MemberCertificate): string | null {
   return sealsJournal === true ? (seal?.key ?? null) : null;
 }

@@ -14,7 +14,7 @@ import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import type { NodeIdentity } from "../../mesh/identity/node-identity.ts";
 import type { Contact } from "../../mesh/lobby/messages.ts";
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
-import type { Fellow } from "../../mesh/membership/context.ts";
+import type { IntroducedMember } from "../../mesh/membership/context.ts";
 import type { Founded } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { Presence } from "../../mesh/presence/presence.ts";
@@ -127,7 +127,7 @@ export interface MemberContext {
   /** Whether the mesh admits a peer. */
   isMember(peer: PeerId): boolean;
   /** Reports a node that has presented a certificate of this cluster in a lobby. */
-  introduce(fellow: Fellow): void;
+  introduce(fellow: IntroducedMember): void;
   /** Resolves with Ceph's UUID once its monitors answer. `onWait` is called before each wait, and may end it by throwing. */
   whenCephAnswers(onWait: () => void, signal: AbortSignal): Promise<Fsid>;
   /** Forwards an API request to another member. */

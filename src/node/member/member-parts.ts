@@ -10,7 +10,7 @@ import { EventRelay } from "../events/event-relay.ts";
 import { nodeSigner, nodeVerifier } from "../node-signature.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { keyInUse } from "./cluster-facts.ts";
-import { witnessOf } from "./member-certificate.ts";
+import { trustedSealKeyOf } from "./member-certificate.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers } from "./member-roles.ts";
@@ -28,7 +28,7 @@ import type { Voter } from "./voter.ts";
 export const rpcMs = 2_000;
 export const pullMs = 5_000;
 /** The options for requests that bring a replica up to date. They are safe to deliver late or more than once. */
-const pull = { deadlineMs: pullMs, mayComeLate: true };
+const pull = { deadlineMs: pullMs, mayArriveLate: true };
 
 /** Creates this member's copy of the journal. */
 export function journalOf({ cluster }: ClusterOptions, { store, membership, log }: ClusterDeps): JournalCopy {
@@ -41,9 +41,9 @@ export function journalOf({ cluster }: ClusterOptions, { store, membership, log 
         certificate: (value) => verifyCertificate(value, { cluster: cluster.id }),
         tombstone: (value) => verifyTombstone(value, { cluster: cluster.id }),
       },
-      witness: () => {
+      trustedSealKey: () => {
         const { lifecycle } = membership;
-        return lifecycle.state === "member" ? witnessOf(lifecycle.certificate) : null;
+        return lifecycle.state === "member" ? trustedSealKeyOf(lifecycle.certificate) : null;
       },
       log,
     },
@@ -117,7 +117,7 @@ export function quorumOf(
     readLease: (signal) => voter.readLease(signal),
     isVoter: () => voter.votes,
     ask: (peer, signal) =>
-      mesh.request(peer, methods.quorum, null, { deadlineMs: rpcMs, signal, mayComeLate: true }),
+      mesh.request(peer, methods.quorum, null, { deadlineMs: rpcMs, signal, mayArriveLate: true }),
     isReachable: (peer) => mesh.reaches(peer),
     isLinked: (peer) => mesh.connected().includes(peer),
     now: deps.now,

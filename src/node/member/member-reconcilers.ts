@@ -15,7 +15,7 @@ import type {
   MemoryFacts,
   NodeFacts,
 } from "../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../state/document/entry-schemas.ts";
+import { factLimits } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
 import { newestFormat } from "../../version/formats.ts";
 import { productVersion } from "../../version/version.ts";
@@ -245,7 +245,7 @@ export class MemberReconcilers {
     commands
       .monMap({ deadlineMs: callMs })
       .then(async (map) => {
-        await this.#runtime.deps.cephNode.follow(map);
+        await this.#runtime.deps.cephNode.applyMonMap(map);
         this.#appliedEpoch = map.epoch;
       })
       .catch((error) =>
@@ -264,9 +264,9 @@ export class MemberReconcilers {
       this.#daemonsAge = 0;
       this.#daemons = await readDaemonFacts(cephNode, this.#crashLoops, now());
     }
-    const unreached = this.#runtime.presence.unreached().sort().slice(0, mostOfFacts.unreached);
+    const unreached = this.#runtime.presence.unreached().sort().slice(0, factLimits.unreached);
     this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
-    const virtualIps = this.#virtualIps.slice(0, mostOfFacts.virtualIps);
+    const virtualIps = this.#virtualIps.slice(0, factLimits.virtualIps);
     const rollback = this.#rollback.facts;
     const etcd = this.#runtime.voter.etcdFacts;
     const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
@@ -296,7 +296,7 @@ export class MemberReconcilers {
       ...(rollback && { rollback }),
       ...(etcd && { etcd }),
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
-      ...(killed.length > 0 && { killed: killed.slice(0, mostOfFacts.exits) }),
+      ...(killed.length > 0 && { killed: killed.slice(0, factLimits.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),
       ...(memory && { memory }),
       namesMemory: true,

@@ -1,6 +1,6 @@
 import type { PeerId } from "../../ids/ids.ts";
 import type { MemberContact } from "../../mesh/host/mesh-host.ts";
-import { mostEndpoints } from "../../mesh/host/redial.ts";
+import { maxEndpoints } from "../../mesh/host/redial.ts";
 import type { Contact } from "../../mesh/lobby/messages.ts";
 import { nearestFirst } from "../interface-facts.ts";
 
@@ -38,7 +38,7 @@ export function meshMembers(facts: MeshMembersFacts): {
     if (peer === self) return;
     // A member of an earlier version may list the addresses of a dozen local bridges first.
     const ordered =
-      addresses.length > mostEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
+      addresses.length > maxEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
     members.set(peer, { peer, addresses: ordered, port });
   };
   for (const { peer, addresses, port } of contacts) {

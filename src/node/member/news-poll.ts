@@ -61,7 +61,7 @@ export class NewsPoll extends Poller {
   async #pull(peer: PeerId, signal: AbortSignal): Promise<void> {
     const { mesh, lobby, relay, deps } = this.#member;
     try {
-      const reply = await mesh.request(peer, methods.news, null, { deadlineMs, signal, mayComeLate: true });
+      const reply = await mesh.request(peer, methods.news, null, { deadlineMs, signal, mayArriveLate: true });
       const { lost, neighbours, eventHead } = newsSchema.parse(reply);
       this.#news.voteHeard(peer, { lost });
       lobby.receive(peer, neighbours);

@@ -2,7 +2,7 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { PeerId } from "../../ids/ids.ts";
 import type { RpcHandler } from "../../mesh/host/rpc.ts";
 import { verifyCertificate } from "../../mesh/identity/certificate.ts";
-import { checkOrder, type GivenOrder } from "../../state/journal/order-check.ts";
+import { checkTask, type ReceivedTask } from "../../state/journal/order-check.ts";
 import { votersAndLearners } from "./cluster-facts.ts";
 import { handleElectorate, relayedFor } from "./electorate.ts";
 import { handleExpulsion, requireNotExpelled } from "./expulsions.ts";
@@ -41,7 +41,7 @@ export function serveMembers(runtime: MemberContext): void {
   serve(methods.obey, async (from, body, signal) => {
     const task = taskBody.parse(body);
     await requireDecided(runtime, from, task, signal);
-    return runtime.agent.obey(task);
+    return runtime.agent.execute(task);
   });
   serve(methods.cancel, async (from, body, signal) => {
     const task = cancelBody.parse(body);
@@ -127,14 +127,14 @@ async function requireDecided(
     deps,
   }: CallsMembers & Pick<MemberContext, "deps" | "journal" | "journalSync">,
   from: PeerId,
-  task: GivenOrder,
+  task: ReceivedTask,
   signal: AbortSignal,
 ): Promise<void> {
   // The task may arrive before its journal record, so the record is fetched from the sender.
   await journalSync.reach(from, task.number, signal);
   const [record] = journal.records(task.number.revision - 1, 1);
   try {
-    checkOrder(task, { self, from, entry: journal.entry(task.entry), record });
+    checkTask(task, { self, from, entry: journal.entry(task.entry), record });
   } catch (error) {
     if (isMicrocephError(error, "USAGE")) {
       deps.log.warn(

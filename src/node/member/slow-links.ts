@@ -1,6 +1,6 @@
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
 import type { SlowLink } from "../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../state/document/entry-schemas.ts";
+import { factLimits } from "../../state/document/entry-schemas.ts";
 import { addressIn } from "../interface-facts.ts";
 import { negotiatedLink } from "../link-state.ts";
 
@@ -16,5 +16,5 @@ export function slowLinks(
     .filter(({ address, standby }) => !standby && addressIn([address], networks) !== null)
     .flatMap(({ name }) => negotiatedLink(name, directory) ?? [])
     .filter(({ megabits }) => megabits <= slowMegabits);
-  return [...new Map(links.map((link) => [link.interface, link])).values()].slice(0, mostOfFacts.cephLinks);
+  return [...new Map(links.map((link) => [link.interface, link])).values()].slice(0, factLimits.cephLinks);
 }

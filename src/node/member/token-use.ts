@@ -1,8 +1,8 @@
 import { z } from "zod";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { hashOfToken, isTokenProved, tokenIdOf } from "../../mesh/identity/token-proof.ts";
-import { approvalMs } from "../../mesh/membership/admission-plan.ts";
-import type { ShownToken } from "../../mesh/membership/context.ts";
+import { approvalLifetimeMs } from "../../mesh/membership/admission-plan.ts";
+import type { PresentedToken } from "../../mesh/membership/context.ts";
 import { clockSkewMs } from "../../state/document/approval-policy.ts";
 import type { JoinToken } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
@@ -54,7 +54,7 @@ export function tokenAdmissions(entries: readonly Entry[]): TokenAdmission[] {
 export function honourToken(
   cluster: KnowsMembers & Pick<MemberContext, "document" | "options" | "wake">,
   peer: PeerId,
-  shown: ShownToken,
+  shown: PresentedToken,
   now: number,
 ): boolean | "closed" {
   const id = "secret" in shown ? tokenIdOf(shown.secret) : shown.id;
@@ -92,7 +92,7 @@ function isCurrent({ at, expiresAt }: JoinToken, now: number): boolean {
 
 function isRight(
   { hash, key }: JoinToken,
-  shown: ShownToken,
+  shown: PresentedToken,
   { options, self }: Pick<MemberContext, "options" | "self">,
   joiner: PeerId,
 ): boolean {
@@ -124,7 +124,7 @@ export function tokenVerdicts(
     const uses = versions.flatMap(({ used }) => (used === null ? [] : [used]));
     const boundPeer = tokenHolder(token, usersOf(versions), admissions) ?? uses[0]?.peer;
     const use = uses.find(({ peer }) => peer === boundPeer);
-    if (use === undefined || now - Date.parse(use.at) >= approvalMs) continue;
+    if (use === undefined || now - Date.parse(use.at) >= approvalLifetimeMs) continue;
     verdicts.set(use.peer, { verdict: "approve", at: Date.parse(use.at), token });
   }
   return verdicts;

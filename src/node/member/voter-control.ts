@@ -9,7 +9,7 @@ import {
   laneWithout,
   plainMonitors,
 } from "../../control/decisions.ts";
-import type { Order } from "../../control/engine/agent.ts";
+import type { Task } from "../../control/engine/agent.ts";
 import { Controller, type Proposal } from "../../control/engine/controller.ts";
 import type { CephSecrets, ExecutorDeps } from "../../control/engine/executor-deps.ts";
 import { cephPlanners, placedMonitors } from "../../control/monitors/ceph-planner.ts";
@@ -87,7 +87,7 @@ export class VoterControl {
     const later = (ms: number): void => timer.after(ms);
     const admission = admissionControl(runtime, { writer: decider, later }, () => this.keys.key());
     const genesis = genesisPlanner(runtime, decider, () => this.keys.key());
-    const isAway = (peer: PeerId): boolean => runtime.isGone(peer);
+    const isUnreachable = (peer: PeerId): boolean => runtime.isGone(peer);
     // A Ceph command cannot be fenced, so it must end well before another voter can acquire the lease.
     const callMs = (): number => Math.min(longestCallMs, Math.max(shortestCallMs, lease.remaining() / 2));
     const leader = leaderContext(runtime, {
@@ -112,7 +112,7 @@ export class VoterControl {
         if (!access) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
         return access;
       },
-      order: (peer, task, signal) => this.#sendTask(peer, task, signal),
+      sendTask: (peer, task, signal) => this.#sendTask(peer, task, signal),
       handed: async (entry) => {
         if (!current(entry).handed) await decider.handed(entry);
       },
@@ -128,7 +128,7 @@ export class VoterControl {
           if (!members.some((member) => member.id === id)) return;
           await removeMember(client, name, { deadlineMs: voterTimeoutMs });
         },
-        takeOut: (name, signal) => removeMember(client, name, { deadlineMs: voterTimeoutMs, signal }),
+        removeByHandle: (name, signal) => removeMember(client, name, { deadlineMs: voterTimeoutMs, signal }),
         addLearner: (name) => this.#addLearner(name),
         promote: (name, signal) => promoteLearner(client, name, { deadlineMs: voterTimeoutMs, signal }),
       },
@@ -141,7 +141,7 @@ export class VoterControl {
         });
         return bootstrapPayload.parse(secret);
       },
-      keepSecrets: (secrets) => decider.putSecret(cephSecret, { ...secrets }),
+      storeSecrets: (secrets) => decider.putSecret(cephSecret, { ...secrets }),
       alive: () =>
         new Map(
           plannedMembers(runtime).flatMap(({ handle, peer, alive }) => (alive ? [[handle, peer]] : [])),
@@ -159,7 +159,7 @@ export class VoterControl {
           removed: journal.tombstones(),
           lost: lostForGood(journal.entries()),
         }),
-      isAway,
+      isUnreachable,
       isConnected: (peer) => peer === runtime.self || mesh.connectionCount(peer) > 0,
       callMs,
     };
@@ -178,7 +178,7 @@ export class VoterControl {
         },
         writer: decider,
         openEntries: () => journal.openEntries(),
-        laneOf: laneWithout(isAway),
+        laneOf: laneWithout(isUnreachable),
         planners: {
           genesis,
           admission: async (signal, epoch) => {
@@ -255,9 +255,9 @@ export class VoterControl {
     this.#runtime.deps.log.info({ subject, reasons }, "planned");
   }
 
-  async #sendTask(peer: PeerId, task: Order, signal: AbortSignal): Promise<Json> {
+  async #sendTask(peer: PeerId, task: Task, signal: AbortSignal): Promise<Json> {
     const { mesh, agent, self } = this.#runtime;
-    if (peer === self) return agent.obey(task);
+    if (peer === self) return agent.execute(task);
     const body = { ...task, number: { ...task.number } } as unknown as Json;
     return mesh.request(peer, methods.obey, body, { deadlineMs: taskTimeoutMs, signal });
   }

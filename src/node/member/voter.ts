@@ -200,7 +200,7 @@ export class Voter {
     const reasons = new Map(control.reasons());
     const tried = controller
       .troubles()
-      .filter(({ entry }) => laneOf(entry).startsWith(lanes.seats))
+      .filter(({ entry }) => laneOf(entry).startsWith(lanes.quorum))
       .map(({ entry, error }) => `not done yet: ${entry.reason} (${error})`);
     if (tried.length > 0) reasons.set("seats", [...(reasons.get("seats") ?? []), ...tried]);
     return reasons;

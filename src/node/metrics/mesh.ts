@@ -16,7 +16,7 @@ export function meshMetrics({
     {
       name: "microceph_presence_doubt_ratio",
       help: "Multiplier for the timeouts after which this node considers another member failed. It is normally 1, and rises while this node is overloaded or poorly connected.",
-      read: () => presence.stretch,
+      read: () => presence.timeoutFactor,
     },
     {
       name: "microceph_connected_members",

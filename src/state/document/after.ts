@@ -1,8 +1,8 @@
 /** Runs something after so many milliseconds; the result takes it back. */
-export type After = (ms: number, run: () => void) => () => void;
+export type SetTimer = (ms: number, run: () => void) => () => void;
 
 /** Real time; keeps no process alive. */
-export const afterInRealTime: After = (ms, run) => {
+export const setRealTimer: SetTimer = (ms, run) => {
   const timer = setTimeout(run, ms);
   timer.unref();
   return () => clearTimeout(timer);

@@ -23,15 +23,15 @@ export type ResolvedApproval =
  * approval, whenever each was given. "ahead": the only approval bears a time that has not come, so that it
  * would not lapse when it should.
  */
-export function resolveApproval(words: readonly Approval[], now: number): ResolvedApproval {
-  const latestFirst = [...words].sort(
+export function resolveApproval(approvals: readonly Approval[], now: number): ResolvedApproval {
+  const latestFirst = [...approvals].sort(
     (a, b) => Date.parse(b.at) - Date.parse(a.at) || (a.by < b.by ? -1 : 1),
   );
-  const denial = latestFirst.find((word) => word.verdict === "deny");
+  const denial = latestFirst.find((one) => one.verdict === "deny");
   if (denial !== undefined) return { state: "holds", approval: denial };
-  const believed = latestFirst.filter((word) => Date.parse(word.at) - now <= clockSkewMs);
-  const approval = believed[0];
-  if (approval === undefined) return { state: words.length === 0 ? "none" : "ahead" };
+  const plausible = latestFirst.filter((one) => Date.parse(one.at) - now <= clockSkewMs);
+  const approval = plausible[0];
+  if (approval === undefined) return { state: approvals.length === 0 ? "none" : "ahead" };
   if (now - Date.parse(approval.at) >= approvalLifetimeMs) return { state: "lapsed" };
   return { state: "holds", approval };
 }

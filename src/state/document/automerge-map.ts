@@ -47,14 +47,14 @@ export function warmUpDocument(): void {
   });
   let other = emptyDocument();
   let [ofOne, ofOther] = [Automerge.initSyncState(), Automerge.initSyncState()];
-  for (let said = true; said; ) {
+  for (let hasMessages = true; hasMessages; ) {
     const [afterOne, message] = Automerge.generateSyncMessage(one, ofOne);
     ofOne = afterOne;
     if (message !== null) [other, ofOther] = Automerge.receiveSyncMessage(other, ofOther, message);
     const [afterOther, reply] = Automerge.generateSyncMessage(other, ofOther);
     ofOther = afterOther;
     if (reply !== null) [one, ofOne] = Automerge.receiveSyncMessage(one, ofOne, reply);
-    said = message !== null || reply !== null;
+    hasMessages = message !== null || reply !== null;
   }
   const copy = Automerge.load<Root>(Automerge.save(other));
   for (const doc of [one, other, copy]) Automerge.free(doc);
@@ -69,7 +69,7 @@ export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; da
   let doc = empty;
   for (const [n, chunk] of stored.chunks.entries()) {
     const name = n === 0 ? "snapshot" : `change ${n}`;
-    if (!chunk.whole) {
+    if (!chunk.isIntact) {
       damage.push(`${name}: wrong checksum`);
       continue;
     }
@@ -90,7 +90,7 @@ export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; da
 
 /** This is much faster than loading the pieces one by one. Undefined if anything is wrong with them. */
 function loadAtOnce({ chunks }: StoredDocument): Automerge.Doc<Root> | undefined {
-  if (!chunks.every(({ whole }) => whole)) return undefined;
+  if (!chunks.every(({ isIntact }) => isIntact)) return undefined;
   try {
     const doc = Automerge.load<Root>(Buffer.concat(chunks.map(({ bytes }) => bytes)));
     Automerge.saveIncremental(doc);

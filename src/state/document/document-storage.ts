@@ -8,7 +8,7 @@ import { firstEpoch, versionedDocumentFormat } from "./initial-change.ts";
 export interface StoredChunk {
   readonly bytes: Uint8Array;
   /** False when the checksum does not fit: the bytes are not those that were written. */
-  readonly whole: boolean;
+  readonly isIntact: boolean;
 }
 
 export interface StoredDocument {
@@ -19,7 +19,7 @@ export interface StoredDocument {
 }
 
 /** How many times a damaged document is kept for inspection. */
-const asidesKept = 3;
+const maxDamagedCopies = 3;
 
 const tables = `
   CREATE TABLE IF NOT EXISTS document (
@@ -122,7 +122,7 @@ export class DocumentStorage {
          SELECT ?1, cluster, ?2, ?3, 0, snapshot FROM document WHERE cluster = ?4
          UNION ALL SELECT ?1, cluster, ?2, ?3, n, bytes FROM document_change WHERE cluster = ?4`,
       ).run(reset, at, reason, this.#cluster);
-      db.prepare("DELETE FROM document_aside WHERE reset <= ?").run(reset - asidesKept);
+      db.prepare("DELETE FROM document_aside WHERE reset <= ?").run(reset - maxDamagedCopies);
     });
   }
 }
@@ -134,5 +134,5 @@ function seedOf(epoch: number): number {
 
 function chunk(bytes: unknown, checksum: unknown, seed = 0): StoredChunk {
   const content = bytes instanceof Uint8Array ? bytes : new Uint8Array();
-  return { bytes: content, whole: bytes instanceof Uint8Array && checksum === crc32(content, seed) };
+  return { bytes: content, isIntact: bytes instanceof Uint8Array && checksum === crc32(content, seed) };
 }

@@ -6,7 +6,7 @@ import type { LocalStore } from "../store/local-store.ts";
 import type { AdmissionMode } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 import type { Edit } from "./automerge-map.ts";
-import { bounded, checkFacts, usage } from "./check-input.ts";
+import { validateEntryJson, checkFacts, validateInput } from "./check-input.ts";
 import type {
   ClusterDocument,
   DocumentProblem,
@@ -36,7 +36,7 @@ import { OwnFacts } from "./own-facts.ts";
 import { Replica } from "./replica.ts";
 import { encodeDocument } from "./saved-document.ts";
 import { type DecodedFacts, decodeFacts, type Sign, type Verify } from "./signed-facts.ts";
-import { type LastingView, lastingView, resolveView } from "./view.ts";
+import { type TimeIndependentView, timeIndependentView, resolveView } from "./view.ts";
 
 export interface DocumentOptions extends Declarations {
   readonly self: PeerId;
@@ -82,7 +82,7 @@ export class DocumentStore {
   readonly #rules: KeyRules;
   #raw: Replica | undefined;
   #invalid: { readonly of: Entries; readonly problems: DocumentProblem[] } | undefined;
-  #lasting: { readonly of: Entries; readonly view: LastingView } | undefined;
+  #timeIndependent: { readonly of: Entries; readonly view: TimeIndependentView } | undefined;
   #entries: Entries | undefined;
   #decoded = new Map<string, DecodedFacts>();
   readonly #ownFacts: OwnFacts;
@@ -138,8 +138,8 @@ export class DocumentStore {
 
   view(): ClusterDocument {
     const entries = this.#read();
-    if (this.#lasting?.of !== entries) this.#lasting = { of: entries, view: lastingView(entries) };
-    return resolveView(entries, this.#deps.now(), this.#lasting.view).view;
+    if (this.#timeIndependent?.of !== entries) this.#timeIndependent = { of: entries, view: timeIndependentView(entries) };
+    return resolveView(entries, this.#deps.now(), this.#timeIndependent.view).view;
   }
 
   problems(): DocumentProblem[] {
@@ -159,7 +159,7 @@ export class DocumentStore {
   /** The approvals of each node that is not denied, including those that `view` omits because of their time. */
   storedApprovals(): [PeerId, readonly Approval[]][] {
     return [...this.#read().approvals].filter(
-      ([, words]) => words.length > 0 && words.every(({ verdict }) => verdict === "approve"),
+      ([, approvals]) => approvals.length > 0 && approvals.every(({ verdict }) => verdict === "approve"),
     );
   }
 
@@ -222,8 +222,8 @@ export class DocumentStore {
   setSettings(settings: Readonly<Record<string, string | null>>): void {
     this.#change(
       Object.entries(settings).map(([name, value]) => ({
-        key: keyOf.setting(usage(settingName, name, "setting")),
-        value: value === null ? null : usage(settingValue, value, `value of ${name}`),
+        key: keyOf.setting(validateInput(settingName, name, "setting")),
+        value: value === null ? null : validateInput(settingValue, value, `value of ${name}`),
       })),
     );
   }
@@ -233,24 +233,24 @@ export class DocumentStore {
   }
 
   /** Stores a feature's entry, or removes it with null. Features call it through their `EntryKind`. */
-  setService(name: string, wanted: Json): void {
-    const value = wanted === null ? null : bounded(JSON.stringify(wanted), name);
-    this.#change([{ key: keyOf.service(usage(serviceName, name, "service")), value }]);
+  setService(name: string, entry: Json): void {
+    const value = entry === null ? null : validateEntryJson(JSON.stringify(entry), name);
+    this.#change([{ key: keyOf.service(validateInput(serviceName, name, "service")), value }]);
   }
 
   /** Request that an OSD is taken out, or, with null, no longer request it. */
   setRemoval(uuid: string, spec: Pick<OsdRemoval, "osd" | "mode"> | null): void {
-    const key = keyOf.removal(usage(osdUuid, uuid, "uuid of an OSD"));
-    const said = { ...spec, at: this.#time(), by: this.self };
-    const value = spec === null ? null : JSON.stringify(usage(osdRemoval, said, "removal"));
+    const key = keyOf.removal(validateInput(osdUuid, uuid, "uuid of an OSD"));
+    const stamped = { ...spec, at: this.#time(), by: this.self };
+    const value = spec === null ? null : JSON.stringify(validateInput(osdRemoval, stamped, "removal"));
     this.#change([{ key, value }]);
   }
 
   /** Say that there is a token, or that it was used; with null it is deleted. */
   setToken(id: string, token: Omit<JoinToken, "at" | "by"> | null): void {
-    const key = keyOf.token(usage(tokenId, id, "id of a token"));
-    const said = { ...token, at: this.#time(), by: this.self };
-    const value = token === null ? null : JSON.stringify(usage(joinToken, said, "token"));
+    const key = keyOf.token(validateInput(tokenId, id, "id of a token"));
+    const stamped = { ...token, at: this.#time(), by: this.self };
+    const value = token === null ? null : JSON.stringify(validateInput(joinToken, stamped, "token"));
     this.#change([{ key, value }]);
   }
 
@@ -262,7 +262,7 @@ export class DocumentStore {
       if (value === undefined) continue;
       edits.push({
         key: keyOf.label(peer, label),
-        value: value === null ? null : usage(labelValue, value, label),
+        value: value === null ? null : validateInput(labelValue, value, label),
       });
     }
     this.#change(edits);
@@ -270,16 +270,16 @@ export class DocumentStore {
 
   /** `until` (RFC 3339) ends `auto`; with null it lasts. It replaces every request that this node has seen. */
   setAdmission(mode: AdmissionMode, until: string | null): void {
-    const spec = usage(admissionRequest, { mode, until, at: this.#time(), by: this.self }, "admission");
+    const spec = validateInput(admissionRequest, { mode, until, at: this.#time(), by: this.self }, "admission");
     this.#change([{ key: keyOf.admission, value: JSON.stringify(spec) }]);
   }
 
   approve(peer: PeerId): void {
-    this.#say(peer, "approve");
+    this.#setVerdict(peer, "approve");
   }
 
   deny(peer: PeerId): void {
-    this.#say(peer, "deny");
+    this.#setVerdict(peer, "deny");
   }
 
   /** Remove what is said of a node and what it said: after its removal from the cluster. */
@@ -304,7 +304,7 @@ export class DocumentStore {
    */
   setFacts(facts: NodeFacts): void {
     this.#open();
-    const checked = usage(nodeFacts, facts, "facts");
+    const checked = validateInput(nodeFacts, facts, "facts");
     checkFacts(this.cluster, this.self, checked);
     this.#factsWriter.set(checked);
   }
@@ -321,7 +321,7 @@ export class DocumentStore {
     return () => this.#listeners.delete(listener);
   }
 
-  #say(peer: PeerId, verdict: "approve" | "deny"): void {
+  #setVerdict(peer: PeerId, verdict: "approve" | "deny"): void {
     if (!isPeerId(peer)) throw new MicrocephError("USAGE", "not a PeerId");
     this.#change([
       { key: keyOf.approval(peer), value: JSON.stringify({ verdict, at: this.#time(), by: this.self }) },

@@ -2,7 +2,7 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { type After, afterInRealTime } from "./after.ts";
+import { type SetTimer, setRealTimer } from "./after.ts";
 import type { DocumentStore } from "./document-store.ts";
 import { SyncLink } from "./sync-link.ts";
 import { headsSchema, sameHeads } from "./sync-messages.ts";
@@ -21,7 +21,7 @@ export const syncDefaults = {
 
 const laterEpoch = "the member has not followed a compaction";
 /** A gossip message holds 64 KiB; some of the heads are a hint as good as all. */
-const headsInHint = 512;
+const maxHeadsInHint = 512;
 /**
  * When a member without a link to a hint's sender asks one neighbour after another, in `spreadMs`, until it has the
  * news: the first may not have them yet, and no neighbour may have chosen this member to tell.
@@ -41,7 +41,7 @@ export interface DocumentSyncDeps {
   /** [0, 1) */
   readonly random: () => number;
   /** Run something after so many milliseconds; the result takes it back. */
-  readonly after?: After;
+  readonly after?: SetTimer;
 }
 
 interface Peer {
@@ -86,21 +86,21 @@ export class DocumentSync {
   readonly #running = new Set<Promise<void>>();
   #started = false;
   #stopListening: (() => void) | undefined;
-  readonly #after: After;
+  readonly #after: SetTimer;
   #periodTimer: (() => void) | undefined;
-  #newsTimer: (() => void) | undefined;
-  #localNews = false;
+  #changeTimer: (() => void) | undefined;
+  #hasLocalChange = false;
 
   constructor(deps: DocumentSyncDeps, options: Partial<typeof syncDefaults> = {}) {
     this.#deps = deps;
     this.#options = { ...syncDefaults, ...options };
-    this.#after = deps.after ?? afterInRealTime;
+    this.#after = deps.after ?? setRealTimer;
     this.#responder = new SyncResponder({
       document: deps.document,
       now: deps.now,
-      onHeads: (from, heads) => this.#heard(from, heads),
+      onHeads: (from, heads) => this.#recordHeads(from, heads),
       onLaterEpoch: (from) => {
-        if (this.#started) this.#want(from, 0);
+        if (this.#started) this.#scheduleExchange(from, 0);
       },
     });
   }
@@ -108,9 +108,9 @@ export class DocumentSync {
   /** The document is open by now. */
   start(): void {
     this.#started = true;
-    this.#stopListening = this.#deps.document.on("change", ({ local }) => this.#news(local));
+    this.#stopListening = this.#deps.document.on("change", ({ local }) => this.#onChange(local));
     for (const peer of this.#deps.connected()) this.onConnect(peer);
-    this.#period();
+    this.#periodicCheck();
   }
 
   /** Ends what is under way and waits for it. */
@@ -118,8 +118,8 @@ export class DocumentSync {
     this.#started = false;
     this.#stopListening?.();
     this.#periodTimer?.();
-    this.#newsTimer?.();
-    this.#newsTimer = undefined;
+    this.#changeTimer?.();
+    this.#changeTimer = undefined;
     for (const id of [...this.#peers.keys(), ...this.#responder.peers()]) this.onDisconnect(id);
     await Promise.allSettled(this.#running);
   }
@@ -140,20 +140,20 @@ export class DocumentSync {
     this.#counts.hints += 1;
     const heads = parsed.data;
     const connected = this.#deps.connected();
-    if (connected.includes(from)) this.#heard(from, heads);
+    if (connected.includes(from)) this.#recordHeads(from, heads);
     if (this.#deps.document.hasHeads(heads)) return;
     // The sender tells its own neighbours right now; the others ask a neighbour of theirs first, not all of
     // them the sender.
     const chosen = this.#chosen.filter((peer) => connected.includes(peer));
-    if (chosen.includes(from)) this.#want(from, this.#spread(1), heads);
+    if (chosen.includes(from)) this.#scheduleExchange(from, this.#jitter(1), heads);
     else {
       const first = Math.floor(this.#deps.random() * chosen.length);
       const spreads = connected.includes(from) ? askSpreads.slice(0, 1) : askSpreads;
       for (const [turn, factor] of spreads.entries()) {
         const neighbour = chosen[(first + turn) % chosen.length];
-        if (neighbour !== undefined) this.#want(neighbour, this.#spread(factor), heads);
+        if (neighbour !== undefined) this.#scheduleExchange(neighbour, this.#jitter(factor), heads);
       }
-      if (connected.includes(from)) this.#want(from, this.#spread(10), heads);
+      if (connected.includes(from)) this.#scheduleExchange(from, this.#jitter(10), heads);
     }
   }
 
@@ -163,7 +163,7 @@ export class DocumentSync {
     const ours = this.#deps.document.self < peer;
     const known = this.#peers.get(peer);
     if (known !== undefined) known.notBefore = Number.NEGATIVE_INFINITY;
-    this.#want(peer, ours ? 0 : this.#options.spreadMs + this.#spread(1));
+    this.#scheduleExchange(peer, ours ? 0 : this.#options.spreadMs + this.#jitter(1));
   }
 
   /** Frees all that is kept for the peer. */
@@ -198,35 +198,35 @@ export class DocumentSync {
     return { ...this.#counts, ...this.#responder.counts, peers: this.#peers.size };
   }
 
-  #heard(from: PeerId, heads: readonly string[]): void {
+  #recordHeads(from: PeerId, heads: readonly string[]): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.heads = heads;
     // The member has followed this copy into its epoch, so there is no reason to wait any longer.
     if (peer.differs?.reason === laterEpoch) {
       peer.notBefore = Number.NEGATIVE_INFINITY;
-      this.#want(from, this.#spread(1));
+      this.#scheduleExchange(from, this.#jitter(1));
     }
   }
 
-  #news(local: boolean): void {
-    this.#localNews ||= local;
-    if (this.#newsTimer !== undefined) return;
-    const wait = local ? this.#options.gatherMs : this.#options.gatherMs + this.#spread(1);
-    this.#newsTimer = this.#after(wait, () => {
-      this.#newsTimer = undefined;
+  #onChange(local: boolean): void {
+    this.#hasLocalChange ||= local;
+    if (this.#changeTimer !== undefined) return;
+    const wait = local ? this.#options.gatherMs : this.#options.gatherMs + this.#jitter(1);
+    this.#changeTimer = this.#after(wait, () => {
+      this.#changeTimer = undefined;
       const heads = this.#deps.document.heads();
-      if (this.#localNews) this.#publish(heads);
-      this.#localNews = false;
+      if (this.#hasLocalChange) this.#publish(heads);
+      this.#hasLocalChange = false;
       for (const id of this.#choose(this.#chosen)) {
-        if (!sameHeads(this.#peers.get(id)?.heads, heads)) this.#want(id, 0);
+        if (!sameHeads(this.#peers.get(id)?.heads, heads)) this.#scheduleExchange(id, 0);
       }
     });
   }
 
   #publish(heads: string[]): void {
     Promise.resolve()
-      .then(() => this.#deps.publishHeads(heads.slice(0, headsInHint)))
+      .then(() => this.#deps.publishHeads(heads.slice(0, maxHeadsInHint)))
       .catch((error: unknown) => {
         this.#deps.log.debug(
           { error: messageOf(error) },
@@ -235,14 +235,14 @@ export class DocumentSync {
       });
   }
 
-  #period(): void {
+  #periodicCheck(): void {
     const connected = new Set(this.#deps.connected());
     for (const id of [...this.#peers.keys(), ...this.#responder.peers()]) {
       if (!connected.has(id)) this.onDisconnect(id);
     }
-    for (const id of this.#choose([])) this.#want(id, this.#spread(1));
+    for (const id of this.#choose([])) this.#scheduleExchange(id, this.#jitter(1));
     const wait = this.#options.periodMs * (0.75 + this.#deps.random() / 2);
-    this.#periodTimer = this.#after(wait, () => this.#period());
+    this.#periodTimer = this.#after(wait, () => this.#periodicCheck());
   }
 
   /** The peers to sync with: those chosen before, while they are connected and as many as they should be. */
@@ -254,12 +254,12 @@ export class DocumentSync {
     return this.#chosen;
   }
 
-  #spread(factor: number): number {
+  #jitter(factor: number): number {
     return this.#options.spreadMs * factor * (0.5 + this.#deps.random() / 2);
   }
 
   /** Plan an exchange; an earlier plan stays. */
-  #want(id: PeerId, wait: number, unless?: readonly string[]): void {
+  #scheduleExchange(id: PeerId, wait: number, unless?: readonly string[]): void {
     const peer = this.#peers.get(id) ?? this.#newPeer(id);
     if (peer.running) {
       peer.again = true;
@@ -286,7 +286,7 @@ export class DocumentSync {
       this.#running.delete(run);
       peer.running = false;
       if (this.#peers.get(id) !== peer || !this.#deps.connected().includes(id)) return;
-      if (peer.failures > 0 || peer.again) this.#want(id, this.#options.gatherMs);
+      if (peer.failures > 0 || peer.again) this.#scheduleExchange(id, this.#options.gatherMs);
     });
     this.#running.add(run);
   }

@@ -280,7 +280,7 @@ export class DurableDocument {
   #restore(stored: StoredDocument): Automerge.Doc<Root> {
     const { doc, damage } = this.#call(() => assemble(stored));
     // The snapshot's checksum covers the epoch. Without it, the changes could be read in the wrong format.
-    const knowsEpoch = stored.epoch >= firstEpoch && stored.chunks[0]?.whole === true;
+    const knowsEpoch = stored.epoch >= firstEpoch && stored.chunks[0]?.isIntact === true;
     this.#epoch = knowsEpoch ? stored.epoch : firstEpoch;
     if (damage.length === 0 && knowsEpoch) return doc;
     const reason = damage[0] ?? `there is no epoch ${stored.epoch}`;

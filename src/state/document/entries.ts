@@ -8,7 +8,7 @@ import { parseBoundedJson } from "./bounded-json.ts";
 import type { DocumentProblem, JoinToken, NodeFacts, NodeLabels, OsdRemoval } from "./cluster-document.ts";
 import {
   admissionRequest,
-  approvalWord,
+  approvalSchema,
   firstIssue,
   joinToken,
   labelValue,
@@ -107,7 +107,7 @@ export function readEntries(source: EntrySource, decode: Decode): Entries {
           else
             approvals.set(
               subject,
-              valid((text) => checked(approvalWord, parseBoundedJson(text, maxEntryLength))),
+              valid((text) => checked(approvalSchema, parseBoundedJson(text, maxEntryLength))),
             );
           break;
         case "token":

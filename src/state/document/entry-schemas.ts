@@ -33,7 +33,7 @@ export const admissionRequest: z.ZodType<AdmissionRequest> = z.object({
   by: peer,
 });
 
-export const approvalWord: z.ZodType<Approval> = z.object({
+export const approvalSchema: z.ZodType<Approval> = z.object({
   verdict: z.enum(["approve", "deny"]),
   at: time,
   by: peer,
@@ -62,7 +62,7 @@ const port = z.int().min(0).max(65535);
 const version = z.string().max(128);
 
 /** Longest lists in what a node says of itself. */
-export const mostOfFacts = {
+export const factLimits = {
   addresses: 64,
   osds: 512,
   services: 128,
@@ -104,13 +104,13 @@ const memoryFacts = z.object({
         source: z.string().max(32),
       }),
     )
-    .max(mostOfFacts.memoryGroups),
+    .max(factLimits.memoryGroups),
 });
 
 /** Unknown fields are kept: a later version may say more of itself. */
 export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   name: z.string().min(1).max(253),
-  addresses: z.array(ipAddress).max(mostOfFacts.addresses),
+  addresses: z.array(ipAddress).max(factLimits.addresses),
   meshPort: port,
   lobbyPort: port,
   version,
@@ -131,12 +131,12 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
           .array(z.enum(["wal", "db"]))
           .max(2)
           .optional(),
-        devices: z.array(osdDevice).max(mostOfFacts.devicesOfOsd).optional(),
+        devices: z.array(osdDevice).max(factLimits.devicesOfOsd).optional(),
       }),
     )
-    .max(mostOfFacts.osds),
-  services: z.array(z.string().max(128)).max(mostOfFacts.services),
-  failing: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
+    .max(factLimits.osds),
+  services: z.array(z.string().max(128)).max(factLimits.services),
+  failing: z.array(z.string().max(128)).max(factLimits.services).optional(),
   exits: z
     .array(
       z.object({
@@ -145,28 +145,28 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
         error: z.string().max(1000).nullable(),
       }),
     )
-    .max(mostOfFacts.exits)
+    .max(factLimits.exits)
     .optional(),
-  killed: z.array(z.string().max(128)).max(mostOfFacts.exits).optional(),
-  missingExports: z.array(z.string().max(1024)).max(mostOfFacts.missingExports).optional(),
+  killed: z.array(z.string().max(128)).max(factLimits.exits).optional(),
+  missingExports: z.array(z.string().max(1024)).max(factLimits.missingExports).optional(),
   shareUpdateError: z.string().max(500).optional(),
   reachedShareLimit: z.int().positive().optional(),
   gatewayObstacle: z.string().max(500).optional(),
-  unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
+  unreached: z.array(z.string().max(128)).max(factLimits.unreached).optional(),
   notAnswering: z
     .array(
       z.object({
         service: z.string().max(128),
-        problem: z.string().max(mostOfFacts.probeProblem),
+        problem: z.string().max(factLimits.probeProblem),
         lastError: z.string().max(500).nullable(),
       }),
     )
-    .max(mostOfFacts.notAnswering)
+    .max(factLimits.notAnswering)
     .optional(),
   format: z.int().min(1).optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
-  serviceKinds: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
+  serviceKinds: z.array(z.string().max(128)).max(factLimits.services).optional(),
   announcesName: z.boolean().optional(),
   separatesClientLists: z.boolean().optional(),
   cephLinks: z
@@ -178,15 +178,15 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
         wireless: z.boolean().optional(),
       }),
     )
-    .max(mostOfFacts.cephLinks)
+    .max(factLimits.cephLinks)
     .optional(),
   slowLinks: z
     .array(z.object({ interface: z.string().max(32), megabits: z.number() }))
-    .max(mostOfFacts.cephLinks)
+    .max(factLimits.cephLinks)
     .optional(),
   virtualIps: z
     .array(z.object({ address: ipAddress, since: time }))
-    .max(mostOfFacts.virtualIps)
+    .max(factLimits.virtualIps)
     .optional(),
   rollback: z
     .object({

@@ -1,10 +1,10 @@
 import type { Json } from "../../ids/json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
-import { maxEntryLength, mostOfFacts } from "./entry-schemas.ts";
+import { maxEntryLength, factLimits } from "./entry-schemas.ts";
 
 /** Characters for what is around the facts in their entry: cluster, node and signature. */
-const aroundLength = 512;
-const mostLength = maxEntryLength - aroundLength;
+const envelopeLength = 512;
+const maxFactsLength = maxEntryLength - envelopeLength;
 
 /**
  * Facts as they fit into their entry: the first addresses, disks, OSDs and services, and how many of each are left out.
@@ -14,21 +14,21 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
   const disks = Array.isArray(facts.disks) ? facts.disks : null;
   let fitting: NodeFacts = {
     ...facts,
-    addresses: facts.addresses.slice(0, mostOfFacts.addresses),
-    osds: facts.osds.slice(0, mostOfFacts.osds).map(withFittingDevices),
-    services: facts.services.slice(0, mostOfFacts.services),
+    addresses: facts.addresses.slice(0, factLimits.addresses),
+    osds: facts.osds.slice(0, factLimits.osds).map(withFittingDevices),
+    services: facts.services.slice(0, factLimits.services),
     ...(facts.notAnswering && {
       notAnswering: facts.notAnswering
-        .slice(0, mostOfFacts.notAnswering)
-        .map((probe) => ({ ...probe, problem: probe.problem.slice(0, mostOfFacts.probeProblem) })),
+        .slice(0, factLimits.notAnswering)
+        .map((probe) => ({ ...probe, problem: probe.problem.slice(0, factLimits.probeProblem) })),
     }),
   };
   if (disks !== null) {
-    const room = mostLength - lengthOf({ ...fitting, disks: [] });
-    fitting = { ...fitting, disks: fittingDisks(disks, room) };
+    const availableLength = maxFactsLength - lengthOf({ ...fitting, disks: [] });
+    fitting = { ...fitting, disks: fittingDisks(disks, availableLength) };
   }
   // With so many OSDs, or so much to say of them, that nothing else has room.
-  while (lengthOf(fitting) > mostLength && fitting.osds.length > 0) {
+  while (lengthOf(fitting) > maxFactsLength && fitting.osds.length > 0) {
     fitting = { ...fitting, osds: fitting.osds.slice(0, Math.floor(fitting.osds.length * 0.9)) };
   }
   const leftOut = Object.fromEntries(
@@ -42,13 +42,13 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
 
 /** An OSD on a logical volume can span any number of disks. The disks with signs of failure are kept first. */
 function withFittingDevices(osd: NodeFacts["osds"][number]): NodeFacts["osds"][number] {
-  if (osd.devices === undefined || osd.devices.length <= mostOfFacts.devicesOfOsd) return osd;
+  if (osd.devices === undefined || osd.devices.length <= factLimits.devicesOfOsd) return osd;
   const sorted = osd.devices.toSorted((a, b) => (b.signs?.length ?? 0) - (a.signs?.length ?? 0));
-  return { ...osd, devices: sorted.slice(0, mostOfFacts.devicesOfOsd) };
+  return { ...osd, devices: sorted.slice(0, factLimits.devicesOfOsd) };
 }
 
 /** As many disks as have room (characters), in their order. */
-function fittingDisks(disks: readonly Json[], room: number): Json[] {
+function fittingDisks(disks: readonly Json[], availableLength: number): Json[] {
   const order = [...disks.keys()].sort(
     (a, b) => Number(isAvailable(disks[b])) - Number(isAvailable(disks[a])),
   );
@@ -56,7 +56,7 @@ function fittingDisks(disks: readonly Json[], room: number): Json[] {
   const kept = new Set<number>();
   for (const index of order) {
     length += lengthOf(disks[index]) + 1;
-    if (length > room) break;
+    if (length > availableLength) break;
     kept.add(index);
   }
   return disks.filter((_, index) => kept.has(index));

@@ -25,7 +25,7 @@ interface ConvertedEdit {
   readonly counter: number;
   readonly version: Version;
   /** The operation of Automerge that holds the version's text; null after a removal. */
-  readonly holder: Operation | null;
+  readonly textOperation: Operation | null;
 }
 
 /**
@@ -94,7 +94,7 @@ export class HistoryConversion {
       }
       const seen = this.#currentEdits(key, clock);
       // Automerge records a write of the value that has won a conflict as a deletion of the values that have lost.
-      const kept = winnerOf(seen.filter(({ holder }) => !pred.includes(idOf(holder))));
+      const kept = winnerOf(seen.filter(({ textOperation }) => !pred.includes(idOf(textOperation))));
       const isWrite = action === "set" && typeof value === "string";
       const version = nextVersion(
         this.#inEffect(key, seen),
@@ -106,7 +106,7 @@ export class HistoryConversion {
         this.#successors.set(id, [...(this.#successors.get(id) ?? []), { counter, actor }]);
       const byActor = this.#edits.get(key) ?? new Map<string, ConvertedEdit[]>();
       const own = byActor.get(actor) ?? [];
-      own.push({ counter, version, holder: isWrite ? { counter, actor } : (kept?.holder ?? null) });
+      own.push({ counter, version, textOperation: isWrite ? { counter, actor } : (kept?.textOperation ?? null) });
       this.#edits.set(key, byActor.set(actor, own));
       clock = new Map(clock).set(actor, counter);
     }
@@ -127,7 +127,7 @@ export class HistoryConversion {
     }
     // An edit that only repeated a value does not protect that value against a concurrent edit.
     return current.map((edit) =>
-      this.#successors.get(idOf(edit.holder))?.some(isPast) ? { ...edit, holder: null } : edit,
+      this.#successors.get(idOf(edit.textOperation))?.some(isPast) ? { ...edit, textOperation: null } : edit,
     );
   }
 
@@ -153,8 +153,8 @@ export class HistoryConversion {
 
 /** The value that Automerge shows: a write beats a deletion, and the highest operation beats other writes. */
 function winnerOf(edits: readonly ConvertedEdit[]): ConvertedEdit | undefined {
-  const rank = ({ holder }: ConvertedEdit): string => `${holder?.counter}`.padStart(16, "0") + holder?.actor;
-  return edits.filter(({ holder }) => holder !== null).sort((a, b) => (rank(a) < rank(b) ? 1 : -1))[0];
+  const rank = ({ textOperation }: ConvertedEdit): string => `${textOperation?.counter}`.padStart(16, "0") + textOperation?.actor;
+  return edits.filter(({ textOperation }) => textOperation !== null).sort((a, b) => (rank(a) < rank(b) ? 1 : -1))[0];
 }
 
 function idOf(operation: Operation | null): string {

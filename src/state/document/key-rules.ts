@@ -6,7 +6,7 @@ import { keyOf } from "./entries.ts";
 import type { EntryKind } from "./entry-kind.ts";
 import {
   admissionRequest,
-  approvalWord,
+  approvalSchema,
   firstIssue,
   joinToken,
   maxEntryLength,
@@ -53,7 +53,7 @@ const coreRules: Readonly<Record<string, KeyRule>> = {
     recreates: true,
   },
   // A denial must survive the concurrent withdrawal of an approval.
-  approval: { ...strictest(approvalWord, "verdict", ["approve", "deny"]), recreates: true },
+  approval: { ...strictest(approvalSchema, "verdict", ["approve", "deny"]), recreates: true },
   removal: strictest(osdRemoval, "mode", ["now", "replace-now", "fewer-copies", "replace", "drain"]),
   // Readers need every use of a token. A use that conflicts with the deletion of the token is not reported.
   token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0, isAutomatic: () => true },

@@ -1,7 +1,7 @@
 import { bucketOf, type Observation, type Observations } from "./observations.ts";
 
 /** Characters of text after which a message takes no further bucket. */
-const fullMessage = 1024 * 1024;
+const maxMessageLength = 1024 * 1024;
 
 type Digests = Readonly<Record<string, string>>;
 
@@ -33,7 +33,7 @@ function fitting(buckets: readonly string[], items: readonly Observation[]): Buc
   const contents: BucketContents = { buckets: [], items: [] };
   let length = 0;
   for (const bucket of buckets) {
-    if (length > fullMessage) break;
+    if (length > maxMessageLength) break;
     contents.buckets.push(bucket);
     contents.items.push(...(byBucket.get(bucket) ?? []));
     length += JSON.stringify(byBucket.get(bucket) ?? "").length;

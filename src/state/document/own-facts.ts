@@ -40,9 +40,9 @@ export class OwnFacts {
       return;
     }
     // Automerge takes an equal value for no change, and the rivals would stay.
-    const said =
+    const distinct =
       rivals.length === 0 ? facts : { ...facts, updatedAt: new Date(this.#deps.now()).toISOString() };
-    const text = encodeFacts(cluster, self, said, this.#deps.sign);
+    const text = encodeFacts(cluster, self, distinct, this.#deps.sign);
     replica.change([{ key, value: text }]);
     this.#text = text;
   }

@@ -9,10 +9,10 @@ import { join, type Refusal, type SyncReply, sameHeads, split, syncReply } from 
 
 /** What an exchange came to. "moved": not equal, as edits went on meanwhile; "stuck": not equal all the same. */
 export type Outcome =
-  | { readonly state: "equal" | "moved" | "stuck"; readonly theirs: Theirs }
+  | { readonly state: "equal" | "moved" | "stuck"; readonly theirs: PeerState }
   | { readonly state: "refused"; readonly reason: Refusal };
 
-interface Theirs {
+interface PeerState {
   readonly heads: readonly string[];
   readonly refetching: boolean;
 }
@@ -82,7 +82,7 @@ export class SyncLink {
     // Observations come first, because a new setting may refer to one.
     if (hasDigest && first.heads.at(-1) !== ours.at(-1)) await this.#exchangeObservations(signal);
     const hasSameSettings = sameHeads(settingsIn(first.heads), settingsIn(ours));
-    const last = hasSameSettings ? await this.#askHeads(signal) : await this.#talk(signal);
+    const last = hasSameSettings ? await this.#askHeads(signal) : await this.#runSyncProtocol(signal);
     const after = this.#document.heads();
     if (sameHeads(last.heads, after)) return { state: "equal", theirs: last };
     // Changes that keep coming must not hide that earlier ones never arrive.
@@ -93,8 +93,8 @@ export class SyncLink {
     return { state: moved ? "moved" : "stuck", theirs: last };
   }
 
-  async #askHeads(signal: AbortSignal): Promise<Theirs> {
-    const reply = await this.#ask({ kind: "heads", heads: this.#document.heads() }, signal);
+  async #askHeads(signal: AbortSignal): Promise<PeerState> {
+    const reply = await this.#send({ kind: "heads", heads: this.#document.heads() }, signal);
     if (reply.kind !== "heads") throw unexpected(reply);
     return reply;
   }
@@ -105,7 +105,7 @@ export class SyncLink {
     let items: Observation[] = [];
     for (let round = 0; round < maxRounds; round += 1) {
       const digests = replica.observations.digests();
-      const reply = await this.#ask({ kind: "observations", digests, items }, signal);
+      const reply = await this.#send({ kind: "observations", digests, items }, signal);
       if (reply.kind !== "observations") throw unexpected(reply);
       replica.observe(reply.items);
       if (reply.buckets.length === 0) return;
@@ -115,13 +115,13 @@ export class SyncLink {
 
   async #adoptEpoch(signal: AbortSignal): Promise<void> {
     const session = this.#newId();
-    const reply = await this.#ask({ kind: "snapshot", session }, signal);
+    const reply = await this.#send({ kind: "snapshot", session }, signal);
     if (reply.kind !== "snapshot") throw unexpected(reply);
-    await this.#document.replica.adopt(reply.epoch, join(await this.#rest(session, reply, signal)), signal);
+    await this.#document.replica.adopt(reply.epoch, join(await this.#fetchRemainingParts(session, reply, signal)), signal);
   }
 
   /** Speak until neither has anything to say. */
-  async #talk(signal: AbortSignal): Promise<SyncAnswer> {
+  async #runSyncProtocol(signal: AbortSignal): Promise<SyncAnswer> {
     const { epoch } = this.#document;
     if (this.#session?.epoch !== epoch)
       this.#session = { id: this.#newId(), epoch, sync: this.#document.session(), n: 0 };
@@ -132,12 +132,12 @@ export class SyncLink {
       const message = session.sync.next();
       if (message === null && silent && answer !== undefined) return answer;
       // Automerge says nothing when it thinks that the other side has no news; null asks for them.
-      const reply: SyncAnswer = await this.#say(session, message, signal);
+      const reply: SyncAnswer = await this.#sendMessage(session, message, signal);
       answer = reply;
       session.n += 1;
       silent = reply.data === null;
       if (silent) continue;
-      const parts = await this.#rest(session.id, reply, signal);
+      const parts = await this.#fetchRemainingParts(session.id, reply, signal);
       if (session.sync.receive(join(parts)) === "refused") throw new Refused("damaged");
     }
     throw new MicrocephError(
@@ -146,7 +146,7 @@ export class SyncLink {
     );
   }
 
-  async #say(
+  async #sendMessage(
     { id: session, n, epoch }: { readonly id: string; readonly n: number; readonly epoch: number },
     message: Uint8Array | null,
     signal: AbortSignal,
@@ -156,7 +156,7 @@ export class SyncLink {
     for (const [part, data] of parts.entries()) {
       // This copy may begin another epoch between two parts, and the message belongs to the session's.
       const body = { kind: "sync", epoch, session, n, part, of: parts.length, data, heads };
-      const reply = await this.#ask(body, signal);
+      const reply = await this.#send(body, signal);
       if (reply.kind === "sync" && part === parts.length - 1) return reply;
       if (reply.kind !== "part") throw unexpected(reply);
     }
@@ -166,21 +166,21 @@ export class SyncLink {
     );
   }
 
-  async #rest(
+  async #fetchRemainingParts(
     session: string,
     answer: { readonly of: number; readonly data: string | null },
     signal: AbortSignal,
   ): Promise<string[]> {
     const parts = [answer.data ?? ""];
     for (let part = 1; part < answer.of; part += 1) {
-      const reply = await this.#ask({ kind: "more", session, part }, signal);
+      const reply = await this.#send({ kind: "more", session, part }, signal);
       if (reply.kind !== "more") throw unexpected(reply);
       parts.push(reply.data);
     }
     return parts;
   }
 
-  async #ask(body: { [key: string]: Json }, signal: AbortSignal): Promise<SyncReply> {
+  async #send(body: { [key: string]: Json }, signal: AbortSignal): Promise<SyncReply> {
     const { cluster, epoch } = this.#document;
     const reply = syncReply.safeParse(await this.#request({ v: 1, cluster, epoch, ...body }, signal));
     signal.throwIfAborted();

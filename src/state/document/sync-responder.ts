@@ -7,8 +7,8 @@ import { join, type Refusal, type SyncReply, type SyncRequest, split, syncReques
 import { TokenBucket } from "./token-bucket.ts";
 
 /** A burst of edits asks for some tens of requests a second; each costs about half a millisecond. */
-const perPeer = { perSecond: 100, burst: 200 } as const;
-const inAll = { perSecond: 400, burst: 800 } as const;
+const perPeerLimit = { perSecond: 100, burst: 200 } as const;
+const totalLimit = { perSecond: 400, burst: 800 } as const;
 
 interface Inbound {
   readonly id: string;
@@ -27,7 +27,7 @@ export class SyncResponder {
   readonly #onLaterEpoch: (from: PeerId) => void;
   readonly #inbound = new Map<PeerId, Inbound>();
   readonly #buckets = new Map<PeerId, TokenBucket>();
-  readonly #all = new TokenBucket(inAll);
+  readonly #all = new TokenBucket(totalLimit);
   readonly counts: Record<"answered" | `refused_${Refusal}`, number> = {
     answered: 0,
     refused_cluster: 0,
@@ -52,7 +52,7 @@ export class SyncResponder {
 
   /** Throws what the store throws (DISK_FULL); everything else is answered. */
   handle(from: PeerId, body: Json): SyncReply {
-    const bucket = this.#buckets.get(from) ?? new TokenBucket(perPeer);
+    const bucket = this.#buckets.get(from) ?? new TokenBucket(perPeerLimit);
     this.#buckets.set(from, bucket);
     if (!bucket.take(this.#now()) || !this.#all.take(this.#now())) return this.#refuse("busy");
     const parsed = syncRequest.safeParse(body);

@@ -4,18 +4,18 @@ import { type Approval, resolveApproval } from "./approval-policy.ts";
 import type { ClusterDocument, DocumentProblem, JoinToken } from "./cluster-document.ts";
 import { type Entries, keyOf } from "./entries.ts";
 
-export type LastingView = Omit<ClusterDocument, "admission" | "approvals">;
+export type TimeIndependentView = Omit<ClusterDocument, "admission" | "approvals">;
 
 /** What the valid entries mean at a moment (ms since the epoch). */
 export function resolveView(
   entries: Entries,
   now: number,
-  lasting: LastingView = lastingView(entries),
+  timeIndependent: TimeIndependentView = timeIndependentView(entries),
 ): { readonly view: ClusterDocument; readonly problems: readonly DocumentProblem[] } {
   const problems = [...entries.problems];
   const approvals = new Map<PeerId, Approval>();
-  for (const [peer, words] of entries.approvals) {
-    const resolved = resolveApproval(words, now);
+  for (const [peer, values] of entries.approvals) {
+    const resolved = resolveApproval(values, now);
     if (resolved.state === "holds") approvals.set(peer, resolved.approval);
     if (resolved.state === "ahead") {
       problems.push({
@@ -25,7 +25,7 @@ export function resolveView(
     }
   }
   const view: ClusterDocument = {
-    ...lasting,
+    ...timeIndependent,
     admission: resolveAdmission(entries.admission, now),
     approvals: record(approvals),
   };
@@ -35,17 +35,17 @@ export function resolveView(
 /** Of concurrent words those that tell of a use, the earliest first; else the one that won. */
 function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToken[]> {
   const resolved = new Map<string, readonly JoinToken[]>();
-  for (const [id, words] of tokens) {
+  for (const [id, values] of tokens) {
     const rank = ({ used }: JoinToken): string => (used === null ? "" : `${used.at} ${used.peer}`);
-    const used = words.filter((word) => word.used !== null).sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
-    const kept = used.length > 0 ? used : words.slice(0, 1);
+    const used = values.filter((token) => token.used !== null).sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
+    const kept = used.length > 0 ? used : values.slice(0, 1);
     if (kept.length > 0) resolved.set(id, kept);
   }
   return resolved;
 }
 
 /** What of a view does not change with time. Worth keeping: planners ask for views several times for each member. */
-export function lastingView(entries: Entries): LastingView {
+export function timeIndependentView(entries: Entries): TimeIndependentView {
   return {
     settings: record(entries.settings),
     services: record(entries.services),

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 
 const probe = /^GET \/raft\/probing HTTP\/1\.1\r\n(.+\r\n)*\r\n$/;
-const mostProbeBytes = 512;
+const maxProbeBytes = 512;
 
 /**
  * etcd probes each peer twice in four seconds, over a new connection each time, for its log and metrics alone (rafthttp,
@@ -13,7 +13,7 @@ export async function answerProbe(socket: Socket, signal: AbortSignal): Promise<
   await once(socket, "readable", { signal });
   const first = socket.read() as Buffer | null;
   if (first === null) return false;
-  if (first.length > mostProbeBytes || !probe.test(first.toString("latin1"))) {
+  if (first.length > maxProbeBytes || !probe.test(first.toString("latin1"))) {
     socket.unshift(first);
     return false;
   }

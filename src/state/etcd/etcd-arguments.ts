@@ -26,7 +26,7 @@ const socketPathLimit = 107;
  * absolute path is refused there.
  */
 export const clientSocketName = "client:1";
-export const dataFolder = "data";
+export const dataDirectoryName = "data";
 
 /** A voter's peer URL: its handle never changes, so neither does the URL. */
 export function peerUrlOf(handle: Handle): string {
@@ -85,7 +85,7 @@ export function etcdArguments(options: EtcdArguments, version: EtcdVersion): str
   const all = [...new Set([name, ...peers.map((peer) => peer.name)])];
   const values: Record<string, string | number | boolean> = {
     name,
-    "data-dir": dataFolder,
+    "data-dir": dataDirectoryName,
     "listen-client-urls": client,
     "advertise-client-urls": client,
     "listen-peer-urls": peerUrlOf(name),

@@ -44,7 +44,7 @@ const replyLimit = 32 * 1024 * 1024;
 const watchPauseMs = { first: 50, longest: 1000 };
 
 /** Calls that come every few seconds and change nothing: only these use a connection again, which may just have ended. */
-const routine: ReadonlySet<string> = new Set([
+const keepAliveCalls: ReadonlySet<string> = new Set([
   "kv/range",
   "lease/keepalive",
   "cluster/member/list",
@@ -55,7 +55,7 @@ const routine: ReadonlySet<string> = new Set([
 export class EtcdClient implements EtcdApi {
   readonly #socketPath: string;
   readonly #deadlineMs: number;
-  readonly #kept = new Agent({ keepAlive: true, maxFreeSockets: 3 });
+  readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 3 });
 
   constructor(options: EtcdClientOptions) {
     this.#socketPath = options.socketPath;
@@ -147,7 +147,7 @@ export class EtcdClient implements EtcdApi {
     signal: AbortSignal,
   ): Promise<void> {
     const stream = await this.#post("watch", encodeWatch(prefix, fromRevision), signal);
-    const refused = refusal(stream);
+    const statusError = httpError(stream);
     const lines = readLines(stream, replyLimit);
     while (true) {
       // Only what the connection does is an error of the connection; what a listener throws is the caller's.
@@ -156,8 +156,8 @@ export class EtcdClient implements EtcdApi {
       });
       if (line.done) return;
       const value = parseReply(line.value, "watch");
-      const words = decodeError(value) ?? refused;
-      if (words !== undefined) throw gatewayError(words, "watch");
+      const message = decodeError(value) ?? statusError;
+      if (message !== undefined) throw gatewayError(message, "watch");
       const { events, canceled } = decoded(decodeWatchLine, value, "watch");
       if (canceled && canceled.compactRevision > 0) throw new WatchCompacted(canceled.compactRevision);
       if (canceled) throw gatewayError(canceled.reason, "watch");
@@ -182,8 +182,8 @@ export class EtcdClient implements EtcdApi {
       const response = await this.#post(path, body, ended.signal);
       // A stream of one line (keepalive) or a whole reply: both are one JSON text.
       const value = parseReply(await readAll(response, path), path);
-      const words = decodeError(value) ?? refusal(response);
-      if (words !== undefined) throw gatewayError(words, path);
+      const message = decodeError(value) ?? httpError(response);
+      if (message !== undefined) throw gatewayError(message, path);
       return decoded(decode, value, path);
     } catch (error) {
       if (options.signal?.aborted) {
@@ -210,7 +210,7 @@ export class EtcdClient implements EtcdApi {
           socketPath: this.#socketPath,
           path: `/v3/${path}`,
           method: "POST",
-          agent: routine.has(path) ? this.#kept : false,
+          agent: keepAliveCalls.has(path) ? this.#keepAliveAgent : false,
           signal,
           headers: {
             host: "localhost",
@@ -227,7 +227,7 @@ export class EtcdClient implements EtcdApi {
 }
 
 /** Whatever its body looks like, a reply with another status than 200 is no answer. */
-function refusal({ statusCode }: IncomingMessage): string | undefined {
+function httpError({ statusCode }: IncomingMessage): string | undefined {
   return statusCode === 200 ? undefined : `HTTP status ${statusCode}`;
 }
 

@@ -1,4 +1,4 @@
-const leap = "install etcd 3.5.26, or a later 3.5, and start microcephd once with that version";
+const upgradeAdvice = "install etcd 3.5.26, or a later 3.5, and start microcephd once with that version";
 
 /**
  * Why the installed version must not take over data that `before` ran with last; null when nothing is against it, or
@@ -6,14 +6,14 @@ const leap = "install etcd 3.5.26, or a later 3.5, and start microcephd once wit
  * may come back as learners where 3.5.26 has not mended their record (etcd.io, "How to prevent a common failure when
  * upgrading etcd v3.5 to v3.6"). Here all voters but the first were.
  */
-export function refusedEtcd(before: string | undefined, installed: string): string | null {
+export function etcdUpgradeObstacle(before: string | undefined, installed: string): string | null {
   const [from, to] = [numbersOf(before ?? ""), numbersOf(installed)];
   if (from === undefined || to === undefined) return null;
-  const said = `etcd ${installed} is installed, but this voter's data was written by etcd ${before}`;
-  if (to.minor < from.minor) return `${said}: etcd cannot be downgraded`;
-  if (to.minor > from.minor + 1) return `${said}: etcd must be upgraded one minor version at a time: ${leap}`;
+  const situation = `etcd ${installed} is installed, but this voter's data was written by etcd ${before}`;
+  if (to.minor < from.minor) return `${situation}: etcd cannot be downgraded`;
+  if (to.minor > from.minor + 1) return `${situation}: etcd must be upgraded one minor version at a time: ${upgradeAdvice}`;
   if (to.minor >= 6 && from.minor === 5 && from.patch < 26)
-    return `${said}: a direct upgrade could corrupt etcd's list of voters: ${leap}`;
+    return `${situation}: a direct upgrade could corrupt etcd's list of voters: ${upgradeAdvice}`;
   return null;
 }
 

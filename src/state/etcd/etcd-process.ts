@@ -18,9 +18,9 @@ import {
   peerSocketName,
 } from "./etcd-arguments.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import { refusedEtcd } from "./etcd-leap.ts";
-import { type ExitCause, exitCauseOf, lastWords } from "./exit-cause.ts";
-import { LeftOver, logFile } from "./left-over.ts";
+import { etcdUpgradeObstacle } from "./etcd-leap.ts";
+import { type ExitCause, exitCauseOf, fatalLines } from "./exit-cause.ts";
+import { EtcdDirectory, logFile } from "./left-over.ts";
 import { electLoneVoter } from "./lone-voter.ts";
 import { identify } from "./proc-identity.ts";
 import { servesPeers } from "./serves-peers.ts";
@@ -56,12 +56,12 @@ export interface ExitReport {
 
 const defaultRestartMs = { first: 250, longest: 15_000 };
 /** A run this long counts as good: the next restart is quick again. */
-const goodRunMs = 60_000;
+const stableRunMs = 60_000;
 const versionDeadlineMs = 10_000;
 /** Milliseconds that `start` waits for it to run, and `stop` before it kills. */
 const runDeadlineMs = 10_000;
 const probeMs = 1000;
-const foundDeadlineMs = 15_000;
+const bootstrapDeadlineMs = 15_000;
 const stopDeadlineMs = 5_000;
 const checkMs = 30_000;
 
@@ -75,7 +75,7 @@ export class EtcdProcess {
   readonly #options: EtcdProcessOptions;
   readonly #log: Logger;
   readonly #file: BoundedLog;
-  readonly #leftOver: LeftOver;
+  readonly #directory: EtcdDirectory;
   readonly #listeners = new Set<(report: ExitReport) => void>();
   readonly #restartMs: { readonly first: number; readonly longest: number };
   #version: EtcdVersion | null = null;
@@ -95,7 +95,7 @@ export class EtcdProcess {
       path: join(options.dir, logFile),
       maxBytes: options.logBytes ?? 4 * 1024 * 1024,
     });
-    this.#leftOver = new LeftOver(options.dir);
+    this.#directory = new EtcdDirectory(options.dir);
     this.#restartMs = options.restartMs ?? defaultRestartMs;
     this.#pauseMs = this.#restartMs.first;
     this.clientSocket = join(options.dir, clientSocketName);
@@ -136,14 +136,14 @@ export class EtcdProcess {
     await chmod(dir, 0o700);
     const about = await runProgram("etcd", ["--version"], { deadlineMs: versionDeadlineMs });
     this.#version = parseVersion(about.stdout);
-    if (await this.#leftOver.killProcess()) this.#log.warn("killed an etcd left over from an earlier run");
-    const data = await this.#leftOver.data();
+    if (await this.#directory.killProcess()) this.#log.warn("killed an etcd left over from an earlier run");
+    const data = await this.#directory.data();
     if (data === "lost") throw unusable("data-lost", "its data directory is gone");
     const refused =
-      data === "present" ? refusedEtcd(await this.#leftOver.ranWith(), this.#version.text) : null;
+      data === "present" ? etcdUpgradeObstacle(await this.#directory.lastVersion(), this.#version.text) : null;
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
     const first = this.#options.mode === "new" && data !== "present";
-    if (first && data === "unfinished") await this.#leftOver.setUnfinishedAside();
+    if (first && data === "unfinished") await this.#directory.setUnfinishedAside();
     this.#stopping = false;
     this.#final = null;
     this.#pauseMs = this.#restartMs.first;
@@ -153,7 +153,7 @@ export class EtcdProcess {
       await this.#spawn();
       await this.#untilRunning();
       await this.#electAlone();
-      if (first) await this.#untilFounded();
+      if (first) await this.#untilBootstrapped();
       else await this.#check();
     } catch (error) {
       await this.stop();
@@ -178,7 +178,7 @@ export class EtcdProcess {
   /** Move the data away, so that the next start joins anew. Only while stopped. */
   async setDataAside(now: Date): Promise<void> {
     if (!this.#stopping) throw new Error("etcd still runs");
-    await this.#leftOver.setDataAside(`lost-${now.toISOString().replaceAll(":", "")}`);
+    await this.#directory.setDataAside(`lost-${now.toISOString().replaceAll(":", "")}`);
   }
 
   async #spawn(): Promise<void> {
@@ -217,7 +217,7 @@ export class EtcdProcess {
       });
     });
     const identity = child.pid === undefined ? undefined : await identify(child.pid);
-    if (identity) await this.#leftOver.recordProcess(identity);
+    if (identity) await this.#directory.recordProcess(identity);
   }
 
   async #onExit(
@@ -229,9 +229,9 @@ export class EtcdProcess {
     this.#child = null;
     const tail = await this.#file.tail(64 * 1024, logStart).catch(() => "");
     const cause = this.#stopping ? "stopped" : exitCauseOf(tail);
-    if (performance.now() - startedAt > goodRunMs) this.#pauseMs = this.#restartMs.first;
+    if (performance.now() - startedAt > stableRunMs) this.#pauseMs = this.#restartMs.first;
     const restartInMs = cause === "crashed" ? this.#pauseMs : null;
-    const report: ExitReport = { cause, code, signal, restartInMs, detail: lastWords(tail.split("\n")) };
+    const report: ExitReport = { cause, code, signal, restartInMs, detail: fatalLines(tail.split("\n")) };
     if (cause !== "stopped") {
       this.#log.warn({ cause, code, signal, restartInMs }, "etcd exited unexpectedly");
     }
@@ -256,21 +256,21 @@ export class EtcdProcess {
   async #check(): Promise<void> {
     try {
       await this.#file.bound();
-      const data = await this.#leftOver.data();
+      const data = await this.#directory.data();
       const joined = this.#options.mode === "existing" && data === "unfinished";
-      if (joined || data === "present") await this.#leftOver.recordStarted(this.#version?.text ?? "");
+      if (joined || data === "present") await this.#directory.recordStarted(this.#version?.text ?? "");
     } catch (error) {
       this.#log.warn({ error: messageOf(error) }, "etcd maintenance failed");
     }
   }
 
   /** A new cluster's first member answers once its first entry is on disk; before that nothing is lost with it. */
-  async #untilFounded(): Promise<void> {
+  async #untilBootstrapped(): Promise<void> {
     const status = await new EtcdClient({ socketPath: this.clientSocket }).status({
-      deadlineMs: foundDeadlineMs,
+      deadlineMs: bootstrapDeadlineMs,
     });
     if (status.leader === "0") throw new MicrocephError("NOT_READY", "the new etcd did not elect a leader");
-    await this.#leftOver.recordStarted(this.#version?.text ?? "");
+    await this.#directory.recordStarted(this.#version?.text ?? "");
   }
 
   async #electAlone(): Promise<void> {

@@ -20,7 +20,7 @@ const dataLost = [
   /out of range/i,
 ];
 /** What the machine lacks for now: the data are as they were. */
-const passing =
+const transient =
   /no space left on device|disk quota exceeded|input\/output error|read-only file system|too many open files|cannot allocate memory|permission denied|operation not permitted|resource temporarily unavailable/i;
 
 /**
@@ -32,13 +32,13 @@ export function exitCauseOf(log: string): Exclude<ExitCause, "stopped"> {
   if (lines.some((line) => removed.test(line) && /server error|"level":"(fatal|panic)"/.test(line))) {
     return "removed";
   }
-  const fatal = lastWords(lines);
-  if (fatal === "" || passing.test(fatal)) return "crashed";
+  const fatal = fatalLines(lines);
+  if (fatal === "" || transient.test(fatal)) return "crashed";
   return dataLost.some((pattern) => pattern.test(fatal)) ? "data-lost" : "crashed";
 }
 
 /** The lines that tell why the process ended, or "" when none does. */
-export function lastWords(lines: readonly string[]): string {
+export function fatalLines(lines: readonly string[]): string {
   return (
     lines
       .filter((line) => /"level":"(fatal|panic|dpanic)"|^(panic|fatal error): /.test(line))

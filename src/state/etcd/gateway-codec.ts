@@ -19,7 +19,7 @@ type Body = Readonly<Record<string, unknown>>;
 
 const base64 = z.string().default("");
 /** 64-bit number that we count with: refused above 2^53, which no cluster reaches. */
-const counted = z
+const counter = z
   .union([z.string().regex(/^\d{1,20}$/), z.number()])
   .default("0")
   .transform(Number)
@@ -34,8 +34,8 @@ const kv = z
   .object({
     key: base64,
     value: base64,
-    create_revision: counted,
-    mod_revision: counted,
+    create_revision: counter,
+    mod_revision: counter,
     lease: id,
   })
   .transform(
@@ -48,7 +48,7 @@ const kv = z
     }),
   );
 /** Every reply that is no error has one: what has none says nothing, and least of all that nothing is there. */
-const header = z.object({ revision: counted, member_id: id });
+const header = z.object({ revision: counter, member_id: id });
 const kvs = z.array(kv).default([]);
 
 const rangeReply = z.object({ header, kvs });
@@ -59,7 +59,7 @@ const txnReply = z.object({
 });
 /** Lease 0 is none: a key with it would stay for ever. */
 const grantReply = z.object({ header, ID: id.refine((lease) => lease !== "0") });
-const keepAliveReply = z.object({ result: z.object({ TTL: counted }) });
+const keepAliveReply = z.object({ result: z.object({ TTL: counter }) });
 const member = z
   .object({
     ID: id,
@@ -75,9 +75,9 @@ const addReply = z.object({ header, member, members: z.array(member).min(1) });
 const statusReply = z.object({
   header,
   version: z.string().max(64),
-  dbSize: counted,
+  dbSize: counter,
   leader: id,
-  raftTerm: counted,
+  raftTerm: counter,
   isLearner: z.boolean().default(false),
 });
 const watchReply = z.object({
@@ -85,7 +85,7 @@ const watchReply = z.object({
     created: z.boolean().default(false),
     canceled: z.boolean().default(false),
     cancel_reason: z.string().default(""),
-    compact_revision: counted,
+    compact_revision: counter,
     events: z.array(z.object({ type: z.enum(["PUT", "DELETE"]).default("PUT"), kv })).default([]),
   }),
 });

@@ -16,18 +16,18 @@ const meanings: readonly (readonly [RegExp, ErrorCode])[] = [
 ];
 
 /** An error reply of etcd as one of ours; `data.etcd` has its own words. */
-export function gatewayError(words: string, call: string): MicrocephError {
-  const code = meanings.find(([pattern]) => pattern.test(words))?.[1] ?? "INTERNAL";
-  return new MicrocephError(code, `etcd ${call}: ${words.slice(0, 300)}`, {
-    data: { etcd: words.slice(0, 300), call },
+export function gatewayError(message: string, call: string): MicrocephError {
+  const code = meanings.find(([pattern]) => pattern.test(message))?.[1] ?? "INTERNAL";
+  return new MicrocephError(code, `etcd ${call}: ${message.slice(0, 300)}`, {
+    data: { etcd: message.slice(0, 300), call },
   });
 }
 
 /** A connection to the local etcd that could not be made, or broke. */
 export function connectionError(error: unknown, call: string): MicrocephError {
   const cause = error as NodeJS.ErrnoException;
-  const words = cause.code ?? cause.message;
-  return new MicrocephError("NO_QUORUM", `the local etcd does not answer (${call}: ${words})`, {
+  const message = cause.code ?? cause.message;
+  return new MicrocephError("NO_QUORUM", `the local etcd does not answer (${call}: ${message})`, {
     data: { call, errno: cause.code ?? null },
     cause: error,
   });

@@ -5,7 +5,7 @@ import type { Duplex } from "node:stream";
  * or a close before the end destroys the other side too. Resolves when both are closed; never rejects.
  */
 export function joinStreams(a: Duplex, b: Duplex): Promise<void> {
-  const follow = (from: Duplex, to: Duplex): Promise<void> =>
+  const propagateClose = (from: Duplex, to: Duplex): Promise<void> =>
     new Promise((resolve) => {
       const ended = (): void => {
         // After both directions have ended there is nothing to cut short.
@@ -16,7 +16,7 @@ export function joinStreams(a: Duplex, b: Duplex): Promise<void> {
       if (from.closed) ended();
       else from.once("close", ended);
     });
-  const closed = Promise.all([follow(a, b), follow(b, a)]);
+  const closed = Promise.all([propagateClose(a, b), propagateClose(b, a)]);
   a.pipe(b);
   b.pipe(a);
   return closed.then(() => undefined);

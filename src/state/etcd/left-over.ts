@@ -6,7 +6,7 @@ import {
   syncDirectory,
   writeFileAtomic,
 } from "../../files/atomic-file.ts";
-import { dataFolder } from "./etcd-arguments.ts";
+import { dataDirectoryName } from "./etcd-arguments.ts";
 import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 
 /** What etcd says of itself. */
@@ -21,7 +21,7 @@ const startedFile = "started";
 const killDeadlineMs = 3000;
 
 /** What earlier runs left in the etcd directory: the process, the data, and the sign that there was data. */
-export class LeftOver {
+export class EtcdDirectory {
   readonly #dir: string;
 
   constructor(dir: string) {
@@ -48,10 +48,10 @@ export class LeftOver {
    * new etcd in its place would be one that forgot its votes.
    */
   async data(): Promise<"none" | "unfinished" | "present" | "lost"> {
-    const files = await readdir(join(this.#dir, dataFolder, "member", "wal")).catch(() => []);
-    const there = files.some((name) => name.endsWith(".wal"));
+    const files = await readdir(join(this.#dir, dataDirectoryName, "member", "wal")).catch(() => []);
+    const hasWal = files.some((name) => name.endsWith(".wal"));
     const started = (await readFileIfPresent(join(this.#dir, startedFile))) !== undefined;
-    if (there) return started ? "present" : "unfinished";
+    if (hasWal) return started ? "present" : "unfinished";
     return started ? "lost" : "none";
   }
 
@@ -63,7 +63,7 @@ export class LeftOver {
   }
 
   /** Which version ran with the data last; undefined where neither the record nor etcd's log says so. */
-  async ranWith(): Promise<string | undefined> {
+  async lastVersion(): Promise<string | undefined> {
     const recorded = await readFileIfPresent(join(this.#dir, startedFile));
     if (recorded !== undefined && recorded !== "") return recorded;
     const log = (await readLargeFileIfPresent(join(this.#dir, logFile))) ?? "";
@@ -72,16 +72,16 @@ export class LeftOver {
 
   /** Nobody was ever told that this data exists; one earlier lot of it is kept. */
   async setUnfinishedAside(): Promise<void> {
-    const aside = join(this.#dir, `${dataFolder}.unfinished`);
+    const aside = join(this.#dir, `${dataDirectoryName}.unfinished`);
     await rm(aside, { recursive: true, force: true });
-    await rename(join(this.#dir, dataFolder), aside);
+    await rename(join(this.#dir, dataDirectoryName), aside);
     await syncDirectory(this.#dir);
   }
 
   /** Move what is left of the data aside, never delete it, so that the next start is a first one. */
   async setDataAside(suffix: string): Promise<void> {
     await mkdir(this.#dir, { recursive: true, mode: 0o700 });
-    await rename(join(this.#dir, dataFolder), join(this.#dir, `${dataFolder}.${suffix}`)).catch(ignoreAbsent);
+    await rename(join(this.#dir, dataDirectoryName), join(this.#dir, `${dataDirectoryName}.${suffix}`)).catch(ignoreAbsent);
     await unlink(join(this.#dir, startedFile)).catch(ignoreAbsent);
     await syncDirectory(this.#dir);
   }

@@ -36,8 +36,8 @@ export async function electLoneVoter(socketPath: string, version: string): Promi
       "x-server-version": version,
     },
   });
-  const words = await readBody(reply, replyLimit);
-  if (reply.statusCode !== 204) throw new Error(`etcd answered ${reply.statusCode}: ${words.slice(0, 200)}`);
+  const replyText = await readBody(reply, replyLimit);
+  if (reply.statusCode !== 204) throw new Error(`etcd answered ${reply.statusCode}: ${replyText.slice(0, 200)}`);
   return true;
 }
 

@@ -24,7 +24,7 @@ export interface PeerSocketsDeps {
   readonly log: Logger;
 }
 
-interface Offer {
+interface PeerSocket {
   readonly voter: Voter;
   readonly server: Server;
   readonly sockets: Set<Socket>;
@@ -37,7 +37,7 @@ interface Offer {
 export class PeerSockets {
   readonly #options: { readonly dir: string; readonly self: Handle };
   readonly #deps: PeerSocketsDeps;
-  readonly #offers = new Map<Handle, Offer>();
+  readonly #peerSockets = new Map<Handle, PeerSocket>();
   readonly #inbound = new Map<Socket, PeerId>();
   readonly #joined = new Set<Promise<void>>();
   readonly #counters = { accepted: 0, tunnelFailed: 0, inbound: 0 };
@@ -101,18 +101,18 @@ export class PeerSockets {
   }
 
   async #apply(voters: readonly Voter[]): Promise<void> {
-    const wanted = new Map(
+    const desired = new Map(
       voters.filter((voter) => voter.handle !== this.#options.self).map((voter) => [voter.handle, voter]),
     );
-    for (const [handle, offer] of this.#offers) {
-      if (wanted.get(handle)?.peer === offer.voter.peer) wanted.delete(handle);
-      else await this.#withdraw(offer);
+    for (const [handle, peerSocket] of this.#peerSockets) {
+      if (desired.get(handle)?.peer === peerSocket.voter.peer) desired.delete(handle);
+      else await this.#close(peerSocket);
     }
-    for (const voter of wanted.values()) await this.#offer(voter);
+    for (const voter of desired.values()) await this.#listen(voter);
     for (const [socket, from] of this.#inbound) if (!this.#deps.isVoter(from)) socket.destroy();
   }
 
-  async #offer(voter: Voter): Promise<void> {
+  async #listen(voter: Voter): Promise<void> {
     const path = checkSocketPath(join(this.#options.dir, peerSocketName(voter.handle)));
     await unlink(path).catch(() => undefined);
     const sockets = new Set<Socket>();
@@ -120,7 +120,7 @@ export class PeerSockets {
       sockets.add(socket);
       socket.once("close", () => sockets.delete(socket));
       socket.on("error", () => undefined);
-      this.#track(this.#carry(socket, voter, sockets));
+      this.#track(this.#forward(socket, voter, sockets));
     });
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject);
@@ -135,25 +135,25 @@ export class PeerSockets {
         resolve();
       });
     });
-    this.#offers.set(voter.handle, { voter, server, sockets });
+    this.#peerSockets.set(voter.handle, { voter, server, sockets });
   }
 
-  async #withdraw({ voter, server, sockets }: Offer): Promise<void> {
-    this.#offers.delete(voter.handle);
+  async #close({ voter, server, sockets }: PeerSocket): Promise<void> {
+    this.#peerSockets.delete(voter.handle);
     const closed = new Promise((resolve) => server.close(resolve));
     for (const socket of sockets) socket.destroy();
     await closed;
   }
 
-  async #carry(socket: Socket, voter: Voter, siblings: ReadonlySet<Socket>): Promise<void> {
+  async #forward(socket: Socket, voter: Voter, siblings: ReadonlySet<Socket>): Promise<void> {
     this.#counters.accepted += 1;
     const gone = new AbortController();
     socket.once("close", () => gone.abort());
     try {
       const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
       // Raft's streams stay open only while the other etcd writes to them, which is all that a probe would find.
-      const isHeard = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
-      if (isHeard && (await answerProbe(socket, signal))) return;
+      const isPeerSending = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
+      if (isPeerSending && (await answerProbe(socket, signal))) return;
       const tunnel = await this.#deps.openTunnel(voter.peer, signal);
       if (socket.destroyed || signal.aborted) {
         tunnel.destroy();

@@ -1,7 +1,7 @@
 import { Socket } from "node:net";
 
 /** How each request of one etcd to another begins: HTTP/1, and never anything but these two methods. */
-const beginnings = ["GET /", "POST /"];
+const allowedPrefixes = ["GET /", "POST /"];
 
 type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncoding };
 
@@ -12,7 +12,7 @@ type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncodin
  */
 export class RaftSocket extends Socket {
   /** What has been written, until it is known to be a request among etcds. */
-  #begun: string | null = "";
+  #written: string | null = "";
 
   constructor() {
     super({ allowHalfOpen: true });
@@ -23,22 +23,22 @@ export class RaftSocket extends Socket {
     encoding: BufferEncoding,
     callback: (error?: Error | null) => void,
   ): void {
-    if (this.#mayGoOn([{ chunk, encoding }])) super._write(chunk, encoding, callback);
+    if (this.#isAllowed([{ chunk, encoding }])) super._write(chunk, encoding, callback);
     else callback(refusal());
   }
 
   override _writev(chunks: Chunk[], callback: (error?: Error | null) => void): void {
-    if (this.#mayGoOn(chunks)) super._writev?.(chunks, callback);
+    if (this.#isAllowed(chunks)) super._writev?.(chunks, callback);
     else callback(refusal());
   }
 
-  #mayGoOn(chunks: readonly Chunk[]): boolean {
+  #isAllowed(chunks: readonly Chunk[]): boolean {
     for (const { chunk, encoding } of chunks) {
-      if (this.#begun === null) return true;
+      if (this.#written === null) return true;
       const bytes = typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;
-      const begun = this.#begun + bytes.toString("latin1", 0, 8);
-      if (beginnings.some((beginning) => begun.startsWith(beginning))) this.#begun = null;
-      else if (beginnings.some((beginning) => beginning.startsWith(begun))) this.#begun = begun;
+      const written = this.#written + bytes.toString("latin1", 0, 8);
+      if (allowedPrefixes.some((prefix) => written.startsWith(prefix))) this.#written = null;
+      else if (allowedPrefixes.some((prefix) => prefix.startsWith(written))) this.#written = written;
       else return false;
     }
     return true;

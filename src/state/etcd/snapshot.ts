@@ -6,8 +6,8 @@ import { syncDirectory } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { type RunOptions, runProgram } from "../../process/run-program.ts";
-import { clientSocketName, dataFolder, peerUrlOf } from "./etcd-arguments.ts";
-import { LeftOver } from "./left-over.ts";
+import { clientSocketName, dataDirectoryName, peerUrlOf } from "./etcd-arguments.ts";
+import { EtcdDirectory } from "./left-over.ts";
 
 const snapshotMs = 120_000;
 const api = { ETCDCTL_API: "3" };
@@ -28,7 +28,7 @@ export async function saveSnapshot(dir: string, signal?: AbortSignal): Promise<B
 }
 
 /** Where restored data waits until it is put in the place of the directory. */
-export const restoredFolder = (dir: string): string => `${dir}.restored`;
+export const restoredDirectory = (dir: string): string => `${dir}.restored`;
 
 /**
  * Make of a snapshot the data of an etcd of one member, beside this directory; `placeRestored` puts it in its place.
@@ -39,13 +39,13 @@ export async function restoreSnapshot(
   member: { readonly name: Handle; readonly token: string; readonly snapshot: Buffer },
 ): Promise<void> {
   const { name, token, snapshot } = member;
-  const work = restoredFolder(dir);
+  const work = restoredDirectory(dir);
   await rm(work, { recursive: true, force: true });
   await mkdir(work, { recursive: true, mode: 0o700 });
   const file = join(work, "snapshot");
   await writeFile(file, snapshot, { mode: 0o600 });
   const args = [
-    ...["snapshot", "restore", file, "--data-dir", join(work, dataFolder), "--name", name],
+    ...["snapshot", "restore", file, "--data-dir", join(work, dataDirectoryName), "--name", name],
     ...["--initial-cluster", `${name}=${peerUrlOf(name)}`, "--initial-advertise-peer-urls", peerUrlOf(name)],
     ...["--initial-cluster-token", token],
   ];
@@ -59,14 +59,14 @@ export async function restoreSnapshot(
   }
   await rm(file, { force: true });
   // It has held a member's data: should that be gone one day, it is a loss and no first start.
-  await new LeftOver(work).recordStarted("");
+  await new EtcdDirectory(work).recordStarted("");
   // The tool does not promise to have synced what it wrote.
   await runProgram("sync", ["--file-system", work], { deadlineMs: snapshotMs });
 }
 
 /** Idempotent: without restored data the directory is left as it is. */
 export async function placeRestored(dir: string): Promise<void> {
-  const work = restoredFolder(dir);
+  const work = restoredDirectory(dir);
   if (!(await exists(work))) return;
   await rm(dir, { recursive: true, force: true });
   await rename(work, dir);

@@ -18,7 +18,7 @@ export type Verdict =
   /** Carried out before: this is what came of it. */
   | { readonly verdict: "done"; readonly result: Json };
 
-type Memory = {
+type EntryState = {
   generation: number;
   revision: number;
   state: "obeyed" | "done" | "cancelled";
@@ -26,7 +26,7 @@ type Memory = {
 };
 
 const highestKey = "fence/highest";
-const memoryPrefix = "fence/entry/";
+const entryStatePrefix = "fence/entry/";
 
 /**
  * The agent's durable memory of what it was told: the highest number obeyed, and for each entry what came of
@@ -42,9 +42,9 @@ export class AgentFence {
   /** Whether an order may be carried out; when it may, its number is remembered before this returns. */
   check(entry: EntryId, number: DecisionNumber): Verdict {
     return this.#store.transaction((): Verdict => {
-      const memory = this.#memory(entry);
-      if (memory?.state === "done") return { verdict: "done", result: memory.result };
-      if (memory?.state === "cancelled" || this.#isOvertaken(number)) return { verdict: "stale" };
+      const stored = this.#stateOf(entry);
+      if (stored?.state === "done") return { verdict: "done", result: stored.result };
+      if (stored?.state === "cancelled" || this.#isSuperseded(number)) return { verdict: "stale" };
       this.#remember(entry, number, "obeyed", null);
       return { verdict: "obey" };
     });
@@ -53,11 +53,11 @@ export class AgentFence {
   /** Remember what came of an entry: an order given again is answered with it. */
   finish(entry: EntryId, number: DecisionNumber, result: Json): void {
     this.#store.transaction(() => {
-      const memory = this.#memory(entry);
-      if (memory?.state === "cancelled") {
+      const stored = this.#stateOf(entry);
+      if (stored?.state === "cancelled") {
         throw new Error(`decision ${entry} was carried out after its cancellation was acknowledged`);
       }
-      if (memory?.state !== "done") this.#remember(entry, number, "done", result);
+      if (stored?.state !== "done") this.#remember(entry, number, "done", result);
     });
   }
 
@@ -68,9 +68,9 @@ export class AgentFence {
    */
   acknowledgeCancel(entry: EntryId, number: DecisionNumber, reverted = false): boolean {
     return this.#store.transaction(() => {
-      const memory = this.#memory(entry);
-      if (memory?.state === "done" && !reverted) return false;
-      if (memory && compareNumbers(number, memory) < 0) {
+      const stored = this.#stateOf(entry);
+      if (stored?.state === "done" && !reverted) return false;
+      if (stored && compareNumbers(number, stored) < 0) {
         throw new MicrocephError(
           "STALE_DECISION",
           `the request to execute decision ${entry} is outdated, because the leader has sent a newer request for it`,
@@ -79,7 +79,7 @@ export class AgentFence {
           },
         );
       }
-      if (memory?.state !== "cancelled") this.#remember(entry, number, "cancelled", null);
+      if (stored?.state !== "cancelled") this.#remember(entry, number, "cancelled", null);
       return true;
     });
   }
@@ -89,18 +89,18 @@ export class AgentFence {
     return this.#store.get<{ generation: number; revision: number }>(highestKey) ?? null;
   }
 
-  #isOvertaken(number: DecisionNumber): boolean {
+  #isSuperseded(number: DecisionNumber): boolean {
     const highest = this.highest();
     return highest !== null && compareNumbers(number, highest) < 0;
   }
 
-  #remember(entry: EntryId, number: DecisionNumber, state: Memory["state"], result: Json): void {
+  #remember(entry: EntryId, number: DecisionNumber, state: EntryState["state"], result: Json): void {
     const { generation, revision } = number;
-    if (!this.#isOvertaken(number)) this.#store.put(highestKey, { generation, revision });
-    this.#store.put(`${memoryPrefix}${entry}`, { generation, revision, state, result });
+    if (!this.#isSuperseded(number)) this.#store.put(highestKey, { generation, revision });
+    this.#store.put(`${entryStatePrefix}${entry}`, { generation, revision, state, result });
   }
 
-  #memory(entry: EntryId): Memory | undefined {
-    return this.#store.get<Memory>(`${memoryPrefix}${entry}`);
+  #stateOf(entry: EntryId): EntryState | undefined {
+    return this.#store.get<EntryState>(`${entryStatePrefix}${entry}`);
   }
 }

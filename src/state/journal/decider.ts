@@ -37,7 +37,7 @@ export interface DeciderDeps<Key> {
   readonly log: Logger;
 }
 
-export interface Ending {
+export interface CloseOptions {
   readonly result?: Json;
   readonly reason: string;
   /** The agent has durably promised not to carry it out. */
@@ -47,7 +47,7 @@ export interface Ending {
 }
 
 /** How often a write begins again because the head had moved; only our own calls move it under our lease. */
-const rounds = 5;
+const maxWriteAttempts = 5;
 
 /**
  * Writes decisions while we hold the lease, one record after the other. Throws LEASE_LOST without it,
@@ -82,7 +82,7 @@ export class Decider<Key = unknown> {
   open(draft: Draft, planned: { readonly epoch?: number } = {}): Promise<Entry> {
     // Now, not in its turn: a call before it in the queue may find what its planner could not know.
     const known = this.#openedLate;
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
         throw new MicrocephError(
           "LEASE_LOST",
@@ -119,17 +119,17 @@ export class Decider<Key = unknown> {
    * End an entry. Idempotent; STALE_DECISION when it has ended the other way. Throws CANCEL_NOT_ACKNOWLEDGED
    * for abandoning a handed entry without its agent's promise, unless that agent is gone for good.
    */
-  close(id: EntryId, state: "done" | "abandoned", ending: Ending): Promise<Entry> {
-    return this.#inTurn(() =>
+  close(id: EntryId, state: "done" | "abandoned", closing: CloseOptions): Promise<Entry> {
+    return this.#enqueue(() =>
       this.#write(id, ({ entry }) => {
         if (!entry) throw unknownEntry(id);
         if (entry.state === state) return entry;
         if (entry.state !== "open") {
           throw new MicrocephError("STALE_DECISION", `decision ${id} is already ${entry.state}`);
         }
-        if (state === "done") return change(entry, "done", ending.result ?? null, ending.reason);
-        const cancelAcknowledged = ending.cancelAcknowledged ?? false;
-        const agentGone = ending.agentGone ?? false;
+        if (state === "done") return change(entry, "done", closing.result ?? null, closing.reason);
+        const cancelAcknowledged = closing.cancelAcknowledged ?? false;
+        const agentGone = closing.agentGone ?? false;
         if (mustBeAcknowledged(entry) && !cancelAcknowledged && !agentGone) {
           throw new MicrocephError(
             "CANCEL_NOT_ACKNOWLEDGED",
@@ -140,7 +140,7 @@ export class Decider<Key = unknown> {
           );
         }
         const result = { cancelAcknowledged, ...(agentGone ? { agentGone } : {}) };
-        return change(entry, "abandoned", result, ending.reason);
+        return change(entry, "abandoned", result, closing.reason);
       }),
     );
   }
@@ -150,7 +150,7 @@ export class Decider<Key = unknown> {
    * what an earlier holder has sent is overtaken. @returns the open entries, oldest first
    */
   restampOpen(): Promise<Entry[]> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const { etcd, copy } = this.#deps;
       const lease = this.#lease();
       await this.#writer.settle();
@@ -203,7 +203,7 @@ export class Decider<Key = unknown> {
   }
 
   #change(id: EntryId, plan: (entry: Entry) => RecordDraft | null): Promise<Entry> {
-    return this.#inTurn(() =>
+    return this.#enqueue(() =>
       this.#write(id, ({ entry }) => {
         if (!entry) throw unknownEntry(id);
         if (entry.state !== "open") {
@@ -226,7 +226,7 @@ export class Decider<Key = unknown> {
         "the new leader cannot make changes until it has taken over the unfinished decisions of the previous leader",
       );
     }
-    for (let round = 0; round < rounds; round += 1) {
+    for (let round = 0; round < maxWriteAttempts; round += 1) {
       const view = await this.#writer.read(lease, id);
       // After the read: a record that was given up is then either found here, or moves the head under the write.
       const late = await this.#writer.settle();
@@ -244,8 +244,8 @@ export class Decider<Key = unknown> {
   }
 
   async #openedBefore(late: JournalRecord, draft: Draft): Promise<Entry> {
-    const asked = canonicalJson([draft.kind, draft.body, draft.agent]);
-    if (canonicalJson([late.kind, late.body, late.agent]) === asked) {
+    const requested = canonicalJson([draft.kind, draft.body, draft.agent]);
+    if (canonicalJson([late.kind, late.body, late.agent]) === requested) {
       const { entry } = await this.#writer.read(this.#lease(), late.entry);
       if (entry) return entry;
     }
@@ -260,7 +260,7 @@ export class Decider<Key = unknown> {
 
   async #restampUnder(lease: Lease, stored: StoredEntry): Promise<Entry> {
     const { id } = stored.entry;
-    for (let round = 0; round < rounds; round += 1) {
+    for (let round = 0; round < maxWriteAttempts; round += 1) {
       const view = await this.#writer.read(lease, id);
       const { entry } = view;
       if (entry?.state !== "open") throw unknownEntry(id);
@@ -285,7 +285,7 @@ export class Decider<Key = unknown> {
     return lease;
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
     const turn = this.#queue.then(work);
     this.#queue = turn.catch(() => undefined);
     return turn;

@@ -33,12 +33,12 @@ export interface JournalCopyDeps {
    * Public key of who admitted this node, where it seals the journal: what an empty copy is filled with goes back from a
    * record of that one. Null, as when it is absent, where nobody has sealed anything.
    */
-  readonly witness?: () => string | null;
+  readonly trustedSealKey?: () => string | null;
   readonly log: Logger;
 }
 
 /** What came of records that somebody gave. */
-export interface Taken {
+export interface TakeResult {
   readonly taken: number;
   /** Some continue the copy and are not vouched for: only a later one that is sealed can do that. */
   readonly unsealed: boolean;
@@ -162,13 +162,13 @@ export class JournalCopy implements RecordSink {
    * record of a later generation replaces what an older one has from its revision on: the cluster was
    * recovered without those. `fromVoter`: a voter gave them, which knows every key there is.
    */
-  take(records: readonly unknown[], { fromVoter, replacesRival = false }: TakeOptions): Taken {
+  take(records: readonly unknown[], { fromVoter, replacesRival = false }: TakeOptions): TakeResult {
     const taken: JournalRecord[] = [];
     const { verify } = this.#deps;
     const { clusterKey } = this.#options;
     // Also for what replaces earlier records: a former key must not undo its own replacement.
     let rule = this.#rule;
-    let witness = fromVoter ? null : this.#witness();
+    let trustedKey = fromVoter ? null : this.#trustedSealKey();
     let proven = 0;
     let tail = this.#tail;
     let replaceFrom: number | null = null;
@@ -189,11 +189,11 @@ export class JournalCopy implements RecordSink {
       if (before) replaceFrom = record.revision;
       taken.push(record);
       tail = tailOf(record);
-      const isFree = witness === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
+      const needsNoSeal = trustedKey === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
       // A seal covers the hash of the record before, and so all of them.
-      if (fromVoter || isFree || isSealed(record, witness ?? rule.key, verify)) {
+      if (fromVoter || needsNoSeal || isSealed(record, trustedKey ?? rule.key, verify)) {
         proven = taken.length;
-        witness = null;
+        trustedKey = null;
       }
       rule = ruleAfter(rule, record, { clusterKey, verify });
     }
@@ -220,10 +220,10 @@ export class JournalCopy implements RecordSink {
 
   /** Whether a record may vouch for others that were not taken. */
   mayVouch(value: unknown): boolean {
-    const witness = this.#witness();
-    if (witness === null) return typeof value === "object" && value !== null && "seal" in value;
+    const trustedKey = this.#trustedSealKey();
+    if (trustedKey === null) return typeof value === "object" && value !== null && "seal" in value;
     const record = parseRecord(value);
-    return record !== undefined && isSealed(record, witness, this.#deps.verify);
+    return record !== undefined && isSealed(record, trustedKey, this.#deps.verify);
   }
 
   /** At most `limit` records after a revision, in order. */
@@ -272,8 +272,8 @@ export class JournalCopy implements RecordSink {
     return { same, tail: previous ? tailOf(previous) : null, replaced };
   }
 
-  #witness(): string | null {
-    return this.#last === null ? (this.#deps.witness?.() ?? null) : null;
+  #trustedSealKey(): string | null {
+    return this.#last === null ? (this.#deps.trustedSealKey?.() ?? null) : null;
   }
 
   isSigned(record: JournalRecord): boolean {
@@ -306,7 +306,7 @@ export class JournalCopy implements RecordSink {
   }
 
   #fold(records: readonly JournalRecord[]): void {
-    this.#follow(records);
+    this.#updateSealRule(records);
     for (const record of records) {
       const after = entryAfter(this.#entries.get(record.entry), record);
       if (after.ok) this.#entries.set(record.entry, after.entry);
@@ -324,13 +324,13 @@ export class JournalCopy implements RecordSink {
     for (const problem of problems) this.#badFold(problem);
     this.#entries = entries;
     this.#rule = noSeals;
-    this.#follow(records);
+    this.#updateSealRule(records);
     this.#last = records.at(-1) ?? null;
     this.#tail = this.#last ? tailOf(this.#last) : null;
     this.#membership = null;
   }
 
-  #follow(records: readonly JournalRecord[]): void {
+  #updateSealRule(records: readonly JournalRecord[]): void {
     const { clusterKey } = this.#options;
     const { verify } = this.#deps;
     for (const record of records) this.#rule = ruleAfter(this.#rule, record, { clusterKey, verify });

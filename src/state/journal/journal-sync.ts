@@ -3,7 +3,7 @@ import { z } from "zod";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import type { JournalCopy, Taken } from "./journal-copy.ts";
+import type { JournalCopy, TakeResult } from "./journal-copy.ts";
 import { compareNumbers } from "./numbers.ts";
 import { hashOf, parseRecord } from "./record.ts";
 import type { DecisionNumber } from "./types.ts";
@@ -31,10 +31,10 @@ export interface JournalSyncDeps {
 
 const defaultEveryMs = 30_000;
 /** Most records in a reply, and the size in characters after which a reply ends early; a message holds 4 MiB. */
-export const mostRecords = 200;
-const fullReply = 1_000_000;
+export const maxRecordsPerReply = 200;
+const maxReplyLength = 1_000_000;
 /** Replies that are kept until a later record vouches for what is in them; a new member may need the whole journal. */
-const mostHeld = { first: 256, later: 32 };
+const maxBufferedReplies = { first: 256, later: 32 };
 
 const count = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
 const numberSchema = z.object({ generation: count, revision: count });
@@ -43,7 +43,7 @@ export const pullReplySchema = z.object({
   head: numberSchema.nullable(),
   /** The answerer has another record at `after`. */
   diverged: z.boolean(),
-  records: z.array(z.unknown()).max(mostRecords),
+  records: z.array(z.unknown()).max(maxRecordsPerReply),
 });
 
 /**
@@ -54,7 +54,7 @@ export class JournalSync {
   readonly #options: JournalSyncOptions;
   readonly #deps: JournalSyncDeps;
   /** Who is to be asked, and the record that its hint told of; null: in any case. */
-  readonly #asked = new Map<PeerId, DecisionNumber | null>();
+  readonly #pullQueue = new Map<PeerId, DecisionNumber | null>();
   readonly #heardFrom = new Set<PeerId>();
   #stop = new AbortController();
   #worker: Promise<void> | null = null;
@@ -75,7 +75,7 @@ export class JournalSync {
     this.#unsubscribe = this.#deps.copy.on("change", (head) => {
       if (!this.#pulling || this.#deps.votes?.()) this.#deps.publishHead(head);
     });
-    this.#timer = setInterval(() => this.#askSomebody(), this.#options.everyMs ?? defaultEveryMs);
+    this.#timer = setInterval(() => this.#pullFromRandomPeer(), this.#options.everyMs ?? defaultEveryMs);
     this.#timer.unref();
     for (const peer of this.#deps.connected()) this.ask(peer);
   }
@@ -96,9 +96,9 @@ export class JournalSync {
     const diverged = after > 0 && known !== "" && known !== hash;
     const records: Json[] = [];
     let size = 0;
-    for (const record of diverged ? [] : copy.records(after, Math.min(limit, mostRecords))) {
+    for (const record of diverged ? [] : copy.records(after, Math.min(limit, maxRecordsPerReply))) {
       size += JSON.stringify(record).length;
-      if (size > fullReply && records.length > 0) break;
+      if (size > maxReplyLength && records.length > 0) break;
       records.push(record as unknown as Json);
     }
     return { head: head && { ...head }, diverged, records };
@@ -109,7 +109,7 @@ export class JournalSync {
     const parsed = numberSchema.safeParse(hint);
     if (!parsed.success) return;
     this.#heard = Math.max(this.#heard, parsed.data.revision);
-    if (!this.#has(parsed.data)) this.#ask(from, parsed.data);
+    if (!this.#has(parsed.data)) this.#enqueue(from, parsed.data);
   }
 
   /** Highest revision that a member has told of. */
@@ -133,7 +133,7 @@ export class JournalSync {
 
   /** Pull what a connected member knows: it is new here, or there is a reason to think that something was decided. */
   ask(peer: PeerId): void {
-    this.#ask(peer, null);
+    this.#enqueue(peer, null);
   }
 
   #has(number: DecisionNumber): boolean {
@@ -141,30 +141,30 @@ export class JournalSync {
     return head !== null && compareNumbers(head, number) >= 0;
   }
 
-  #ask(peer: PeerId, hinted: DecisionNumber | null): void {
+  #enqueue(peer: PeerId, hinted: DecisionNumber | null): void {
     if (this.#stop.signal.aborted) return;
-    const before = this.#asked.get(peer);
+    const before = this.#pullQueue.get(peer);
     const stays = before === null || (before && hinted && compareNumbers(before, hinted) > 0);
-    if (!stays) this.#asked.set(peer, hinted);
+    if (!stays) this.#pullQueue.set(peer, hinted);
     this.#worker ??= this.#work(this.#stop.signal).finally(() => {
       this.#worker = null;
       // Asked for in the last moment.
-      const [next] = this.#asked;
-      if (next !== undefined) this.#ask(...next);
+      const [next] = this.#pullQueue;
+      if (next !== undefined) this.#enqueue(...next);
     });
   }
 
-  #askSomebody(): void {
+  #pullFromRandomPeer(): void {
     const peers = this.#deps.connected();
     const peer = peers[Math.floor((this.#deps.random ?? Math.random)() * peers.length)];
     if (peer !== undefined) this.ask(peer);
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    for (const [peer, hinted] of this.#asked) {
-      this.#asked.delete(peer);
+    for (const [peer, hinted] of this.#pullQueue) {
+      this.#pullQueue.delete(peer);
       if (signal.aborted) {
-        this.#asked.clear();
+        this.#pullQueue.clear();
         return;
       }
       // It has come meanwhile, with an earlier pull or from the own etcd.
@@ -185,11 +185,11 @@ export class JournalSync {
     const { copy, request } = this.#deps;
     let after = copy.head()?.revision ?? 0;
     let fromStart = after === 0;
-    let held: (readonly unknown[])[] = [];
+    let buffered: (readonly unknown[])[] = [];
     while (!signal.aborted) {
-      const question = { after, hash: hashOfLast(held.at(-1)) ?? copy.hashAt(after), limit: mostRecords };
-      const { diverged, head, records } = pullReplySchema.parse(await request(peer, question, signal));
-      if (records.length === 0 && held.length > 0) return this.#askVoter(peer);
+      const pullRequest = { after, hash: hashOfLast(buffered.at(-1)) ?? copy.hashAt(after), limit: maxRecordsPerReply };
+      const { diverged, head, records } = pullReplySchema.parse(await request(peer, pullRequest, signal));
+      if (records.length === 0 && buffered.length > 0) return this.#pullFromVoter(peer);
       const own = copy.head();
       const recovered = records.length === 0 && head && own && compareNumbers(head, own) > 0;
       if (diverged || recovered) {
@@ -197,19 +197,19 @@ export class JournalSync {
         if (fromStart) return;
         fromStart = true;
         after = 0;
-        held = [];
+        buffered = [];
         continue;
       }
       if (records.length === 0) return;
       const before = copy.head()?.revision ?? 0;
-      const isProof = held.length === 0 || records.some((record) => copy.mayVouch(record));
-      const { taken, unsealed } = isProof ? this.#take([...held.flat(), ...records], peer) : nothingNew;
-      if (unsealed && taken === 0 && held.length < (copy.head() ? mostHeld.later : mostHeld.first)) {
-        held.push(records);
+      const isProof = buffered.length === 0 || records.some((record) => copy.mayVouch(record));
+      const { taken, unsealed } = isProof ? this.#take([...buffered.flat(), ...records], peer) : nothingNew;
+      if (unsealed && taken === 0 && buffered.length < (copy.head() ? maxBufferedReplies.later : maxBufferedReplies.first)) {
+        buffered.push(records);
         after += records.length;
         continue;
       }
-      held = [];
+      buffered = [];
       if (taken > 0 && head !== null && this.#has(head)) return;
       const now = copy.head()?.revision ?? 0;
       const last = after + records.length;
@@ -221,13 +221,13 @@ export class JournalSync {
   }
 
   /** What a member that does not vote has cannot be told from a forgery yet. */
-  #askVoter(asked: PeerId): void {
+  #pullFromVoter(asked: PeerId): void {
     const { connected, isVoter } = this.#deps;
     const voter = connected().find((peer) => peer !== asked && isVoter(peer));
     if (voter !== undefined) this.ask(voter);
   }
 
-  #take(records: readonly unknown[], from: PeerId): Taken {
+  #take(records: readonly unknown[], from: PeerId): TakeResult {
     this.#pulling = true;
     try {
       return this.#deps.copy.take(records, { fromVoter: this.#deps.isVoter(from) });
@@ -237,7 +237,7 @@ export class JournalSync {
   }
 }
 
-const nothingNew: Taken = { taken: 0, unsealed: true };
+const nothingNew: TakeResult = { taken: 0, unsealed: true };
 
 function hashOfLast(records: readonly unknown[] | undefined): string | null {
   const last = parseRecord(records?.at(-1));

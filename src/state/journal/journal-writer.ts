@@ -46,7 +46,7 @@ export interface JournalWriterDeps {
 }
 
 /** Tries of one and the same record whose outcome stays unknown, before the caller is told so. */
-const triesOfOne = 2;
+const maxAttemptsPerRecord = 2;
 
 /**
  * Writes one record at a time by a transaction that succeeds only if the lease key is exactly ours and the
@@ -118,7 +118,7 @@ export class JournalWriter {
           return after.entry;
         }
         if (found === "overtaken") return "overtaken";
-        if (found === "absent" && tries < triesOfOne) continue;
+        if (found === "absent" && tries < maxAttemptsPerRecord) continue;
         this.#unsettled.push(record);
         throw error;
       }
@@ -132,9 +132,9 @@ export class JournalWriter {
   async settle(): Promise<JournalRecord | null> {
     const [first] = this.#unsettled;
     if (!first) return null;
-    const there = await this.#recordAt(first.revision);
-    if (!there) return null;
-    const late = this.#unsettled.find((record) => hashOf(record) === hashOf(there)) ?? null;
+    const stored = await this.#recordAt(first.revision);
+    if (!stored) return null;
+    const late = this.#unsettled.find((record) => hashOf(record) === hashOf(stored)) ?? null;
     if (late) await this.#written(late);
     this.#unsettled = [];
     return late;
@@ -146,7 +146,7 @@ export class JournalWriter {
       revision: (view.head?.revision ?? 0) + 1,
     };
     const { event, kind, body, agent, result, reason } = draft;
-    const said = {
+    const fields = {
       v: 1 as const,
       ...number,
       epoch: lease.epoch,
@@ -175,8 +175,8 @@ export class JournalWriter {
     }
     this.#assertHeadIntact(view);
     this.#assertEntryIntact(view);
-    const seal = await this.#deps.sealRecord(withoutSeal(said));
-    const unsigned = seal === null ? said : { ...said, seal };
+    const seal = await this.#deps.sealRecord(withoutSeal(fields));
+    const unsigned = seal === null ? fields : { ...fields, seal };
     const text = signedText(unsigned);
     if (Buffer.byteLength(text) > maxRecordBytes) {
       throw new TypeError(
@@ -251,7 +251,7 @@ export class JournalWriter {
           ];
     const result = await this.#deps.etcd.txn({
       compare: [
-        ...holds(lease),
+        ...leaseIsHeld(lease),
         { key: headKey, target: "mod", result: "equal", revision: view.headRevision },
       ],
       success: [
@@ -267,15 +267,15 @@ export class JournalWriter {
     if (result.succeeded) return true;
     const [leaseKv, recordKv] = result.responses.map((response) => response.kvs[0]);
     // An earlier try of the same record, taken for lost, counts as this one.
-    if (recordKv && isThis(record, recordKv.value)) return true;
+    if (recordKv && isSameRecord(record, recordKv.value)) return true;
     requireLease(leaseKv, lease);
     return false;
   }
 
   async #lookUp(record: JournalRecord): Promise<"written" | "overtaken" | "absent"> {
-    const there = await this.#recordAt(record.revision);
-    if (!there) return "absent";
-    return hashOf(there) === hashOf(record) ? "written" : "overtaken";
+    const stored = await this.#recordAt(record.revision);
+    if (!stored) return "absent";
+    return hashOf(stored) === hashOf(record) ? "written" : "overtaken";
   }
 
   async #recordAt(revision: number): Promise<JournalRecord | undefined> {
@@ -300,7 +300,7 @@ export class JournalWriter {
 }
 
 /** True exactly while this very lease is held: a key made anew has another create revision. */
-export function holds(lease: Lease): Compare[] {
+export function leaseIsHeld(lease: Lease): Compare[] {
   return [{ key: leaseKey, target: "create", result: "equal", revision: lease.epoch }];
 }
 
@@ -315,7 +315,7 @@ export function requireLease(kv: Kv | undefined, lease: Lease): void {
   );
 }
 
-function isThis(record: JournalRecord, text: string): boolean {
-  const there = parseRecordText(text);
-  return there !== undefined && hashOf(there) === hashOf(record);
+function isSameRecord(record: JournalRecord, text: string): boolean {
+  const stored = parseRecordText(text);
+  return stored !== undefined && hashOf(stored) === hashOf(record);
 }

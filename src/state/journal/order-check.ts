@@ -7,14 +7,14 @@ import { numberOf } from "./record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
 /** An order, or the request that it be cancelled, as another member gives it to this node's agent. */
-export interface GivenOrder {
+export interface ReceivedTask {
   readonly entry: EntryId;
   readonly kind: string;
   readonly number: DecisionNumber;
   readonly body: Json;
 }
 
-export interface OrderFacts {
+export interface TaskFacts {
   readonly self: PeerId;
   readonly from: PeerId;
   /** The entry that the order names, as this node's copy of the journal has it. */
@@ -28,35 +28,35 @@ export interface OrderFacts {
  * the sender gave it that number, and it is for this node. NOT_READY when this copy does not reach as far,
  * STALE_DECISION when the order was overtaken, USAGE when nobody ever decided it so.
  */
-export function checkOrder(order: GivenOrder, { self, from, entry, record }: OrderFacts): void {
-  const { number } = order;
+export function checkTask(task: ReceivedTask, { self, from, entry, record }: TaskFacts): void {
+  const { number } = task;
   if (record === undefined || record.generation < number.generation) {
     throw new MicrocephError(
       "NOT_READY",
-      `this node cannot execute decision ${order.entry} yet, because it has not received the record of that decision`,
+      `this node cannot execute decision ${task.entry} yet, because it has not received the record of that decision`,
     );
   }
-  if (record.generation > number.generation) throw overtaken(order);
+  if (record.generation > number.generation) throw superseded(task);
   const gaveNumber = record.event === "open" || record.event === "restamp";
-  const isNamed = sameNumber(numberOf(record), number) && record.entry === order.entry;
-  const isItsOwn = gaveNumber && isNamed && record.by === from;
-  if (!isItsOwn || entry === undefined)
-    throw refused(order, "the sender is not the leader that made the decision");
+  const isNamed = sameNumber(numberOf(record), number) && record.entry === task.entry;
+  const isFromItsLeader = gaveNumber && isNamed && record.by === from;
+  if (!isFromItsLeader || entry === undefined)
+    throw refused(task, "the sender is not the leader that made the decision");
   if (entry.agent !== null && entry.agent !== self)
-    throw refused(order, "the decision is assigned to another member");
-  if (entry.kind !== order.kind || canonicalJson(entry.body) !== canonicalJson(order.body)) {
-    throw refused(order, "the task differs from the recorded decision");
+    throw refused(task, "the decision is assigned to another member");
+  if (entry.kind !== task.kind || canonicalJson(entry.body) !== canonicalJson(task.body)) {
+    throw refused(task, "the task differs from the recorded decision");
   }
-  if (entry.state !== "open" || !sameNumber(entry.number, number)) throw overtaken(order);
+  if (entry.state !== "open" || !sameNumber(entry.number, number)) throw superseded(task);
 }
 
-function overtaken({ entry }: GivenOrder): MicrocephError {
+function superseded({ entry }: ReceivedTask): MicrocephError {
   return new MicrocephError(
     "STALE_DECISION",
     `decision ${entry} was not executed, because a later decision replaced it`,
   );
 }
 
-function refused({ entry }: GivenOrder, why: string): MicrocephError {
+function refused({ entry }: ReceivedTask, why: string): MicrocephError {
   return new MicrocephError("USAGE", `this node refused the request to carry out decision ${entry}: ${why}`);
 }

@@ -1,5 +1,5 @@
 import type { Json } from "../../ids/json.ts";
-import { mostRecords, pullReplySchema } from "./journal-sync.ts";
+import { maxRecordsPerReply, pullReplySchema } from "./journal-sync.ts";
 import { hashOf, parseRecord } from "./record.ts";
 import type { DecisionNumber, JournalRecord } from "./types.ts";
 
@@ -36,7 +36,7 @@ export async function readOtherHistory(
   const records: JournalRecord[] = [];
   while (common + records.length < head.revision) {
     const last = records.at(-1);
-    const reply = await ask(common + records.length, last ? hashOf(last) : own.hashAt(common), mostRecords);
+    const reply = await ask(common + records.length, last ? hashOf(last) : own.hashAt(common), maxRecordsPerReply);
     const page = reply.records.flatMap((value) => parseRecord(value) ?? []);
     if (page.length === 0)
       throw new Error("the member's copy of the decision journal changed while it was being read");

@@ -3,7 +3,7 @@ import type { Json } from "../../ids/json.ts";
 import type { EtcdApi, Kv, TransactionResult } from "../etcd/etcd-api.ts";
 import { type Lease, leaseKey } from "../lease/lease-value.ts";
 import { damagedError } from "./damage.ts";
-import { holds, requireLease } from "./journal-writer.ts";
+import { leaseIsHeld, requireLease } from "./journal-writer.ts";
 import { secretKey } from "./keys.ts";
 import { decodeSecret, encodeSecret } from "./secret-value.ts";
 
@@ -30,7 +30,7 @@ export class Secrets {
     // Writing the same value again changes nothing, so an unknown outcome is answered by a second try.
     const result = await twice(() =>
       this.#deps.etcd.txn({
-        compare: holds(lease),
+        compare: leaseIsHeld(lease),
         success: [{ do: "put", key, value: text }],
         failure: [{ do: "range", key: leaseKey }],
       }),
@@ -46,7 +46,7 @@ export class Secrets {
     const value = await make();
     const result = await twice(() =>
       this.#deps.etcd.txn({
-        compare: [...holds(lease), { key, target: "create", result: "equal", revision: 0 }],
+        compare: [...leaseIsHeld(lease), { key, target: "create", result: "equal", revision: 0 }],
         success: [{ do: "put", key, value: encodeSecret(value) }],
         failure: [
           { do: "range", key: leaseKey },

@@ -69,7 +69,7 @@ export class LeaseKeeper {
   #loop: Promise<void> = Promise.resolve();
   #resigned = new AbortController();
   #yieldsUntil = 0;
-  #own: { readonly lease: Lease; renewal: Renewal; shakySaid: boolean } | null = null;
+  #own: { readonly lease: Lease; renewal: Renewal; shakyEmitted: boolean } | null = null;
   #holder: Lease | null = null;
 
   constructor(options: LeaseKeeperOptions, deps: LeaseKeeperDeps) {
@@ -212,7 +212,7 @@ export class LeaseKeeper {
   }
 
   async #keep(lease: Lease, renewal: Renewal, signal: AbortSignal): Promise<void> {
-    this.#own = { lease, renewal, shakySaid: false };
+    this.#own = { lease, renewal, shakyEmitted: false };
     this.#setHolder(lease);
     this.#deps.log.info({ epoch: lease.epoch }, "leader lease taken");
     this.#emit("taken", lease);
@@ -247,7 +247,7 @@ export class LeaseKeeper {
       if (!own || now() >= own.renewal.sentAt + own.renewal.ttlMs) return;
       // Whatever made it shaky: ask etcd at once how the lease stands.
       if (this.#becameShaky()) nextTry = now();
-      const wakeAt = own.shakySaid ? nextTry : Math.min(nextTry, shakyAt(own.renewal));
+      const wakeAt = own.shakyEmitted ? nextTry : Math.min(nextTry, shakyAt(own.renewal));
       const restMs = wakeAt - now();
       if (restMs > 0) {
         await this.#sleep(restMs, signal);
@@ -269,13 +269,13 @@ export class LeaseKeeper {
     if (!own) return "gone";
     const sending = this.#sendingNow(this.#options.ttlSeconds);
     // So that the half of the TTL, and its end, are noticed while a call hangs.
-    const until = own.shakySaid ? own.renewal.sentAt + own.renewal.ttlMs : shakyAt(own.renewal);
+    const until = own.shakyEmitted ? own.renewal.sentAt + own.renewal.ttlMs : shakyAt(own.renewal);
     const deadlineMs = Math.max(1, Math.ceil(until - sending.sentAt));
     try {
       const { ttlSeconds } = await this.#deps.etcd.leaseKeepAlive(lease.leaseId, { deadlineMs, signal });
       if (ttlSeconds <= 0) return "gone";
-      this.#own = { lease, renewal: { ...sending, ttlMs: ttlSeconds * 1000 }, shakySaid: false };
-      if (own.shakySaid) this.#emit("steady", lease);
+      this.#own = { lease, renewal: { ...sending, ttlMs: ttlSeconds * 1000 }, shakyEmitted: false };
+      if (own.shakyEmitted) this.#emit("steady", lease);
       return "renewed";
     } catch (error) {
       if (isMicrocephError(error, "NOT_FOUND")) return "gone";
@@ -285,8 +285,8 @@ export class LeaseKeeper {
 
   #becameShaky(): boolean {
     const own = this.#own;
-    if (!own || own.shakySaid || !this.shaky()) return false;
-    own.shakySaid = true;
+    if (!own || own.shakyEmitted || !this.shaky()) return false;
+    own.shakyEmitted = true;
     this.#deps.log.warn(
       { epoch: own.lease.epoch },
       "the leader lease was not renewed in time, or the clock jumped",

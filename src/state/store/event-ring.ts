@@ -1,7 +1,7 @@
 import type { LocalStore } from "./local-store.ts";
 
 /** A kept event: its number in this node's stream and its line, as readers get it. */
-export interface KeptEvent {
+export interface StoredEvent {
   readonly seq: number;
   /** JSON. */
   readonly line: string;
@@ -10,7 +10,7 @@ export interface KeptEvent {
 }
 
 export interface RingBatch {
-  readonly events: readonly KeptEvent[];
+  readonly events: readonly StoredEvent[];
   /** How far each source of events has been read, by name. */
   readonly cursors: ReadonlyMap<string, number>;
   /** No number up to this one is given out by a later run. */
@@ -71,12 +71,12 @@ export class EventRing {
   }
 
   /** Lines after a number, oldest first. */
-  read(after: number, limit: number): KeptEvent[] {
+  read(after: number, limit: number): StoredEvent[] {
     return this.#rows("SELECT seq, told, line FROM events WHERE seq > ? ORDER BY seq LIMIT ?", after, limit);
   }
 
   /** Those after a number that this node tells the others. */
-  readTold(after: number, limit: number): KeptEvent[] {
+  readPublished(after: number, limit: number): StoredEvent[] {
     const sql = "SELECT seq, told, line FROM events WHERE told = 1 AND seq > ? ORDER BY seq LIMIT ?";
     return this.#rows(sql, after, limit);
   }
@@ -87,7 +87,7 @@ export class EventRing {
   }
 
   /** Number of the newest that this node tells the others; null when none is kept. */
-  newestTold(): number | null {
+  newestPublished(): number | null {
     return this.#number("SELECT max(seq) AS n FROM events WHERE told = 1");
   }
 
@@ -96,7 +96,7 @@ export class EventRing {
     return new Map(rows.map((row) => [String(row.name), Number(row.value)]));
   }
 
-  #rows(sql: string, after: number, limit: number): KeptEvent[] {
+  #rows(sql: string, after: number, limit: number): StoredEvent[] {
     return this.#store.db
       .prepare(sql)
       .all(after, limit)

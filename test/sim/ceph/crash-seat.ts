@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import type { CephNode } from "../../../src/control/ceph-node.ts";
 import { kinds, laneWithout } from "../../../src/control/decisions.ts";
-import type { Agent, Order } from "../../../src/control/engine/agent.ts";
+import type { Agent, Task } from "../../../src/control/engine/agent.ts";
 import { Controller, type Planner } from "../../../src/control/engine/controller.ts";
 import { done } from "../../../src/control/engine/done.ts";
 import type { CephSecrets, ExecutorDeps } from "../../../src/control/engine/executor-deps.ts";
@@ -95,7 +95,7 @@ export function sitDown(parts: VoterParts): Seat {
     if (entry === undefined) throw new MicrocephError("NOT_FOUND", `no entry ${id}`);
     return entry;
   };
-  const isAway = (peer: PeerId): boolean => !members().some((one) => one.peer === peer && one.alive);
+  const isUnreachable = (peer: PeerId): boolean => !members().some((one) => one.peer === peer && one.alive);
   const changeOfEtcd = async (what: string, change: () => void): Promise<void> => {
     await process.step(`etcd ${what}`);
     change();
@@ -115,7 +115,7 @@ export function sitDown(parts: VoterParts): Seat {
       const { adminKey } = await secrets();
       return { ...node.access, ...networksOf(copy.entries()), adminKey };
     },
-    order: (to, body: Order) => ask(to, (agent) => agent.obey(body)),
+    sendTask: (to, body: Task) => ask(to, (agent) => agent.execute(body)),
     handed: async (id) => {
       if (!current(id).handed) await decider.handed(id);
     },
@@ -124,17 +124,17 @@ export function sitDown(parts: VoterParts): Seat {
       ask(to, (agent) => agent.cancel({ entry: id, number, kind, body })),
     voters: {
       remove: async () => undefined,
-      takeOut: (name) => changeOfEtcd(`member remove ${name}`, () => etcd.delete(name)),
+      removeByHandle: (name) => changeOfEtcd(`member remove ${name}`, () => etcd.delete(name)),
       addLearner: async () => [],
       promote: (name) => changeOfEtcd(`member promote ${name}`, () => etcd.add(name)),
     },
     isGone: (peer) =>
       isGoneForGood(peer, { members: members(), removed: runtime.journal.tombstones(), lost: new Set() }),
-    isAway,
-    isConnected: (peer) => !isAway(peer),
+    isUnreachable,
+    isConnected: (peer) => !isUnreachable(peer),
     nextSecrets: async (entry) =>
       (await decider.ensureSecret(`ceph-after-${entry.id}`, makeSecrets)) as unknown as CephSecrets,
-    keepSecrets: (kept) => decider.putSecret("ceph", { ...kept }),
+    storeSecrets: (kept) => decider.putSecret("ceph", { ...kept }),
     alive: () => new Map(members().flatMap((one) => (one.alive ? [[one.handle as string, one.peer]] : []))),
     removals: specs,
     services: () => ({}),
@@ -172,7 +172,7 @@ export function sitDown(parts: VoterParts): Seat {
     kinds: registeredKinds,
     self: voter.peer,
     members,
-    isAway,
+    isUnreachable,
     voters: async () => members().flatMap(({ handle, peer }) => (etcd.has(handle) ? [peer] : [])),
     monitorsLost: () => [],
     hasMonitorQuorum: () => true,
@@ -206,7 +206,7 @@ export function sitDown(parts: VoterParts): Seat {
       epoch: () => (voter.lease.shaky() ? null : (voter.lease.held()?.epoch ?? null)),
       writer: decider,
       openEntries: () => copy.openEntries(),
-      laneOf: laneWithout(isAway),
+      laneOf: laneWithout(isUnreachable),
       planners: {
         found,
         bootstrap,

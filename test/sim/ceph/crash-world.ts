@@ -5,7 +5,7 @@ import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
 import { listLocalOsds } from "../../../src/ceph/daemons/osd.ts";
 import { systemRoots } from "../../../src/ceph/disks/inventory.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
-import { Agent, type Order } from "../../../src/control/engine/agent.ts";
+import { Agent, type Task } from "../../../src/control/engine/agent.ts";
 import type { PlannedMember } from "../../../src/control/engine/planner-deps.ts";
 import { contributeMaps, type GatherMaps } from "../../../src/control/monitors/rebuild.ts";
 import { purgedOsds } from "../../../src/control/purged-osds.ts";
@@ -328,7 +328,7 @@ export class CrashWorld {
     };
   }
 
-  async #confirm(entry: Entry["id"], number: Order["number"]): Promise<boolean> {
+  async #confirm(entry: Entry["id"], number: Task["number"]): Promise<boolean> {
     const { process, seat } = this.node("n1");
     if (!process.alive || seat === null || this.#over) {
       throw new MicrocephError("NO_QUORUM", "no voter can be asked");

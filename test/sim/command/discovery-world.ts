@@ -123,7 +123,7 @@ export class DiscoveryWorld {
     const { packets, changes } = host.core.advance(now);
     for (const { message, to } of packets) if (to === undefined) this.#multicast(host, message);
     for (const change of changes) {
-      const { instance } = change.sighting;
+      const { instance } = change.instance;
       if (change.event === "lost") host.seen.delete(instance);
       else if (!host.seen.has(instance)) this.#saw(host, instance);
     }

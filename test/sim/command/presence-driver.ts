@@ -85,19 +85,19 @@ export class PresenceDriver {
   }
 
   connection(peer: PeerId, up: boolean): void {
-    this.#pings.disturbed(peer);
+    this.#pings.connectionChanged(peer);
     if (up && this.core.isWatched(peer)) this.#ping(peer);
   }
 
   heard(peer: PeerId): void {
-    this.#pings.pulse(peer, this.#deps.now());
+    this.#pings.heartbeat(peer, this.#deps.now());
     this.#tell(this.core.heard(peer, this.#deps.now()));
   }
 
   /** @returns whether the rumour changed the state of a member */
   hear(rumour: Rumour, by: PeerId, isPulled = false): boolean {
     if (this.#changes.isMute && rumour.peer === this.#deps.self) return false;
-    const changes = this.core.hear(rumour, by, this.#deps.now(), isPulled);
+    const changes = this.core.receiveRumour(rumour, by, this.#deps.now(), isPulled);
     this.#tell(changes);
     return changes.length > 0;
   }

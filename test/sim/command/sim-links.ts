@@ -163,7 +163,7 @@ export class SimLinks {
       this.#wire.count(self, "pulse", 1);
       const { other } = side;
       this.#transmit(side, () => {
-        other?.health.heard();
+        other?.health.recordHeartbeat();
         this.#events.heard(side.peer, self);
       });
       if (side.health.tick()) this.#close(side);

@@ -1,10 +1,10 @@
 import type { PeerId } from "../../../src/ids/ids.ts";
 import { Roster } from "../../../src/mesh/host/roster.ts";
 import { type MemberCertificate, signerOf, type Tombstone } from "../../../src/mesh/identity/certificate.ts";
-import { type KeyStep, lineOf } from "../../../src/mesh/identity/succession.ts";
+import { type KeyStep, keyChainOf } from "../../../src/mesh/identity/succession.ts";
 import type { Contact, LobbyRequest } from "../../../src/mesh/lobby/messages.ts";
-import type { Context, Fellow, MemberView } from "../../../src/mesh/membership/context.ts";
-import { type DoorEvents, LobbyDoor } from "../../../src/mesh/membership/lobby-door.ts";
+import type { Context, IntroducedMember, MemberView } from "../../../src/mesh/membership/context.ts";
+import { type LobbyResponderEvents, LobbyResponder } from "../../../src/mesh/membership/lobby-door.ts";
 import { Introductions } from "../../../src/node/member/introductions.ts";
 import { meshMembers } from "../../../src/node/member/mesh-members.ts";
 import type { Membership } from "../../../src/state/journal/members.ts";
@@ -40,7 +40,7 @@ export class DoorNode {
   readonly name: string;
   readonly address: string;
   certificate: MemberCertificate;
-  readonly lobby: LobbyDoor;
+  readonly lobby: LobbyResponder;
   readonly roster: Roster;
   /** Decisions in this node's copy of the journal. */
   head: number;
@@ -64,7 +64,7 @@ export class DoorNode {
     this.#deps = deps;
     this.#introductions = new Introductions(deps.now);
     this.roster = new Roster(peer);
-    this.lobby = new LobbyDoor(this.#context(), {} as DoorEvents);
+    this.lobby = new LobbyResponder(this.#context(), {} as LobbyResponderEvents);
     this.apply();
   }
 
@@ -136,7 +136,7 @@ export class DoorNode {
     const view: MemberView = {
       clusterName: "sim",
       meshPort: 7444,
-      standing: (peer) => ({
+      journalStatus: (peer) => ({
         head: { generation: 1, revision: this.head },
         certificate: this.copy().members.get(peer)?.certificate ?? null,
         tombstone: this.copy().tombstones.get(peer) ?? null,
@@ -161,10 +161,10 @@ export class DoorNode {
     return { self: this.peer, record: { current }, memberView: () => view } as unknown as Context;
   }
 
-  #introduced({ certificate, address, meshPort, succession }: Fellow): void {
+  #introduced({ certificate, address, meshPort, succession }: IntroducedMember): void {
     const { peer } = certificate;
     if (this.copy().tombstones.has(peer)) return;
-    const keys = lineOf(certificate, succession);
+    const keys = keyChainOf(certificate, succession);
     this.#introductions.note({ peer, addresses: [address], port: meshPort }, keys);
     if (this.roster.admits(peer)) return;
     this.apply();

@@ -12,7 +12,7 @@ import {
   generateClusterKey,
   generateKeyPair,
 } from "../../../src/mesh/identity/cluster-key.ts";
-import { type KeyStep, succeed } from "../../../src/mesh/identity/succession.ts";
+import { type KeyStep, signKeyStep } from "../../../src/mesh/identity/succession.ts";
 import { keyReplacementOf, successionOf } from "../../../src/node/member/cluster-facts.ts";
 import { admitKind, type Membership, membershipOf, removeKind } from "../../../src/state/journal/members.ts";
 import { replaceKeyKind } from "../../../src/state/journal/seals.ts";
@@ -56,7 +56,7 @@ export class MembersJournal {
     this.#decide(removeKind, { peer }, { tombstone: { ...signTombstone(member, this.key) } });
     if (!this.#replacesKey) return;
     const successor = generateKeyPair();
-    const step = succeed(this.key.successor ?? this.key, successor.publicKey);
+    const step = signKeyStep(this.key.successor ?? this.key, successor.publicKey);
     this.#decide(replaceKeyKind, { removed: [peer] }, { step });
     this.key = { ...this.key, successor };
   }

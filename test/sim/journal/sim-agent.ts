@@ -44,7 +44,7 @@ export class SimAgent {
   }
 
   obey({ entry, number, epoch }: SimOrder): Promise<Json> {
-    return this.#agent.obey({ entry, number, kind, body: null, payload: epoch });
+    return this.#agent.execute({ entry, number, kind, body: null, payload: epoch });
   }
 
   cancel(entry: EntryId, number: DecisionNumber): Promise<boolean> {

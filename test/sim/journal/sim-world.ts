@@ -8,7 +8,7 @@ import { Decider } from "../../../src/state/journal/decider.ts";
 import { JournalFeed } from "../../../src/state/journal/journal-feed.ts";
 import { entryPrefix } from "../../../src/state/journal/keys.ts";
 import { entryIdOf } from "../../../src/state/journal/numbers.ts";
-import { checkOrder, type GivenOrder } from "../../../src/state/journal/order-check.ts";
+import { checkTask, type ReceivedTask } from "../../../src/state/journal/order-check.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { LeaseKeeper } from "../../../src/state/lease/lease-keeper.ts";
 import { leaseKey } from "../../../src/state/lease/lease-value.ts";
@@ -157,7 +157,7 @@ export class SimWorld {
         this.truth.act(act);
       },
     });
-    const ask = <T>(to: PeerId, order: GivenOrder, work: (agent: SimAgent) => Promise<T>): Promise<T> =>
+    const ask = <T>(to: PeerId, order: ReceivedTask, work: (agent: SimAgent) => Promise<T>): Promise<T> =>
       this.#ask(node, to, process, async (target) => {
         this.#requireDecided(node, copy, target, order);
         return work(target.running.agent);
@@ -202,14 +202,14 @@ export class SimWorld {
     { peer: from }: Pick<SimNode, "peer">,
     theirs: MemoryCopy,
     target: SimNode,
-    order: GivenOrder,
+    order: ReceivedTask,
   ): void {
     if (!this.#guards.decidedOnly || this.old.has(target)) return;
     const { peer: self, running } = target;
     const { copy } = running;
     if ((copy.head()?.revision ?? 0) < order.number.revision) copy.append(theirs.records);
     const entry = copy.entries().find(({ id }) => id === order.entry);
-    checkOrder(order, { self, from, entry, record: copy.records[order.number.revision - 1] });
+    checkTask(order, { self, from, entry, record: copy.records[order.number.revision - 1] });
   }
 
   /** Guards that live inside the Decider are switched off from outside, in what it sees of etcd. */
@@ -280,7 +280,7 @@ export class SimWorld {
   }
 }
 
-function orderOf({ id, kind, number, body }: Entry): GivenOrder {
+function orderOf({ id, kind, number, body }: Entry): ReceivedTask {
   return { entry: id, kind, number, body };
 }
 

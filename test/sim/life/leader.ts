@@ -57,7 +57,7 @@ export class Leader {
     );
     const tools = {
       ceph: () => member.deps.cephNode.commands,
-      give: async ({ body }: Entry) => deps.stopOsd((body as { uuid: string }).uuid),
+      sendToAgent: async ({ body }: Entry) => deps.stopOsd((body as { uuid: string }).uuid),
       withdraw: async (_: Entry, reason: string) => ({ state: "abandoned", reason }),
     };
     this.#executors = Object.assign(

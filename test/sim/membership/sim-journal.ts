@@ -1,12 +1,12 @@
 import { type EntryId, entryId, type Handle, handle, type PeerId } from "../../../src/ids/ids.ts";
 import {
-  certificateMs,
+  certificateLifetimeMs,
   type MemberCertificate,
   signCertificate,
 } from "../../../src/mesh/identity/certificate.ts";
 import { type ClusterKey, generateKeyPair } from "../../../src/mesh/identity/cluster-key.ts";
 import type { AdmissionFacts } from "../../../src/mesh/membership/admission-facts.ts";
-import type { JournalStanding } from "../../../src/mesh/membership/claim-standing.ts";
+import type { JournalStatus } from "../../../src/mesh/membership/claim-standing.ts";
 
 export interface SimEntry {
   readonly entry: EntryId;
@@ -67,14 +67,14 @@ export class SimJournal {
     const certificate =
       decision % 4 < 2
         ? signCertificate(member, this.key)
-        : signCertificate({ ...member, until: entry.openedAt + certificateMs }, this.#replaced);
+        : signCertificate({ ...member, until: entry.openedAt + certificateLifetimeMs }, this.#replaced);
     this.records.push({ event: "done", entry, certificate });
   }
 
   /** What a voter makes of a member's certificate at that time. */
   renewed({ peer, handle: given, generation, decision }: MemberCertificate, now: number): MemberCertificate {
     const member = { peer, handle: given, generation, decision };
-    return signCertificate({ ...member, until: now + certificateMs }, this.#replaced);
+    return signCertificate({ ...member, until: now + certificateLifetimeMs }, this.#replaced);
   }
 
   abandon(id: EntryId, reason: string): void {
@@ -102,9 +102,9 @@ export class SimJournal {
   }
 
   /** What a copy that has the first `head` records says of a node. */
-  standing(peer: PeerId, head: number): JournalStanding {
+  standing(peer: PeerId, head: number): JournalStatus {
     let certificate: MemberCertificate | null = null;
-    let admission: JournalStanding["admission"] = null;
+    let admission: JournalStatus["admission"] = null;
     for (const record of this.records.slice(0, head)) {
       if (record.entry.peer !== peer) continue;
       admission = record.event;

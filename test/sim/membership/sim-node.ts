@@ -2,7 +2,7 @@ import { pino } from "pino";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import type { PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
-import type { LobbySighting, MemberView } from "../../../src/mesh/membership/context.ts";
+import type { DiscoveredLobby, MemberView } from "../../../src/mesh/membership/context.ts";
 import type { Founded } from "../../../src/mesh/membership/lifecycle.ts";
 import { Membership } from "../../../src/mesh/membership/membership.ts";
 import { type FormationGuards, weakened } from "./weakened.ts";
@@ -11,7 +11,7 @@ import type { World } from "./world.ts";
 /** Thrown into a node's code where it is killed. */
 export class Killed extends Error {}
 
-type Listener = (sighting: LobbySighting) => void;
+type Listener = (sighting: DiscoveredLobby) => void;
 
 /** One run of a node's daemon: memory that a kill destroys. */
 export class SimRun {
@@ -24,7 +24,7 @@ export class SimRun {
   readonly busy = new Set<string>();
   /** Records in this member's copy of the journal. */
   head = 0;
-  readonly seen = new Map<string, LobbySighting>();
+  readonly seen = new Map<string, DiscoveredLobby>();
   readonly listeners: Record<"seen" | "changed" | "lost", Set<Listener>> = {
     seen: new Set(),
     changed: new Set(),
@@ -53,7 +53,7 @@ export class SimRun {
         },
         lobbyPort: () => 7443,
         discovery: {
-          sightings: () => [...this.seen.values()],
+          discovered: () => [...this.seen.values()],
           on: (event, listener) => {
             this.listeners[event].add(listener);
             return () => this.listeners[event].delete(listener);
@@ -86,7 +86,7 @@ export class SimRun {
           onMember: () => undefined,
           onReleased: () => undefined,
           onRemoved: () => undefined,
-          onFellow: () => undefined,
+          onMemberIntroduced: () => undefined,
           onAnnouncement: () => world.announce(node, this),
         },
       },
@@ -101,7 +101,7 @@ export class SimRun {
     return {
       clusterName: journal.name,
       meshPort: 7444,
-      standing: (peer) => journal.standing(peer, this.head),
+      journalStatus: (peer) => journal.standing(peer, this.head),
       contacts: () => [{ peer: node.peer, addresses: [node.address], port: 7444 }],
       introduced: () => undefined,
       isMember: () => true,

@@ -43,17 +43,17 @@ interface Blindness {
 }
 
 function factsSeen(facts: AttemptFacts, blind: Blindness): AttemptFacts {
-  return { ...facts, sight: sightSeen(facts.sight, blind) };
+  return { ...facts, lobbyView: sightSeen(facts.lobbyView, blind) };
 }
 
 function attemptSeen(attempt: Attempt, blind: Blindness): Attempt {
   const participants = [...attempt.participants].map(
-    ([peer, one]) => [peer, { ...one, sight: one.sight && sightSeen(one.sight, blind) }] as const,
+    ([peer, one]) => [peer, { ...one, lobbyView: one.lobbyView && sightSeen(one.lobbyView, blind) }] as const,
   );
   return { ...attempt, participants: new Map(participants) };
 }
 
-function sightSeen(sight: AttemptFacts["sight"], blind: Blindness): AttemptFacts["sight"] {
+function sightSeen(sight: AttemptFacts["lobbyView"], blind: Blindness): AttemptFacts["lobbyView"] {
   return {
     ...sight,
     ...(blind.toFreshNodes ? { sees: [], seesCount: 0 } : {}),

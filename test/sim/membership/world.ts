@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
-import type { LobbySighting } from "../../../src/mesh/membership/context.ts";
+import type { DiscoveredLobby } from "../../../src/mesh/membership/context.ts";
 import type { Founded } from "../../../src/mesh/membership/lifecycle.ts";
 import { Random, VirtualTime } from "../../support/virtual-time.ts";
 import { type ControlDeps, controlCluster } from "./controller.ts";
@@ -264,7 +264,7 @@ export class World {
     });
   }
 
-  #sighting(node: SimNode, run: SimRun): LobbySighting {
+  #sighting(node: SimNode, run: SimRun): DiscoveredLobby {
     return {
       instance: node.name,
       addresses: [node.address],

@@ -19,13 +19,13 @@ export interface PresenceGuards {
 export const allPresenceGuards: PresenceGuards = { witnesses: true, selfDoubt: true, refutation: true };
 
 class NoDoubt extends LocalHealth {
-  override get stretch(): number {
+  override get timeoutFactor(): number {
     return 1;
   }
-  override get stretchOfSuspicion(): number {
+  override get suspicionTimeoutFactor(): number {
     return 1;
   }
-  override get doubts(): boolean {
+  override get shouldAbstain(): boolean {
     return false;
   }
 }

@@ -132,8 +132,8 @@ describe("the options for clients in ceph.conf", () => {
 
   it("are written when a second call with the same options resolves", async () => {
     await withMonitors("n1");
-    const first = node.followClientOptions(options);
-    expect(await node.followClientOptions(options)).toBe(false);
+    const first = node.applyClientOptions(options);
+    expect(await node.applyClientOptions(options)).toBe(false);
     expect(conf()).toMatch(/rbd.cache = false/);
     expect(await first).toBe(true);
   });
@@ -141,10 +141,10 @@ describe("the options for clients in ceph.conf", () => {
   it("are written by the next call after a write has failed", async () => {
     await withMonitors("n1");
     vi.spyOn(node, "rewriteConf").mockRejectedValueOnce(new Error("the disk is full"));
-    await expect(node.followClientOptions(options)).rejects.toThrow("the disk is full");
+    await expect(node.applyClientOptions(options)).rejects.toThrow("the disk is full");
     // A crash at this point leaves the same state: the options are stored, but the file lacks them.
     expect([...memory.values()]).toContainEqual(options);
-    await node.followClientOptions(options);
+    await node.applyClientOptions(options);
     expect(conf()).toMatch(/rbd.cache = false/);
   });
 });
@@ -160,11 +160,11 @@ describe("a gateway beside an ingress with its port", () => {
       await prepareRgw(fake.deps, { handle: self, key, settings: { port }, pair: undefined });
       await prepareIngress(fake.deps, self, { vip: "10.0.0.9", prefix: 24, port, interface: "eth0" });
       await node.daemons.of(s3Kind).start(new AbortController().signal);
-      await node.followMove(null);
+      await node.applyMove(null);
       const front = (): string | undefined => fake.units.get("rgw.n1")?.argv.at(-1);
       expect(front()).toContain(`endpoint=10.0.0.1:${port}`);
       address = "10.0.0.7";
-      await node.followMove(null);
+      await node.applyMove(null);
       // One after the other: this changes nothing.
       await node.daemons.of(s3Kind).undo({ port: port === 1 ? 2 : 1 });
       expect(front()).toContain(`endpoint=10.0.0.7:${port}`);

@@ -16,7 +16,7 @@ const entry = (kind: string, agent: PeerId | null): Entry => {
 it("lets hosts have their monitors while one that is being given one is away", () => {
   const lane = laneWithout((peer) => peer === away);
   expect(lane(entry(kinds.monitor, here))).toBe(lanes.monitors);
-  expect(lane(entry(kinds.monitor, away)).startsWith(lanes.seats)).toBe(false);
+  expect(lane(entry(kinds.monitor, away)).startsWith(lanes.quorum)).toBe(false);
   // What else is decided on the seats waits for what is open.
   expect(lane(entry(kinds.voter, away))).toBe(lanes.votes);
   expect(lane(entry(kinds.monitorOut, null))).toBe(laneOf(entry(kinds.monitorOut, null)));

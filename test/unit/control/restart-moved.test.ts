@@ -28,7 +28,7 @@ it.each<[string, number, NonNullable<MovedDeps["bytesRead"]>]>([
       return node.deps.runner.restart(unit);
     },
   };
-  const wait = { isStill: () => true, signal: new AbortController().signal };
+  const wait = { isCurrent: () => true, signal: new AbortController().signal };
   await restartMoved({ ...node.deps, runner, upMs: 20, bytesRead }, wait);
   expect(restarts).toBe(expected);
 });

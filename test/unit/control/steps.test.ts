@@ -10,7 +10,7 @@ import { storedKey } from "../../../src/ceph/daemons/keyed-daemon.ts";
 import { prepareMon, startMon } from "../../../src/ceph/daemons/mon.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
 import { kinds } from "../../../src/control/decisions.ts";
-import type { Order, Step } from "../../../src/control/engine/agent.ts";
+import type { Task, Step } from "../../../src/control/engine/agent.ts";
 import { cephSteps, cephUndo } from "../../../src/control/steps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { entryId, fsid, handle } from "../../../src/ids/ids.ts";
@@ -112,7 +112,7 @@ afterEach(async () => {
 
 const stores = (): Promise<string[]> => readdir(join(fake.deps.paths.data, "mon")).catch(() => []);
 
-function order(kind: string, body: Json, payload: Json): Order {
+function order(kind: string, body: Json, payload: Json): Task {
   const number = { generation: 1, revision: 5 };
   return { entry: entryId("5-a"), kind, number, body, payload };
 }

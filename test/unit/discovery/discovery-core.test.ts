@@ -17,13 +17,13 @@ beforeEach(() => {
 
 function names(host: Host): string[] {
   return host.core
-    .sightings()
+    .instances()
     .map(({ instance }) => instance)
     .sort();
 }
 
 function told(host: Host): string[] {
-  return host.changes.map(({ event, sighting }) => `${event} ${sighting.instance}`);
+  return host.changes.map(({ event, instance }) => `${event} ${instance.instance}`);
 }
 
 describe("two hosts", () => {
@@ -56,7 +56,7 @@ describe("two hosts", () => {
     const leftAt = lan.now;
     lan.leave(one);
     lan.run(10_000);
-    expect(other.changes.map(({ event, at, sighting }) => [event, at, sighting.txt])).toEqual([
+    expect(other.changes.map(({ event, at, instance }) => [event, at, instance.txt])).toEqual([
       ["seen", expect.any(Number), { st: "fresh" }],
       ["changed", changedAt, { st: "member" }],
       ["lost", leftAt + 1_000, { st: "member" }],
@@ -137,10 +137,10 @@ describe("names", () => {
     other.core.announce({ ...announcement("n1"), instance: "other" }, lan.now);
     lan.run(10_000);
     expect(other.renames).toEqual([{ what: "host", from: "n1", to: "n1-2" }]);
-    expect(one.core.sightings()).toMatchObject([
+    expect(one.core.instances()).toMatchObject([
       { instance: "other", host: "n1-2", addresses: ["10.0.0.2"] },
     ]);
-    expect(other.core.sightings()).toMatchObject([{ host: "n1", addresses: ["10.0.0.1"] }]);
+    expect(other.core.instances()).toMatchObject([{ host: "n1", addresses: ["10.0.0.1"] }]);
   });
 
   it.each(Array.from({ length: 30 }, (_, seed) => seed))(
@@ -213,10 +213,10 @@ describe("several interfaces", () => {
           expect(record.data, link).toBe(link === "eth0/IPv4" ? "10.0.0.1" : "10.1.0.1");
       }
     }
-    expect(other.core.sightings()).toMatchObject([
+    expect(other.core.instances()).toMatchObject([
       { instance: "n1 abcdef", addresses: ["10.0.0.1", "10.1.0.1"], interfaces: ["eth0", "eth1"] },
     ]);
-    expect(third.core.sightings()).toMatchObject([{ addresses: ["10.1.0.1"], interfaces: ["eth0"] }]);
+    expect(third.core.instances()).toMatchObject([{ addresses: ["10.1.0.1"], interfaces: ["eth0"] }]);
     expect(told(other)).toEqual(["seen n1 abcdef", "changed n1 abcdef"]);
   });
 
@@ -226,10 +226,10 @@ describe("several interfaces", () => {
     lan.run(5_000);
     other.core.removeLink("eth1/IPv4", lan.now);
     lan.run(0);
-    expect(other.core.sightings()).toMatchObject([{ addresses: ["10.0.0.1"], interfaces: ["eth0"] }]);
+    expect(other.core.instances()).toMatchObject([{ addresses: ["10.0.0.1"], interfaces: ["eth0"] }]);
     other.core.removeLink("eth0/IPv4", lan.now);
     lan.run(0);
-    expect(other.core.sightings()).toEqual([]);
+    expect(other.core.instances()).toEqual([]);
     other.core.putLink({ id: "eth0/IPv4", interface: "eth0", addresses: ["10.0.0.2"] }, lan.now);
     lan.run(300);
     expect(names(other)).toEqual(["n1 abcdef"]);
@@ -243,7 +243,7 @@ describe("several interfaces", () => {
     lan.run(60_000);
     one.core.putLink({ id: "eth0/IPv4", interface: "eth0", addresses: ["10.0.0.9"] }, lan.now);
     lan.run(1_500);
-    expect(other.core.sightings()).toMatchObject([{ addresses: ["10.0.0.9"] }]);
+    expect(other.core.instances()).toMatchObject([{ addresses: ["10.0.0.9"] }]);
     expect(told(other).filter((text) => text.startsWith("lost"))).toEqual([]);
   });
 
@@ -260,7 +260,7 @@ describe("several interfaces", () => {
   it("scope link-local addresses", () => {
     const other = lan.add("n2", { lan: "10.0.0.2" });
     lan.inject("lan", message({ answers: fullSet("n1", "n1", "fe80::1") }));
-    expect(other.core.sightings()).toMatchObject([{ addresses: ["fe80::1%eth0"] }]);
+    expect(other.core.instances()).toMatchObject([{ addresses: ["fe80::1%eth0"] }]);
   });
 
   it("probe and announce again when a link could not send", () => {
@@ -287,7 +287,7 @@ describe("what others send", () => {
     lan.inject("lan", query, resolver);
     expect(lan.sent).toMatchObject([{ to: resolver, message: { id: 5, kind: "response" } }]);
     lan.inject("lan", message({ answers: fullSet("x", "x", "10.0.0.7") }), resolver);
-    expect(one.core.sightings()).toEqual([]);
+    expect(one.core.instances()).toEqual([]);
   });
 
   it("under our own name is no sighting", () => {
@@ -295,7 +295,7 @@ describe("what others send", () => {
     one.core.announce(announcement("n1"), lan.now);
     lan.run(10_000);
     lan.inject("lan", message({ answers: fullSet("N1 ABCDEF", "n1", "10.0.0.1") }));
-    expect(one.core.sightings()).toEqual([]);
+    expect(one.core.instances()).toEqual([]);
   });
 
   it.each(Array.from({ length: 10 }, (_, seed) => seed))(
@@ -341,7 +341,7 @@ describe("what others send", () => {
       }
       for (const host of hosts) {
         expect(
-          host.core.sightings().some(({ instance }) => /^n[12] abcdef$/.test(instance)),
+          host.core.instances().some(({ instance }) => /^n[12] abcdef$/.test(instance)),
           host.name,
         ).toBe(true);
       }

@@ -6,7 +6,7 @@ import { Discovery } from "../../../src/discovery/discovery.ts";
 import type { InterfaceLink, NetworkInterfaces } from "../../../src/discovery/interfaces.ts";
 import type { OpenLink } from "../../../src/discovery/link-pool.ts";
 import type { LinkCounters, LinkTransport } from "../../../src/discovery/link-socket.ts";
-import type { Sighting } from "../../../src/discovery/service.ts";
+import type { DiscoveredInstance } from "../../../src/discovery/service.ts";
 import { announcement, fullSet, message, records } from "./simulated-lan.ts";
 
 type Hooks = Parameters<OpenLink>[1];
@@ -168,7 +168,7 @@ describe("the service", () => {
     const told: string[] = [];
     const tell =
       (event: string) =>
-      (sighting: Sighting): void =>
+      (sighting: DiscoveredInstance): void =>
         void told.push(`${event} ${sighting.instance}`);
     discovery.on("seen", () => {
       throw new Error("a bad listener");
@@ -179,7 +179,7 @@ describe("the service", () => {
     await discovery.start();
     const eth0 = link("eth0");
     eth0.hear(fullSet("n2", "n2", "10.0.0.2"));
-    expect(discovery.sightings()).toEqual([
+    expect(discovery.discovered()).toEqual([
       {
         instance: "n2",
         host: "n2",
@@ -205,7 +205,7 @@ describe("the service", () => {
     await vi.advanceTimersByTimeAsync(5_000);
     discovery.reconfirm("n2");
     await vi.advanceTimersByTimeAsync(10_000);
-    expect(discovery.sightings()).toEqual([]);
+    expect(discovery.discovered()).toEqual([]);
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import {
   byteLength,
-  cutToBytes,
+  truncateToBytes,
   hostLabel,
   instanceLabel,
   isCleanName,
@@ -69,8 +69,8 @@ describe("names", () => {
   ])("knows whether %j can be shown and asked for", (name, clean) => expect(isCleanName(name)).toBe(clean));
 
   it("cuts between characters", () => {
-    expect(cutToBytes("aäb", 2)).toBe("a");
-    expect(cutToBytes("aäb", 3)).toBe("aä");
-    expect(cutToBytes("😀", 3)).toBe("");
+    expect(truncateToBytes("aäb", 2)).toBe("a");
+    expect(truncateToBytes("aäb", 3)).toBe("aä");
+    expect(truncateToBytes("😀", 3)).toBe("");
   });
 });

@@ -19,7 +19,7 @@ describe("the prober", () => {
     const prober = new Prober(0);
     prober.step(0);
     prober.postpone(10);
-    expect(prober.asking()).toBe(false);
+    expect(prober.hasProbed()).toBe(false);
     expect([1009, 1010, 1260, 1510, 1760].map((at) => prober.step(at))).toEqual([
       "wait",
       "probe",
@@ -42,7 +42,7 @@ describe("the prober", () => {
     ]);
   });
 
-  const own = { addresses: new Set(["10.0.0.1", "10.0.1.1"]), said: () => false };
+  const own = { addresses: new Set(["10.0.0.1", "10.0.1.1"]), wasSent: () => false };
   it.each<[string, ResourceRecord, "instance" | "host" | null]>([
     ["our SRV", records.location("n1", "n1"), null],
     ["our name with another host", records.location("N1", "other"), "instance"],
@@ -62,7 +62,7 @@ describe("the prober", () => {
 
   it("takes no old record of its own for a conflict when a reflector brings it back", () => {
     const response = message({ answers: [records.text("n1", ["st=claimed"])] });
-    expect(conflictIn(response, set, { ...own, said: () => true })).toBeNull();
+    expect(conflictIn(response, set, { ...own, wasSent: () => true })).toBeNull();
   });
 
   const probeWith = (authorities: ResourceRecord[], name = `n1.${serviceName}`) =>

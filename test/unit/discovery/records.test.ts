@@ -60,10 +60,10 @@ describe("the record set", () => {
   it("says a changed set as a whole, and takes leave of what nothing replaces", () => {
     const before = recordSet(identity, ["10.0.0.1", "10.0.0.2", "fd00::1"]);
     const after = recordSet({ ...identity, text: encodeText({ st: "b" }) }, ["10.0.0.1"]);
-    const { said, withdrawn } = difference(before, after);
-    expect(said.map(({ type }) => type)).toEqual(["TXT", "A"]);
+    const { announced, withdrawn } = difference(before, after);
+    expect(announced.map(({ type }) => type)).toEqual(["TXT", "A"]);
     expect(withdrawn.map(({ type, ttl, data }) => [type, ttl, data])).toEqual([["AAAA", 0, "fd00::1"]]);
-    expect(difference(before, before)).toEqual({ said: [], withdrawn: [] });
+    expect(difference(before, before)).toEqual({ announced: [], withdrawn: [] });
   });
 });
 

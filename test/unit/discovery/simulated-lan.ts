@@ -3,7 +3,7 @@ import { DiscoveryCore, mdnsPort } from "../../../src/discovery/core/discovery-c
 import type { Message } from "../../../src/discovery/core/message.ts";
 import type { ResourceRecord } from "../../../src/discovery/core/records.ts";
 import type { Sender } from "../../../src/discovery/core/responder.ts";
-import type { SightingChange } from "../../../src/discovery/core/sighting-table.ts";
+import type { InstanceChange } from "../../../src/discovery/core/sighting-table.ts";
 import type { ServiceAnnouncement } from "../../../src/discovery/service.ts";
 
 export const serviceName = "_microceph._tcp.local";
@@ -101,7 +101,7 @@ export interface Host {
   readonly name: string;
   readonly core: DiscoveryCore;
   readonly interfaces: Interface[];
-  readonly changes: (SightingChange & { readonly at: number })[];
+  readonly changes: (InstanceChange & { readonly at: number })[];
   readonly renames: NameChange[];
 }
 

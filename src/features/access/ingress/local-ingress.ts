@@ -6,7 +6,7 @@ import type {
   ProbeFailure,
   Restart,
 } from "../../../control/services/daemon-kind.ts";
-import { PlacedHere } from "../../../control/services/placed-here.ts";
+import { DeploymentRecord } from "../../../control/services/placed-here.ts";
 import { virtualAddresses, virtualAddressesKey } from "../../../control/services/virtual-addresses.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { hostPort } from "../../../ids/host-port.ts";
@@ -44,13 +44,13 @@ const restartTimeoutMs = 120_000;
 /** haproxy and keepalived of this node. */
 export class LocalIngress implements LocalDaemon<IngressConfig> {
   readonly #node: LocalNode;
-  readonly #here: PlacedHere;
+  readonly #here: DeploymentRecord;
   /** Why this node could not start the gateways that follow the virtual IP. */
   obstacle: string | undefined;
 
   constructor(node: LocalNode) {
     this.#node = node;
-    this.#here = new PlacedHere(node.memory, "ceph/ingress-decision");
+    this.#here = new DeploymentRecord(node.memory, "ceph/ingress-decision");
   }
 
   /** Throws MISSING_PROGRAM and ADDRESS_UNAVAILABLE before anything is changed, and DEADLINE_EXCEEDED. */

@@ -9,10 +9,10 @@ import type {
   Restart,
 } from "../../../control/services/daemon-kind.ts";
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { PlacedHere } from "../../../control/services/placed-here.ts";
+import { DeploymentRecord } from "../../../control/services/placed-here.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../../state/document/entry-schemas.ts";
+import { factLimits } from "../../../state/document/entry-schemas.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import {
   checkNfsProgram,
@@ -53,14 +53,14 @@ const exportedBy = ({ exports }: KeptNfs): ReadonlySet<string> => new Set(export
 export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   readonly #node: LocalNode;
   readonly #missing = new MissingExports();
-  readonly #here: PlacedHere;
+  readonly #here: DeploymentRecord;
   readonly #sessionsMs: number;
 
   /** `sessionsMs` is the time for closing former CephFS sessions, which takes as long as a metadata server's takeover. */
   constructor(node: LocalNode, { sessionsMs = 60_000 } = {}) {
     this.#node = node;
     this.#sessionsMs = sessionsMs;
-    this.#here = new PlacedHere(node.memory, "ceph/nfs-decision");
+    this.#here = new DeploymentRecord(node.memory, "ceph/nfs-decision");
   }
 
   /** Throws MISSING_PROGRAM and PORT_IN_USE before anything is changed, and DEADLINE_EXCEEDED. */
@@ -273,7 +273,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       await missingExports(this.#node, this.#node.handle),
       performance.now(),
     );
-    return missing.length === 0 ? {} : { missingExports: missing.slice(0, mostOfFacts.missingExports) };
+    return missing.length === 0 ? {} : { missingExports: missing.slice(0, factLimits.missingExports) };
   }
 
   program(): Promise<NfsProgram | null> {

@@ -9,7 +9,7 @@ import type {
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
 import { certificatePair } from "../../../control/services/given-certificate.ts";
 import { storedHostKey } from "../../../control/services/key-only-daemon.ts";
-import { PlacedHere } from "../../../control/services/placed-here.ts";
+import { DeploymentRecord } from "../../../control/services/placed-here.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { GatewayProbe } from "./probe.ts";
@@ -40,12 +40,12 @@ function isSame(one: GatewayConfig | null, other: GatewayConfig): boolean {
  */
 export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   readonly #node: LocalNode;
-  readonly #here: PlacedHere;
+  readonly #here: DeploymentRecord;
   readonly #probe = new GatewayProbe();
 
   constructor(node: LocalNode) {
     this.#node = node;
-    this.#here = new PlacedHere(node.memory, "ceph/rgw-decision");
+    this.#here = new DeploymentRecord(node.memory, "ceph/rgw-decision");
   }
 
   /** Throws PORT_IN_USE and ADDRESS_UNAVAILABLE before anything is changed, and DEADLINE_EXCEEDED. */

@@ -9,7 +9,7 @@ import type {
   Restart,
 } from "../../../control/services/daemon-kind.ts";
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { PlacedHere } from "../../../control/services/placed-here.ts";
+import { DeploymentRecord } from "../../../control/services/placed-here.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
@@ -49,7 +49,7 @@ const idleTimeoutMs = 600_000;
 /** This node's SMB gateway. */
 export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   readonly #node: LocalNode;
-  readonly #here: PlacedHere;
+  readonly #here: DeploymentRecord;
   #applied: string | null = null;
   #updateError: string | undefined;
   readonly #updateCause = new StableCause<string>(3);
@@ -62,7 +62,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
 
   constructor(node: LocalNode) {
     this.#node = node;
-    this.#here = new PlacedHere(node.memory, "ceph/smb-decision");
+    this.#here = new DeploymentRecord(node.memory, "ceph/smb-decision");
   }
 
   /** Whether this node has the gateway. */

@@ -32,7 +32,7 @@ export async function appliedClientConfig(
   const rows = listClientConfig(cluster);
   const options = clientOptionsOf(cluster.document.view().settings, cluster.handle);
   try {
-    await cephNode.followClientOptions(options);
+    await cephNode.applyClientOptions(options);
   } catch (error) {
     cluster.deps.log.warn({ error: messageOf(error) }, "could not write the client options to ceph.conf");
   }

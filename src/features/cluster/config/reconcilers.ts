@@ -11,7 +11,7 @@ export const followClientOptions: ReconcilerFactory = ({ deps, document, handle 
     failureMessage: "the client options could not be written to ceph.conf",
     run: async () => {
       const { cephNode, log } = deps;
-      const changed = await cephNode.followClientOptions(clientOptionsOf(document.view().settings, handle));
+      const changed = await cephNode.applyClientOptions(clientOptionsOf(document.view().settings, handle));
       if (changed) log.info("updated the client options in ceph.conf");
     },
   },

@@ -5,7 +5,7 @@ import {
   tunableOf,
 } from "../../../ceph/plan/memory-budget.ts";
 import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../../state/document/entry-schemas.ts";
+import { factLimits } from "../../../state/document/entry-schemas.ts";
 import type { HostMemory } from "./host-memory.ts";
 
 /** What a member publishes about its plan. Daemons with the same type, size and source form one group. */
@@ -22,7 +22,7 @@ export function memoryFacts(
     const key = `${daemon.type} ${bytes} ${source}`;
     groups.set(key, { type: daemon.type, count: (groups.get(key)?.count ?? 0) + 1, bytes, source });
   }
-  const published = [...groups.values()].slice(0, mostOfFacts.memoryGroups);
+  const published = [...groups.values()].slice(0, factLimits.memoryGroups);
   return { ...host, budgetBytes, plannedBytes, minimumBytes, recommendedBytes, daemons: published };
 }
 

@@ -33,7 +33,7 @@ async function follow(
   const body = renumberingOf(entries);
   // What a member was told by another, a moment before the decision reached that one, is set right here.
   const networks = changedNetworks(entries) ?? (body && { ...body, id: body.entry });
-  if (networks !== null) await cephNode.followNetworks(networks);
+  if (networks !== null) await cephNode.applyNetworks(networks);
   const { access } = cephNode;
   const isLast = (): boolean => renumberingOf(journal.entries())?.entry === body?.entry;
   if (body !== null && member.mayHaveMonitor && (await catchUp(cephNode, body, isLast))) {
@@ -42,9 +42,9 @@ async function follow(
       "updated the monitor map of a monitor that was offline when the other monitors moved to new addresses",
     );
   }
-  if (body === null || access === null) return cephNode.followMove(null, isLast);
+  if (body === null || access === null) return cephNode.applyMove(null, isLast);
   const moved = accessAfter(access, body);
   const { publicNetwork, clusterNetwork } = networks ?? moved;
   const after = { ...moved, publicNetwork, clusterNetwork };
-  return cephNode.followMove({ id: body.entry, access: after }, isLast);
+  return cephNode.applyMove({ id: body.entry, access: after }, isLast);
 }

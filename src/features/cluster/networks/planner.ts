@@ -38,7 +38,7 @@ export function withdrawMove(runtime: WritesDocument): void {
 /** One decision for each request. */
 export function networksPlanner(runtime: MemberContext): Planner {
   return async (): Promise<Proposal[]> => {
-    const common = { agent: null, reason: "an operator changed the networks", lane: lanes.seats };
+    const common = { agent: null, reason: "an operator changed the networks", lane: lanes.quorum };
     const request = undecidedRequest(runtime, specKey);
     if (request !== undefined) return [{ ...common, kind: kinds.networks, body: request }];
     const move = undecidedRequest(runtime, moveKey);

@@ -35,7 +35,7 @@ export function revocationPlanner(runtime: WritesDocument & ReadsJournal): Plann
         ? "rotation of the keys of client.admin and of the monitors was requested"
         : `${handle} was removed, and the keys that it knew must be replaced`;
       // No monitor is added, or taken out, while the monitors' own key changes.
-      return [{ kind: kinds.rekey, body: { peer, handle }, agent: null, reason, lane: lanes.seats }];
+      return [{ kind: kinds.rekey, body: { peer, handle }, agent: null, reason, lane: lanes.quorum }];
     });
   };
 }

@@ -146,7 +146,7 @@ async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools:
   let refusedSince: number | null = null;
   for (;;) {
     const showing = { lobbies, cluster, secret, proved, at: daemon.now(), signal };
-    const outcome = await daemon.membership.showToken(showing);
+    const outcome = await daemon.membership.presentToken(showing);
     if (outcome === "honoured") return;
     if (outcome === "closed") {
       throw new MicrocephError(

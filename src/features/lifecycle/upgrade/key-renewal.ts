@@ -10,7 +10,7 @@ import {
   olderClients,
 } from "../../../ceph/plan/key-renewal.ts";
 import { shortList } from "../../../ceph/plan/key-users.ts";
-import { nobody, renewSetting } from "../../../control/monitors/rekey.ts";
+import { placeholderPeerId, renewSetting } from "../../../control/monitors/rekey.ts";
 import { renewEntity } from "../../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { isPeerId } from "../../../ids/ids.ts";
@@ -103,7 +103,7 @@ export async function renewKeys(
         break;
       case "own": {
         const desired = cluster.document.view().settings[renewSetting];
-        const peer = isPeerId(desired) ? desired : nobody(randomBytes);
+        const peer = isPeerId(desired) ? desired : placeholderPeerId(randomBytes);
         await replaceOwnKeys({ setting: renewSetting, peer }, percent, tools);
         break;
       }

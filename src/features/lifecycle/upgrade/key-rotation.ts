@@ -3,7 +3,7 @@ import { z } from "zod";
 import { isMountKey } from "../../../ceph/command/cephfs-mount.ts";
 import { keyHolders } from "../../../ceph/command/ciphers.ts";
 import { isBootstrapKey, sharedKeys } from "../../../ceph/plan/key-renewal.ts";
-import { nobody, renewSetting } from "../../../control/monitors/rekey.ts";
+import { placeholderPeerId, renewSetting } from "../../../control/monitors/rekey.ts";
 import { renewBootstrapKeys, renewEntity } from "../../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { peerId } from "../../../ids/ids.ts";
@@ -45,7 +45,7 @@ export const rotationJob = defineJob({
   run: async ({ force, disconnect_clients: mayDisconnect, revoked }, tools): Promise<RotationReply> => {
     const { ceph, cluster, signal } = tools;
     const memory: z.infer<typeof memorySchema> = memorySchema.safeParse(tools.memory).data ?? {
-      peer: nobody(randomBytes),
+      peer: placeholderPeerId(randomBytes),
       done: [],
       warnings: [],
       checked: false,

@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { Agent, type Fence, type Order, type Step, type Undo } from "../../../../src/control/engine/agent.ts";
+import { Agent, type Fence, type Task, type Step, type Undo } from "../../../../src/control/engine/agent.ts";
 import type { EntryId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { DecisionNumber } from "../../../../src/state/journal/types.ts";
@@ -30,7 +30,7 @@ class FakeFence implements Fence {
   }
 }
 
-function order(revision: number, entry = "1-a"): Order {
+function order(revision: number, entry = "1-a"): Task {
   return {
     entry: entry as EntryId,
     kind: "a",
@@ -56,15 +56,15 @@ describe("Agent", () => {
       runs += 1;
       return { runs };
     });
-    const both = await Promise.all([made.agent.obey(order(1)), made.agent.obey(order(1))]);
+    const both = await Promise.all([made.agent.execute(order(1)), made.agent.execute(order(1))]);
     expect(both).toEqual([{ runs: 1 }, { runs: 1 }]);
     expect(runs).toBe(1);
   });
 
   it("refuses a number below the highest it obeyed", async () => {
     const made = agent(async () => null);
-    await made.agent.obey(order(5, "5-a"));
-    await expect(made.agent.obey(order(4, "4-a"))).rejects.toMatchObject({ code: "STALE_DECISION" });
+    await made.agent.execute(order(5, "5-a"));
+    await expect(made.agent.execute(order(4, "4-a"))).rejects.toMatchObject({ code: "STALE_DECISION" });
   });
 
   it("breaks off before the irreversible act when the decision is no longer open", async () => {
@@ -77,7 +77,7 @@ describe("Agent", () => {
       },
       async () => false,
     );
-    await expect(made.agent.obey(order(1))).rejects.toMatchObject({ code: "STALE_DECISION" });
+    await expect(made.agent.execute(order(1))).rejects.toMatchObject({ code: "STALE_DECISION" });
     expect(acted).toBe(false);
     expect(made.fence.results.size).toBe(0);
   });
@@ -85,12 +85,12 @@ describe("Agent", () => {
   it("never carries out what it has promised to cancel", async () => {
     const made = agent(async () => null);
     expect(await made.agent.cancel(order(1))).toBe(true);
-    await expect(made.agent.obey(order(2))).rejects.toMatchObject({ code: "STALE_DECISION" });
+    await expect(made.agent.execute(order(2))).rejects.toMatchObject({ code: "STALE_DECISION" });
   });
 
   it("does not promise to cancel what is done", async () => {
     const made = agent(async () => null);
-    await made.agent.obey(order(1));
+    await made.agent.execute(order(1));
     expect(await made.agent.cancel(order(1))).toBe(false);
   });
 
@@ -102,7 +102,7 @@ describe("Agent", () => {
       });
       return "did it";
     });
-    const obeyed = made.agent.obey(order(1));
+    const obeyed = made.agent.execute(order(1));
     const cancelled = made.agent.cancel(order(1));
     finish();
     expect(await obeyed).toBe("did it");
@@ -118,11 +118,11 @@ describe("Agent", () => {
       begun = false;
       return true;
     });
-    await able.agent.obey(order(1)).catch(() => undefined);
+    await able.agent.execute(order(1)).catch(() => undefined);
     expect(await able.agent.cancel(order(1))).toBe(true);
     expect(begun).toBe(false);
     const unable = agent(interrupted, undefined, async () => false);
-    await unable.agent.obey(order(1)).catch(() => undefined);
+    await unable.agent.execute(order(1)).catch(() => undefined);
     expect(await unable.agent.cancel(order(1))).toBe(false);
     expect(unable.fence.cancelled.size).toBe(0);
   });
@@ -144,7 +144,7 @@ describe("Agent", () => {
     );
     const cancelled = made.agent.cancel(order(1));
     await asked;
-    const late = made.agent.obey(order(1));
+    const late = made.agent.execute(order(1));
     takeBack(true);
     expect(await cancelled).toBe(true);
     await expect(late).rejects.toMatchObject({ code: "STALE_DECISION" });
@@ -177,7 +177,7 @@ describe("Agent", () => {
   it("refuses orders and cancellations once it stops", async () => {
     const made = agent(async () => null);
     await made.agent.stop();
-    await expect(made.agent.obey(order(1))).rejects.toMatchObject({ code: "CANCELLED" });
+    await expect(made.agent.execute(order(1))).rejects.toMatchObject({ code: "CANCELLED" });
     await expect(made.agent.cancel(order(1))).rejects.toMatchObject({ code: "CANCELLED" });
   });
 });

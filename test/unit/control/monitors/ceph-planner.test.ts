@@ -178,7 +178,7 @@ let removals: Readonly<Record<string, OsdRemoval>> = {};
 function planners() {
   const deps: PlannerDeps = {
     kinds: registeredKinds,
-    isAway: () => false,
+    isUnreachable: () => false,
     self: peer(0),
     members: () =>
       Array.from({ length: nodes }, (_, n) => ({

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { monMarker } from "../../../../src/ceph/daemons/mon.ts";
 import type { CephNode } from "../../../../src/control/ceph-node.ts";
-import type { Order } from "../../../../src/control/engine/agent.ts";
+import type { Task } from "../../../../src/control/engine/agent.ts";
 import { continueAloneStep } from "../../../../src/control/monitors/continue-alone.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
@@ -54,7 +54,7 @@ async function run(isOpen = true): Promise<[string, number]> {
     if (!isOpen) throw new MicrocephError("STALE_DECISION", "the decision is closed");
   };
   const tools = { confirm, signal: AbortSignal.abort(), log: fake.deps.log };
-  const code = await continueAloneStep(node)({ body } as unknown as Order, tools).then(
+  const code = await continueAloneStep(node)({ body } as unknown as Task, tools).then(
     () => "done",
     (error: MicrocephError) => error.code,
   );

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, Pool } from "../../../../src/ceph/command/commands.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
-import type { Order } from "../../../../src/control/engine/agent.ts";
+import type { Task } from "../../../../src/control/engine/agent.ts";
 import type { Outcome } from "../../../../src/control/engine/controller.ts";
 import type { ExecutorDeps } from "../../../../src/control/engine/executor-deps.ts";
 import { cephExecutors } from "../../../../src/control/monitors/executors.ts";
@@ -108,7 +108,7 @@ const deps: ExecutorDeps = {
   ceph: () => ceph,
   secrets: async () => ({ adminKey: "admin", monKey: "mon" }),
   access: async () => access,
-  order: async (peer: PeerId, order: Order) => {
+  sendTask: async (peer: PeerId, order: Task) => {
     calls.push(`order ${order.number.revision} to ${peer === agent}`);
     payloads.push(order.payload);
     await working;
@@ -131,7 +131,7 @@ const deps: ExecutorDeps = {
   },
   voters: {
     remove: async (member, name) => void calls.push(`remove ${member} ${name}`),
-    takeOut: async (name) => void calls.push(`take out ${name}`),
+    removeByHandle: async (name) => void calls.push(`take out ${name}`),
     addLearner: async (name) => {
       calls.push(`learner ${name}`);
       return [{ handle: name, peer: agent }];
@@ -139,10 +139,10 @@ const deps: ExecutorDeps = {
     promote: async (name) => void calls.push(`promote ${name}`),
   },
   isGone: () => false,
-  isAway: () => isAway,
+  isUnreachable: () => isAway,
   isConnected: () => isConnected,
   nextSecrets: async () => ({ adminKey: "admin", monKey: "mon" }),
-  keepSecrets: async () => undefined,
+  storeSecrets: async () => undefined,
   alive: () => new Map(),
   addressesOf: () => [],
   adopt: async () => undefined,

@@ -97,7 +97,7 @@ describe("the decision to rebuild the monitors", () => {
         made ??= { adminKey: keyAt(10), monKey: keyAt(11) };
         return made;
       },
-      keepSecrets: async (next) => {
+      storeSecrets: async (next) => {
         secrets = next;
       },
       adopt: async ({ monitors: [first] }) => {
@@ -110,7 +110,7 @@ describe("the decision to rebuild the monitors", () => {
       restamp: async () => entry,
       current: () => ({ ...entry, handed }),
       cancel: async () => promise,
-      order: async (_peer, { payload }) => {
+      sendTask: async (_peer, { payload }) => {
         ordered.push((payload as { monKey: string }).monKey);
         return order();
       },

@@ -93,7 +93,7 @@ class World {
           if (this.made.length === 0) this.made.push({ adminKey: keyAt(10), monKey: keyAt(11) });
           return this.made[0] as CephSecrets;
         }),
-      keepSecrets: async (secrets) =>
+      storeSecrets: async (secrets) =>
         this.#act(() => {
           this.secrets = secrets;
         }),
@@ -104,7 +104,7 @@ class World {
       handed: async () => undefined,
       restamp: async () => entry,
       current: () => entry,
-      order: async (peer, { payload }) =>
+      sendTask: async (peer, { payload }) =>
         this.#act(() => {
           const { monKey, access } = payload as { monKey: string; access: { adminKey: string } };
           expect(access.adminKey).toBe(this.secrets.adminKey);

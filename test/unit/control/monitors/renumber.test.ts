@@ -79,7 +79,7 @@ describe("the decision that renumbers all monitors", () => {
         },
       }) as unknown as CephCommands,
     access: async () => access,
-    order: async (to, { payload }) => {
+    sendTask: async (to, { payload }) => {
       calls.push(`order ${number(to)}`);
       expect(payload).toEqual({ access: accessAfter(access, body as never) });
       if (failing.includes(to)) throw new MicrocephError("PEER_UNREACHABLE", "away");
@@ -219,43 +219,43 @@ describe("a node whose monitors or address have moved", () => {
   const order = { entry, kind: kinds.renumber, number, body: body as Json, payload };
 
   it("restarts what is bound to an address that it has no more, once, and never a monitor", async () => {
-    expect(await node.followMove(null)).toBe(false);
+    expect(await node.applyMove(null)).toBe(false);
     addresses = ["10.0.0.77"];
-    expect(await node.followMove(null)).toBe(true);
+    expect(await node.applyMove(null)).toBe(true);
     // Nothing answers for the OSD: it may be opening a large store, so it is not restarted again.
     expect(restarted).toEqual(["mgr.n1", "osd.4"]);
     expect(await config()).toContain("public addr = 10.0.0.77");
-    expect(await node.followMove(null)).toBe(false);
+    expect(await node.applyMove(null)).toBe(false);
   });
 
   it("waits for no OSD once other addresses of the monitors are decided, and follows those", async () => {
-    await node.followMove(null);
+    await node.applyMove(null);
     addresses = ["10.0.0.77"];
-    expect(await node.followMove(null, () => restarted.length < 2)).toBe(true);
+    expect(await node.applyMove(null, () => restarted.length < 2)).toBe(true);
     expect(restarted).toEqual(["mgr.n1", "osd.4"]);
     addresses = ["10.9.0.1"];
-    expect(await node.followMove(move)).toBe(true);
+    expect(await node.applyMove(move)).toBe(true);
     expect(await config()).toContain("v2:10.9.0.2:3300");
     expect(restarted.slice(2, 4)).toEqual(["mgr.n1", "osd.4"]);
   });
 
   it("restarts nothing while the old address is there too, or none is", async () => {
-    await node.followMove(null);
+    await node.applyMove(null);
     addresses = ["10.0.0.77", "10.0.0.1"];
-    expect(await node.followMove(null)).toBe(false);
+    expect(await node.applyMove(null)).toBe(false);
     addresses = [];
-    expect(await node.followMove(null)).toBe(false);
+    expect(await node.applyMove(null)).toBe(false);
     expect(restarted).toEqual([]);
   });
 
   it("finds the monitors where a decision has put them, also when it comes back later", async () => {
-    await node.followMove(null);
+    await node.applyMove(null);
     addresses = ["10.9.0.1"];
-    expect(await node.followMove(move)).toBe(true);
+    expect(await node.applyMove(move)).toBe(true);
     expect(await config()).toContain("v2:10.9.0.2:3300");
     expect(await config()).toContain("public_network = 10.9.0.0/24");
     expect(restarted).toEqual(["mgr.n1", "osd.4"]);
-    expect(await node.followMove(move)).toBe(false);
+    expect(await node.applyMove(move)).toBe(false);
   });
 
   it("which has a monitor injects the whole map into it, after the confirmation", async () => {

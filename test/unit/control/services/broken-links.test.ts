@@ -64,7 +64,7 @@ function leader(
   const handOver = vi.fn();
   const plan = brokenLinksPlanner({
     self: "n1" as PeerId,
-    isAway: () => false,
+    isUnreachable: () => false,
     handOver,
     kinds: registeredKinds,
     entries: () => [entry],

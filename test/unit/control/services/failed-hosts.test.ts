@@ -70,7 +70,7 @@ const planner = () =>
         address: `192.0.2.${n + 1}`,
         ...{ handle: handle(name), peer: name as PeerId, addresses: ["fe80::1", `192.0.2.${n + 1}`] },
       })) as never,
-    isAway: (peer) => away.includes(peer),
+    isUnreachable: (peer) => away.includes(peer),
     listens: async ({ host, port }) => living.includes(`${host}:${port}`),
     explain: (subject, reasons) => void explained.set(subject, reasons),
     now: () => now,

@@ -26,7 +26,7 @@ function cephWith(stats: (object | undefined)[]) {
     },
   } as unknown as CephCommands;
   const { signal } = new AbortController();
-  return { evicted, deps: { ceph: () => ceph, pid: async () => 71, signal, lookMs: 0 } };
+  return { evicted, deps: { ceph: () => ceph, pid: async () => 71, signal, pollIntervalMs: 0 } };
 }
 
 it("evicts only the mounts of the manager's former run, once a metadata server waits for them", async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { duplicateAction, type KeyHolder } from "../../../../src/mesh/duplicates/key-holder.ts";
+import { duplicateAction, type KeyUsage } from "../../../../src/mesh/duplicates/key-holder.ts";
 
-const holder = (fields: Partial<KeyHolder>): KeyHolder => ({
+const holder = (fields: Partial<KeyUsage>): KeyUsage => ({
   run: "a",
   name: "n1",
   binding: "member",
@@ -11,7 +11,7 @@ const holder = (fields: Partial<KeyHolder>): KeyHolder => ({
   ...fields,
 });
 
-it.each<[string, Partial<KeyHolder>, Partial<KeyHolder>, string]>([
+it.each<[string, Partial<KeyUsage>, Partial<KeyUsage>, string]>([
   ["a fresh node replaces its key", { binding: "none" }, { binding: "none" }, "replace-key"],
   ["a claimed node yields to a member", { binding: "claim" }, {}, "replace-key"],
   ["a claimed node leaves the change to a fresh node", { binding: "claim" }, { binding: "none" }, "continue"],

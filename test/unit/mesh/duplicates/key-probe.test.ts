@@ -1,12 +1,12 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { KeyHolder } from "../../../../src/mesh/duplicates/key-holder.ts";
+import type { KeyUsage } from "../../../../src/mesh/duplicates/key-holder.ts";
 import { KeyProbe, parseKeyProbe } from "../../../../src/mesh/duplicates/key-probe.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 import { type LobbyHandler, LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
 
 const log = pino({ level: "silent" });
-const holder: KeyHolder = {
+const holder: KeyUsage = {
   run: "a",
   name: "n1",
   binding: "member",
@@ -26,7 +26,7 @@ afterEach(async () => {
   await Promise.all([probe.stop(), ...lobbies.splice(0).map((lobby) => lobby.stop())]);
 });
 
-async function probeLobby(owner: NodeIdentity, handler: LobbyHandler): Promise<KeyHolder | null> {
+async function probeLobby(owner: NodeIdentity, handler: LobbyHandler): Promise<KeyUsage | null> {
   const lobby = new LobbyHost({ identity: owner, listen: ["127.0.0.1"], port: 0 }, { handler, log });
   lobbies.push(lobby);
   await lobby.start();

@@ -26,7 +26,7 @@ describe("the first dial of a member", () => {
       },
     );
     dialer.start();
-    dialer.want(peer("m"), [{ address: "192.0.2.1", port: 7444 }]);
+    dialer.setTarget(peer("m"), [{ address: "192.0.2.1", port: 7444 }]);
     await vi.advanceTimersByTimeAsync(300);
     await dialer.stop();
     expect(dialled[0]).toBe(afterMs);

@@ -1,7 +1,7 @@
 import { Socket } from "node:net";
 import type { MultiaddrConnection, Upgrader } from "@libp2p/interface";
 import { describe, expect, it } from "vitest";
-import { gatheringUpgrader } from "../../../../src/mesh/host/gathered-writes.ts";
+import { batchingUpgrader } from "../../../../src/mesh/host/gathered-writes.ts";
 
 type Sends = { sendData(data: Iterable<Uint8Array>): { canSendMore: boolean } };
 
@@ -27,7 +27,7 @@ async function upgraded(): Promise<{ connection: Sends; socket: Socket; writes: 
       return { canSendMore };
     },
   };
-  const upgrader = gatheringUpgrader({
+  const upgrader = batchingUpgrader({
     upgradeOutbound: async (one: unknown) => one,
     upgradeInbound: async () => undefined,
     getStreamMuxers: () => new Map([["/yamux", {}]]),

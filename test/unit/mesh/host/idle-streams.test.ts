@@ -7,12 +7,12 @@ import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { peerId } from "../../../../src/ids/ids.ts";
 import { fieldsOf, type Json } from "../../../../src/ids/json.ts";
 import { jsonFrames } from "../../../../src/mesh/host/frames.ts";
-import { idleMs } from "../../../../src/mesh/host/idle-streams.ts";
+import { streamIdleTimeoutMs } from "../../../../src/mesh/host/idle-streams.ts";
 import { maxRpcFrameBytes, type RequestOptions, Rpc, rpcProtocol } from "../../../../src/mesh/host/rpc.ts";
-import { thriftyYamux } from "../../../../src/mesh/host/thrifty-yamux.ts";
+import { yamuxWithFewerUpdates } from "../../../../src/mesh/host/thrifty-yamux.ts";
 import { quietLog } from "../support/quiet-log.ts";
 
-const question = { deadlineMs: 10_000, mayComeLate: true };
+const question = { deadlineMs: 10_000, mayArriveLate: true };
 const order = { deadlineMs: 10_000 };
 const patience = { timeout: 10_000, interval: 5 };
 
@@ -27,7 +27,7 @@ async function host(): Promise<Libp2p> {
     addresses: { listen: ["/ip4/127.0.0.1/tcp/0"] },
     transports: [tcp()],
     connectionEncrypters: [noise()],
-    streamMuxers: [thriftyYamux()],
+    streamMuxers: [yamuxWithFewerUpdates()],
   });
   running.push(made);
   return made;
@@ -111,7 +111,7 @@ describe("requests that may come late", () => {
     const { ask, open } = await pair();
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     await ask("echo", 1);
-    await vi.advanceTimersByTimeAsync(idleMs - 1);
+    await vi.advanceTimersByTimeAsync(streamIdleTimeoutMs - 1);
     expect(open()).toEqual([1, 1]);
     await vi.advanceTimersByTimeAsync(1);
     vi.useRealTimers();

@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from "vitest";
-import { LinkFormats, pulseProtocol } from "../../../../src/mesh/host/link-format.ts";
+import { LinkFormats, heartbeatProtocol } from "../../../../src/mesh/host/link-format.ts";
 import type { MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
 import { n2 } from "../../../support/adopted-member.ts";
 import { connectAll, contactOf, isUp, MeshNodes } from "../support/mesh-nodes.ts";
@@ -45,7 +45,7 @@ it("stops calling a member outdated once it no longer tries to connect", () => {
   let now = 0;
   const formats = new LinkFormats(4, () => now);
   formats.require(4);
-  formats.accepts(n2, pulseProtocol);
+  formats.accepts(n2, heartbeatProtocol);
   now = 60_000;
   expect(formats.isOutdated(n2)).toBe(true);
   now = 90_000;

@@ -33,7 +33,7 @@ async function pair(): Promise<[MeshHost, MeshHost]> {
 
 /** Two that are connected; the first reaches the second through a proxy that can fall silent. */
 async function linkedByProxy(): Promise<{ a: MeshHost; b: MeshHost; proxy: FreezingProxy }> {
-  const [a, b] = (await nodes.start(2, { pulseMs: 50 })) as [MeshHost, MeshHost];
+  const [a, b] = (await nodes.start(2, { heartbeatIntervalMs: 50 })) as [MeshHost, MeshHost];
   const proxy = new FreezingProxy(b.port);
   const port = await proxy.start();
   a.setMembers(new Map([[b.self, { peer: b.self, addresses: ["127.0.0.1"], port }]]));
@@ -232,7 +232,7 @@ describe("connections", () => {
   it("that are two come down to one on both sides, and hints still get through", async () => {
     let offset = 0;
     const now = (): number => performance.now() + offset;
-    const [lower, higher] = (await nodes.start(2, { pulseMs: 100 }, now)) as [MeshHost, MeshHost];
+    const [lower, higher] = (await nodes.start(2, { heartbeatIntervalMs: 100 }, now)) as [MeshHost, MeshHost];
     const proxy = new FreezingProxy(higher.port);
     const port = await proxy.start();
     // The lower's dial hangs so long that the higher's is let in; then both come about.
@@ -267,7 +267,7 @@ describe("connections", () => {
   it("that are lost tell once whether the other daemon has ended; one that is silent may live", async () => {
     const { a, b, proxy } = await linkedByProxy();
     const ended: PeerId[] = [];
-    a.onEnded((peer) => ended.push(peer));
+    a.onDaemonExit((peer) => ended.push(peer));
     proxy.freeze();
     await isUp(a, b.self, false);
     await new Promise((resolve) => setTimeout(resolve, 500));
@@ -369,9 +369,9 @@ describe("hints", () => {
 
       // An older member cannot be relied on for any part of the repair.
       const passive = { "the dialling side": b, "the listening side": a }[repairer];
-      const { mend } = Gossip.prototype;
+      const { repair } = Gossip.prototype;
       const spy = vi.spyOn(Gossip.prototype, "mend").mockImplementation(function (this: Gossip, links) {
-        if (passive === undefined || links[0]?.peer === passive.self) mend.call(this, links);
+        if (passive === undefined || links[0]?.peer === passive.self) repair.call(this, links);
       });
       onTestFinished(() => spy.mockRestore());
 

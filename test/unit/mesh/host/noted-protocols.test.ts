@@ -2,7 +2,7 @@ import { generateKeyPair } from "@libp2p/crypto/keys";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
 import { createLibp2p } from "libp2p";
 import { expect, it, vi } from "vitest";
-import { noteProtocolsOnce } from "../../../../src/mesh/host/noted-protocols.ts";
+import { recordProtocolsOnce } from "../../../../src/mesh/host/noted-protocols.ts";
 
 it.each([
   ["a protocol of ours", { protocols: ["/microceph/rpc/1"] }, 1],
@@ -11,7 +11,7 @@ it.each([
 ])("three notes of %s", async (_what, data, writes) => {
   const { peerStore } = await createLibp2p({ start: false });
   const merge = vi.spyOn(peerStore, "merge");
-  noteProtocolsOnce(peerStore);
+  recordProtocolsOnce(peerStore);
   const peer = peerIdFromPrivateKey(await generateKeyPair("Ed25519"));
   for (let note = 0; note < 3; note += 1) await peerStore.merge(peer, data);
   expect(merge).toHaveBeenCalledTimes(writes);

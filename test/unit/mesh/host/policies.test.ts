@@ -64,20 +64,20 @@ describe("health of a connection", () => {
 
   it("gives up at the fourth silent pulse", () => {
     const health = new LinkHealth();
-    health.heard();
+    health.recordHeartbeat();
     expect(ticksUntilDead(health)).toBe(4);
   });
 
   it("has more patience, up to a limit, with a link that has been slow, and forgets that again", () => {
     const slow = new LinkHealth();
     for (let i = 0; i < 3; i += 1) expect(slow.tick()).toBe(false);
-    slow.heard();
+    slow.recordHeartbeat();
     for (let i = 0; i < 6; i += 1) expect(slow.tick()).toBe(false);
-    slow.heard();
-    for (let i = 0; i < 60; i += 1) slow.heard();
+    slow.recordHeartbeat();
+    for (let i = 0; i < 60; i += 1) slow.recordHeartbeat();
     expect(ticksUntilDead(slow)).toBe(4);
     for (let i = 0; i < 3; i += 1) slow.tick();
-    slow.heard();
+    slow.recordHeartbeat();
     expect(ticksUntilDead(slow)).toBe(7);
   });
 });

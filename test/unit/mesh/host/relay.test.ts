@@ -6,8 +6,8 @@ import { canonicalJson } from "../../../../src/ids/canonical-json.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { Relay, type RelayLimits, relayMethod } from "../../../../src/mesh/host/relay.ts";
-import { nonceFor, unknownMemory } from "../../../../src/mesh/host/relay-memory.ts";
-import { openReply } from "../../../../src/mesh/host/rpc.ts";
+import { nonceFor, unknownCacheId } from "../../../../src/mesh/host/relay-memory.ts";
+import { unwrapReply } from "../../../../src/mesh/host/rpc.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 
 const deadline = { deadlineMs: 5_000 };
@@ -47,10 +47,10 @@ class Row {
             this.served.push({ at: self, author, body });
             return this.serve(body);
           },
-          open: openReply,
+          open: unwrapReply,
           admits: (peer) => this.ids.includes(peer) && !this.removed.has(peer),
           isConnected: (peer) => !this.cut.has(peer) && this.#distance(peer, self) === 1,
-          namesMemory: (peer) => this.upgraded.has(peer),
+          sendsCacheId: (peer) => this.upgraded.has(peer),
           routes: (_target, most) => this.routes.slice(0, most),
         },
         limits,
@@ -285,8 +285,8 @@ describe("a relay", () => {
   });
 
   it.each([
-    ["in all", { carried: 2, carriedFor: 9 }, "another neighbour"],
-    ["for a neighbour", { carried: 9, carriedFor: 2 }, "the same"],
+    ["in all", { carried: 2, carriedPerPeer: 9 }, "another neighbour"],
+    ["for a neighbour", { carried: 9, carriedPerPeer: 2 }, "the same"],
   ])("carries a bounded number at once %s, and more as these end", async (_, limits, from) => {
     const net = await row(3, limits);
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
@@ -355,6 +355,6 @@ describe("a target that has started again", () => {
     const net = await acquainted(3);
     await net.ask();
     expect(z.uuid().safeParse(net.requests[0]?.nonce).success).toBe(true);
-    expect(z.uuid().safeParse(nonceFor(unknownMemory)).success).toBe(true);
+    expect(z.uuid().safeParse(nonceFor(unknownCacheId)).success).toBe(true);
   });
 });

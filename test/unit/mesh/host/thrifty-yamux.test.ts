@@ -2,7 +2,7 @@ import type { Stream, StreamMuxerFactory } from "@libp2p/interface";
 import { multiaddrConnectionPair } from "@libp2p/utils";
 import { yamux } from "@libp2p/yamux";
 import { expect, it, vi } from "vitest";
-import { thriftyYamux } from "../../../../src/mesh/host/thrifty-yamux.ts";
+import { yamuxWithFewerUpdates } from "../../../../src/mesh/host/thrifty-yamux.ts";
 
 /** A stream from one end to the other, and how often the other end has sent something. */
 async function opened(make: () => () => StreamMuxerFactory): Promise<{
@@ -35,7 +35,7 @@ const small = new Uint8Array(100);
 const messages = 200;
 
 it.each([
-  ["thrifty", () => thriftyYamux(), 2],
+  ["thrifty", () => yamuxWithFewerUpdates(), 2],
   // If this fails the library has learnt it, and ours can go.
   ["as it comes", () => yamux(), messages],
 ] as const)("yamux %s answers small messages so often", async (_kind, make, most) => {
@@ -50,7 +50,7 @@ it.each([
 });
 
 it("more than all windows is carried, and what waits while the reader pauses comes when it resumes", async () => {
-  const { near, far } = await opened(() => thriftyYamux({ streamOptions: { maxStreamWindowSize: 2 ** 20 } }));
+  const { near, far } = await opened(() => yamuxWithFewerUpdates({ streamOptions: { maxStreamWindowSize: 2 ** 20 } }));
   const chunk = new Uint8Array(2 ** 16);
   const chunks = 128;
   const all = arrived(far, chunks * chunk.byteLength);

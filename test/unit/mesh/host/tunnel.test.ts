@@ -136,7 +136,7 @@ describe("tunnel", () => {
   });
 
   it("fails on both ends when the connection is lost or the member removed", async () => {
-    const [a, b] = (await nodes.start(2, { pulseMs: 50 })) as [MeshHost, MeshHost];
+    const [a, b] = (await nodes.start(2, { heartbeatIntervalMs: 50 })) as [MeshHost, MeshHost];
     const proxy = new FreezingProxy(b.port);
     const port = await proxy.start();
     const contact = { peer: b.self, addresses: ["127.0.0.1"], port };

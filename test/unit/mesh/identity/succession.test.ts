@@ -2,12 +2,12 @@ import { describe, expect, it } from "vitest";
 import { handle } from "../../../../src/ids/ids.ts";
 import { signCertificate, verifyCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { lineOf, succeed } from "../../../../src/mesh/identity/succession.ts";
+import { keyChainOf, signKeyStep } from "../../../../src/mesh/identity/succession.ts";
 import { peer } from "../membership/fixtures.ts";
 
 const first = generateClusterKey();
 const [second, third] = [generateKeyPair(), generateKeyPair()];
-const steps = [succeed(first, second.publicKey), succeed(second, third.publicKey)];
+const steps = [signKeyStep(first, second.publicKey), signKeyStep(second, third.publicKey)];
 const member = { peer: peer("m"), handle: handle("n1"), generation: 1, decision: 7 };
 const certificate = signCertificate(member, { ...first, successor: third });
 
@@ -21,16 +21,16 @@ describe("a certificate by a key that took the place of the first", () => {
   });
 
   it("leads back to each former key, by their signatures alone", () => {
-    expect([...lineOf(certificate, steps)]).toEqual([third.publicKey, second.publicKey, first.publicKey]);
-    expect([...lineOf(certificate, [])]).toEqual([third.publicKey]);
-    expect([...lineOf(signCertificate(member, first), steps)]).toEqual([first.publicKey]);
+    expect([...keyChainOf(certificate, steps)]).toEqual([third.publicKey, second.publicKey, first.publicKey]);
+    expect([...keyChainOf(certificate, [])]).toEqual([third.publicKey]);
+    expect([...keyChainOf(signCertificate(member, first), steps)]).toEqual([first.publicKey]);
   });
 
   it("cannot be had by a former key: who was removed has no line from the key in use", () => {
     const own = generateKeyPair();
     const made = signCertificate(member, { ...first, successor: own });
-    const claimed = { ...succeed(second, own.publicKey), before: third.publicKey };
-    expect(lineOf(made, [...steps, claimed]).has(third.publicKey)).toBe(false);
-    expect(lineOf(made, [...steps, succeed(second, own.publicKey)]).has(third.publicKey)).toBe(false);
+    const claimed = { ...signKeyStep(second, own.publicKey), before: third.publicKey };
+    expect(keyChainOf(made, [...steps, claimed]).has(third.publicKey)).toBe(false);
+    expect(keyChainOf(made, [...steps, signKeyStep(second, own.publicKey)]).has(third.publicKey)).toBe(false);
   });
 });

@@ -5,7 +5,7 @@ import {
   newAttempt,
   nextStep,
   withAnswer,
-  withAsked,
+  withRequestSent,
   withConfirming,
 } from "../../../../src/mesh/membership/attempt.ts";
 import { cluster, emptySight, now, peer } from "./fixtures.ts";
@@ -19,7 +19,7 @@ function facts(changes: Partial<AttemptFacts> = {}): AttemptFacts {
     now,
     listensUntil: 0,
     expect: 3,
-    sight: { ...emptySight, sees: letters("bc"), seesCount: 2 },
+    lobbyView: { ...emptySight, sees: letters("bc"), seesCount: 2 },
     reachable: letters("bc"),
     ...changes,
   };
@@ -33,9 +33,9 @@ function answered(
 ): Attempt {
   return letters(text).reduce(
     (before, one) =>
-      withAnswer(withAsked(before, one, now), one, {
-        standing,
-        sight: {
+      withAnswer(withRequestSent(before, one, now), one, {
+        status: standing,
+        lobbyView: {
           ...emptySight,
           sees: letters(sees).filter((seen) => seen !== one),
           seesCount: sees.length - 1,
@@ -59,7 +59,7 @@ describe("nextStep", () => {
   });
 
   it("asks nobody twice at once, and again after a second", () => {
-    const asked = withAsked(fresh, peer("b"), now);
+    const asked = withRequestSent(fresh, peer("b"), now);
     expect(nextStep(asked, facts())).toMatchObject({ step: "claim", peers: letters("c") });
     const failed = withAnswer(asked, peer("b"), null);
     expect(nextStep(failed, facts())).toMatchObject({ peers: letters("c") });
@@ -96,8 +96,8 @@ describe("nextStep", () => {
 
   it("counts a view by its number where its list is cut", () => {
     const cut = withAnswer(accepted, peer("b"), {
-      standing: "accepted",
-      sight: { ...emptySight, sees: letters("ac"), seesCount: 40 },
+      status: "accepted",
+      lobbyView: { ...emptySight, sees: letters("ac"), seesCount: 40 },
     });
     expect(nextStep(cut, facts()).step).toBe("claim");
   });
@@ -117,7 +117,7 @@ describe("nextStep", () => {
     expect(nextStep(free, facts({ now: now + 1_500 }))).toMatchObject({ step: "claim", peers: letters("c") });
   });
 
-  const obstacles: [string, Partial<AttemptFacts["sight"]>, boolean][] = [
+  const obstacles: [string, Partial<AttemptFacts["lobbyView"]>, boolean][] = [
     ["a cluster", { clusters: [cluster("2")] }, true],
     ["a final founding", { foundings: [{ cluster: cluster("2"), founder: peer("z"), firm: true }] }, true],
     [
@@ -134,15 +134,15 @@ describe("nextStep", () => {
   ];
   it.each(obstacles)("yields, or not, to %s seen by itself or by an acceptor", (_, seen, yields) => {
     const sight = { ...emptySight, ...seen };
-    expect(nextStep(fresh, facts({ sight })).step === "yield").toBe(yields);
-    const told = withAnswer(accepted, peer("c"), { standing: "accepted", sight });
+    expect(nextStep(fresh, facts({ lobbyView: sight })).step === "yield").toBe(yields);
+    const told = withAnswer(accepted, peer("c"), { status: "accepted", lobbyView: sight });
     expect(nextStep(told, facts()).step === "yield").toBe(yields);
   });
 
   it("gives up after 30 s, and rests", () => {
     expect(nextStep(answered(fresh, "b", "accepted"), facts({ now: now + 30_000 }))).toMatchObject({
       step: "yield",
-      rest: true,
+      backOff: true,
       reason: expect.stringContaining("only 2 of 3"),
     });
   });

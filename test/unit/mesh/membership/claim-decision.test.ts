@@ -3,7 +3,7 @@ import { entryId } from "../../../../src/ids/ids.ts";
 import {
   type ClaimFacts,
   decideClaim,
-  isClaimForsaken,
+  hasClaimTimedOut,
 } from "../../../../src/mesh/membership/claim-decision.ts";
 import type { HeldClaim } from "../../../../src/mesh/membership/lifecycle.ts";
 import { cluster, now, peer } from "./fixtures.ts";
@@ -12,7 +12,7 @@ const facts: ClaimFacts = {
   self: peer("m"),
   now,
   startedAt: now - 60_000,
-  lookingSince: now - 50_000,
+  discoveringSince: now - 50_000,
   untried: 0,
   quietMs: 3_000,
   lifecycle: { state: "fresh" },
@@ -59,9 +59,9 @@ const rows: Row[] = [
   ["a closed window", { windowOpen: false }, byFounder("a"), "window-closed"],
   ["a closed window", { windowOpen: false }, byMember(), "window-closed"],
   ["a node that has just started", { startedAt: now - 2_000 }, byFounder("a"), "listening"],
-  ["a node that has just started", { startedAt: now - 999, lookingSince: null }, byMember(), "listening"],
-  ["a node that saw nobody before", { lookingSince: now - 999 }, byMember(), "listening"],
-  ["a node that saw the first some time ago", { lookingSince: now - 1_000 }, byMember(), "hold"],
+  ["a node that has just started", { startedAt: now - 999, discoveringSince: null }, byMember(), "listening"],
+  ["a node that saw nobody before", { discoveringSince: now - 999 }, byMember(), "listening"],
+  ["a node that saw the first some time ago", { discoveringSince: now - 1_000 }, byMember(), "hold"],
   ["a lobby that was not asked yet", { untried: 1 }, byMember(), "listening"],
   ["a lobby not asked yet, and told to join", { untried: 1, joining: cluster("1") }, byMember(), "hold"],
   [
@@ -124,8 +124,8 @@ describe("decideClaim", () => {
   });
 
   it.each<[string, Partial<ClaimFacts>, number | undefined]>([
-    ["what is left of its look around", { lookingSince: now - 150 }, 850],
-    ["no more than a whole one after the clock was set back", { lookingSince: now + 60_000 }, 1_000],
+    ["what is left of its look around", { discoveringSince: now - 150 }, 850],
+    ["no more than a whole one after the clock was set back", { discoveringSince: now + 60_000 }, 1_000],
     ["nothing while it waits for a lobby", { untried: 1 }, undefined],
   ])("tells a member %s", (_, changes, retryInMs) => {
     expect(Reflect.get(decideClaim({ ...facts, ...changes }, byMember()), "retryInMs")).toBe(retryInMs);
@@ -134,9 +134,9 @@ describe("decideClaim", () => {
 
 describe("isClaimForsaken", () => {
   it("only of an unconfirmed founder's claim, after 30 s of silence", () => {
-    expect(isClaimForsaken(byFounder("a"), now - 29_999, now)).toBe(false);
-    expect(isClaimForsaken(byFounder("a"), now - 30_000, now)).toBe(true);
-    expect(isClaimForsaken(byFounder("a", "1", true), now - 3_000_000, now)).toBe(false);
-    expect(isClaimForsaken(byMember(), now - 3_000_000, now)).toBe(false);
+    expect(hasClaimTimedOut(byFounder("a"), now - 29_999, now)).toBe(false);
+    expect(hasClaimTimedOut(byFounder("a"), now - 30_000, now)).toBe(true);
+    expect(hasClaimTimedOut(byFounder("a", "1", true), now - 3_000_000, now)).toBe(false);
+    expect(hasClaimTimedOut(byMember(), now - 3_000_000, now)).toBe(false);
   });
 });

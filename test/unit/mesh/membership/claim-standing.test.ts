@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { handle } from "../../../../src/ids/ids.ts";
 import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { claimStatus, type JournalStanding } from "../../../../src/mesh/membership/claim-standing.ts";
+import { claimStatus, type JournalStatus } from "../../../../src/mesh/membership/claim-standing.ts";
 import type { Lifecycle } from "../../../../src/mesh/membership/lifecycle.ts";
 import { cluster, peer } from "./fixtures.ts";
 
@@ -12,7 +12,7 @@ const certificate = signCertificate(
   key,
 );
 const member: Lifecycle = { state: "member", certificate, clusterName: "one", contacts: [] };
-const none: JournalStanding = {
+const none: JournalStatus = {
   head: { generation: 1, revision: 10 },
   certificate: null,
   tombstone: null,
@@ -21,7 +21,7 @@ const none: JournalStanding = {
 };
 const number = { generation: 1, revision: 9 };
 
-type Row = [string, Partial<JournalStanding>, typeof number | null, string];
+type Row = [string, Partial<JournalStatus>, typeof number | null, string];
 const rows: Row[] = [
   ["an open entry", { admission: "open" }, number, "reserved"],
   ["a certificate", { admission: "done", certificate }, number, "admitted"],

@@ -15,7 +15,7 @@ const facts: ElectionFacts = {
   expect: 3,
   quietMs: 3_000,
   windowOpen: true,
-  restsUntil: 0,
+  backoffUntil: 0,
   joining: null,
   neighbours: [neighbour("b"), neighbour("c")],
   clusters: [],
@@ -80,7 +80,7 @@ describe("electFounder", () => {
     ],
     ["told to join", { joining: cluster("9") }, /mesh join/, null],
     ["a closed window", { windowOpen: false }, /window of this node is closed/, null],
-    ["a failed attempt", { restsUntil: now + 500 }, /pausing/, now + 500],
+    ["a failed attempt", { backoffUntil: now + 500 }, /pausing/, now + 500],
     ["sighted nodes that have not answered", { untried: 2 }, /2 discovered nodes/, null],
     [
       "another founding",

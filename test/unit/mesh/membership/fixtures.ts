@@ -1,5 +1,5 @@
 import { type ClusterId, clusterId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Greeting, Sight } from "../../../../src/mesh/lobby/messages.ts";
+import type { HelloReply, LobbyView } from "../../../../src/mesh/lobby/messages.ts";
 import type { Neighbour } from "../../../../src/mesh/membership/neighbours.ts";
 
 /** PeerIds in the order of their letters: peer("a") < peer("b"). */
@@ -13,7 +13,7 @@ export function cluster(digit: string): ClusterId {
 
 export const now = 1_700_000_000_000;
 
-export const emptySight: Sight = {
+export const emptySight: LobbyView = {
   sees: [],
   seesCount: 0,
   clusters: [],
@@ -21,7 +21,7 @@ export const emptySight: Sight = {
   networks: ["10.0.0.0/24"],
 };
 
-export function greeting(letter: string, changes: Partial<Greeting> = {}): Greeting {
+export function greeting(letter: string, changes: Partial<HelloReply> = {}): HelloReply {
   return {
     v: 1,
     id: peer(letter),
@@ -46,13 +46,13 @@ export function greeting(letter: string, changes: Partial<Greeting> = {}): Greet
 export function neighbour(
   letter: string,
   changes: Partial<Neighbour> = {},
-  says: Partial<Greeting> = {},
+  says: Partial<HelloReply> = {},
 ): Neighbour {
   return {
     peer: peer(letter),
     address: `10.0.0.${letter.charCodeAt(0)}`,
     port: 7443,
-    greeting: greeting(letter, says),
+    hello: greeting(letter, says),
     certificate: null,
     firstSeen: now - 20_000,
     answeredAt: now,

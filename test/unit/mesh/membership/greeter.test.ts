@@ -1,18 +1,18 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import type { Json } from "../../../../src/ids/json.ts";
-import { Greeter, type GreeterDeps } from "../../../../src/mesh/membership/greeter.ts";
+import { NeighbourPoller, type NeighbourPollerDeps } from "../../../../src/mesh/membership/greeter.ts";
 import { greeting, now, peer } from "./fixtures.ts";
 
 it("forgets who was at an address once somebody else answers there: a node that was made fresh", async () => {
   let there = "a";
   const answered: (() => void)[] = [];
   const timers: (() => void)[] = [];
-  const greeter = new Greeter({ self: peer("s"), ownPort: () => 7443 }, {
+  const greeter = new NeighbourPoller({ self: peer("s"), ownPort: () => 7443 }, {
     lobby: {
       ask: async () => ({ peer: peer(there), reply: greeting(there) as unknown as Json }),
     },
-    discovery: { sightings: () => [], on: () => () => undefined },
+    discovery: { discovered: () => [], on: () => () => undefined },
     staticPeers: () => [{ address: "10.0.0.9", port: 7443 }],
     interfaces: () => [],
     clock: {
@@ -24,9 +24,9 @@ it("forgets who was at an address once somebody else answers there: a node that 
     },
     random: () => 0,
     log: pino({ level: "silent" }),
-    pace: () => 0,
+    pollIntervalMs: () => 0,
     onAnswer: () => answered.shift()?.(),
-  } as unknown as GreeterDeps);
+  } as unknown as NeighbourPollerDeps);
   const next = (): Promise<void> => new Promise((resolve) => answered.push(resolve));
   const first = next();
   greeter.start();
@@ -44,17 +44,17 @@ it.each([
   ["the first knock, where its first probe has met nobody", 250, 250],
 ])("looks around since %s", async (_case, knockAfterMs, sinceMs) => {
   let clock = now;
-  const greeter = new Greeter({ self: peer("s"), ownPort: () => 7443 }, {
-    discovery: { sightings: () => [], on: () => () => undefined },
+  const greeter = new NeighbourPoller({ self: peer("s"), ownPort: () => 7443 }, {
+    discovery: { discovered: () => [], on: () => () => undefined },
     staticPeers: () => [{ address: "10.0.0.9", port: 7443 }],
     interfaces: () => [],
     clock: { now: () => clock, after: () => () => undefined },
     random: () => 0.5,
-  } as unknown as GreeterDeps);
+  } as unknown as NeighbourPollerDeps);
   greeter.start();
   clock += knockAfterMs;
-  expect(greeter.lookingSince).toBeNull();
-  greeter.knocked({ peer: peer("a"), address: "10.0.0.1" }, 7443);
-  expect(greeter.lookingSince).toBe(now + sinceMs);
+  expect(greeter.discoveringSince).toBeNull();
+  greeter.helloReceived({ peer: peer("a"), address: "10.0.0.1" }, 7443);
+  expect(greeter.discoveringSince).toBe(now + sinceMs);
   await greeter.stop();
 });

@@ -10,7 +10,7 @@ import {
 } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
 import { founderClaim } from "../../../../src/mesh/membership/claim-proof.ts";
-import type { Fellow, MemberView } from "../../../../src/mesh/membership/context.ts";
+import type { IntroducedMember, MemberView } from "../../../../src/mesh/membership/context.ts";
 import { Membership } from "../../../../src/mesh/membership/membership.ts";
 import type { MembershipDeps } from "../../../../src/mesh/membership/membership-deps.ts";
 import { cluster, now, peer } from "./fixtures.ts";
@@ -24,7 +24,7 @@ interface Rig {
   readonly membership: Membership;
   readonly store: Map<string, Json>;
   readonly time: { now: number; full: boolean };
-  readonly introduced: Fellow[];
+  readonly introduced: IntroducedMember[];
   readonly hooks: string[];
   ask(from: PeerId, request: object): Promise<Record<string, Json>>;
 }
@@ -41,12 +41,12 @@ function rig(
   const store = new Map<string, Json>();
   if (options.stored !== undefined) store.set("lifecycle", options.stored);
   const time = { now, full: false };
-  const introduced: Fellow[] = [];
+  const introduced: IntroducedMember[] = [];
   const hooks: string[] = [];
   const view: MemberView = {
     clusterName: "one",
     meshPort: 7444,
-    standing: (asked) => ({
+    journalStatus: (asked) => ({
       head: { generation: 1, revision: 9 },
       certificate: null,
       tombstone: options.tombstone?.peer === asked ? options.tombstone : null,
@@ -66,7 +66,7 @@ function rig(
       identity: { peerId: self },
       lobby: { ask: () => Promise.reject(new Error("nobody there")) },
       lobbyPort: () => 7443,
-      discovery: { sightings: () => [], on: () => () => undefined },
+      discovery: { discovered: () => [], on: () => () => undefined },
       store: {
         get: (name) => store.get(name),
         put: (name, value) => {
@@ -87,7 +87,7 @@ function rig(
         onMember: () => void hooks.push("member"),
         onReleased: () => void hooks.push("released"),
         onRemoved: () => void hooks.push("removed"),
-        onFellow: () => undefined,
+        onMemberIntroduced: () => undefined,
         onAnnouncement: () => undefined,
       },
     },
@@ -156,7 +156,7 @@ describe("a node in its lobby", () => {
     const other = generateClusterKey();
     const foreign = signCertificate({ peer: self, handle: handle("h"), generation: 1, decision: 1 }, other);
     expect(await ask(fellow, admit(foreign))).toMatchObject({ refused: "no-claim" });
-    expect(membership.greeting().certificate).toEqual(sign(self));
+    expect(membership.helloReply().certificate).toEqual(sign(self));
   });
 
   it("takes a claim only from the member that the certificate names", async () => {

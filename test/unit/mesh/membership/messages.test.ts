@@ -3,16 +3,16 @@ import { entryId, handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { maxSuccession, succeed } from "../../../../src/mesh/identity/succession.ts";
+import { maxSuccession, signKeyStep } from "../../../../src/mesh/identity/succession.ts";
 import {
   frameBytes,
-  greetingSchema,
+  helloReplySchema,
   maxLobbyFrameBytes,
   parseLobbyRequest,
 } from "../../../../src/mesh/lobby/messages.ts";
 import { founderClaim, isFounderClaimProved } from "../../../../src/mesh/membership/claim-proof.ts";
 import { maxSeenByMember } from "../../../../src/mesh/membership/greeting.ts";
-import { admission } from "../../../../src/mesh/membership/lobby-door.ts";
+import { admissionMessage } from "../../../../src/mesh/membership/lobby-door.ts";
 import { greeting, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();
@@ -89,19 +89,19 @@ describe("a greeting", () => {
       meshPort: 65535,
       ...own,
     });
-    expect(greetingSchema.safeParse(full).success).toBe(true);
+    expect(helloReplySchema.safeParse(full).success).toBe(true);
     expect(frameBytes(full as unknown as Json)).toBeLessThanOrEqual(maxLobbyFrameBytes);
   });
 
   it("is followed by an introduction that fits, too, after many replacements of the key", () => {
-    const step = succeed(key, generateKeyPair().publicKey);
+    const step = signKeyStep(key, generateKeyPair().publicKey);
     const succession = Array.from({ length: maxSuccession }, () => ({ ...step }));
     const introduce = { v: 1, kind: "introduce", certificate: { ...longest }, meshPort: 65535, succession };
     expect(parseLobbyRequest(introduce).ok).toBe(true);
   });
 
   it("loses what could steer a terminal", () => {
-    const parsed = greetingSchema.parse(greeting("x", { name: "a\u001b[31mb\u0007\u202ec" }));
+    const parsed = helloReplySchema.parse(greeting("x", { name: "a\u001b[31mb\u0007\u202ec" }));
     expect(parsed.name).toBe("a[31mbc");
   });
 });
@@ -116,7 +116,7 @@ describe("admission", () => {
       ),
       port: 7444,
     }));
-    const message = admission("request", certificate, "one", contacts);
+    const message = admissionMessage("request", certificate, "one", contacts);
     expect(frameBytes(message)).toBeLessThanOrEqual(maxLobbyFrameBytes);
     expect((message as { contacts: unknown[] }).contacts.length).toBeGreaterThan(4);
     expect(parseLobbyRequest(message).ok).toBe(true);

@@ -6,7 +6,7 @@ import {
   neighbourReportsSchema,
   reportNeighbours,
 } from "../../../../src/mesh/membership/neighbour-report.ts";
-import { provenClusters, seenFoundings, sightOf } from "../../../../src/mesh/membership/neighbours.ts";
+import { provenClusters, seenFoundings, lobbyViewOf } from "../../../../src/mesh/membership/neighbours.ts";
 import { cluster, neighbour, now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();
@@ -93,7 +93,7 @@ describe("sightOf", () => {
       neighbour("j", { answeredAt: now - 15_001 }),
       member,
     ];
-    const sight = sightOf(all, now, null, ["10.0.0.0/24"]);
+    const sight = lobbyViewOf(all, now, null, ["10.0.0.0/24"]);
     expect(sight).toMatchObject({
       sees: [peer("e"), peer("g"), peer("i")],
       seesCount: 3,
@@ -106,7 +106,7 @@ describe("sightOf", () => {
       ...neighbour("e"),
       peer: peer("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopq"[i] ?? "e"),
     }));
-    const { sees, seesCount } = sightOf(many, now, null, []);
+    const { sees, seesCount } = lobbyViewOf(many, now, null, []);
     expect([sees.length, seesCount]).toEqual([24, 40]);
   });
 });

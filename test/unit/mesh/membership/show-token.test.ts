@@ -4,8 +4,8 @@ import type { Json } from "../../../../src/ids/json.ts";
 import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
 import { isTokenProved, tokenPublicKey } from "../../../../src/mesh/identity/token-proof.ts";
-import type { LobbyAsker } from "../../../../src/mesh/membership/context.ts";
-import { showToken } from "../../../../src/mesh/membership/show-token.ts";
+import type { LobbyClient } from "../../../../src/mesh/membership/context.ts";
+import { presentToken } from "../../../../src/mesh/membership/show-token.ts";
 import { now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();
@@ -24,7 +24,7 @@ const greeting = (id: PeerId): Json => ({
 /** Lobbies of members, each with what it answers to a token; all that was shown to them. */
 function lobbies(members: readonly [PeerId, (request: Record<string, Json>) => Json][]) {
   const heard: Record<string, Json>[] = [];
-  const lobby: LobbyAsker = {
+  const lobby: LobbyClient = {
     ask: async ({ port }, request) => {
       const [id, answer] = members[port] ?? [peer("x"), () => null];
       const asked = request as Record<string, Json>;
@@ -36,7 +36,7 @@ function lobbies(members: readonly [PeerId, (request: Record<string, Json>) => J
   const at = members.map((_, port) => ({ address: "10.0.0.1", port }));
   const show = (proved: boolean) => {
     const { signal } = new AbortController();
-    return showToken(lobby, self, { lobbies: at, cluster: key.id, secret, proved, at: now, signal });
+    return presentToken(lobby, self, { lobbies: at, cluster: key.id, secret, proved, at: now, signal });
   };
   return { show, heard };
 }

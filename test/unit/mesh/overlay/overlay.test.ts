@@ -60,7 +60,7 @@ describe("the overlay", () => {
     const members = people(1000);
     const over = overlay(members);
     for (const voter of members.slice(0, 5)) {
-      const homes = members.filter((peer) => over.homeOf(peer) === voter).length;
+      const homes = members.filter((peer) => over.homeVoterOf(peer) === voter).length;
       expect(homes, voter).toBeGreaterThan(150);
       expect(homes, voter).toBeLessThan(250);
     }
@@ -109,9 +109,9 @@ describe("the overlay", () => {
     const gone = members[0] as PeerId;
     const mended = overlay(members, new Set([gone]));
     for (const peer of members.slice(5)) {
-      const home = over.homeOf(peer);
-      if (home === gone) expect(mended.homeOf(peer)).not.toBe(gone);
-      else expect(mended.homeOf(peer)).toBe(home);
+      const home = over.homeVoterOf(peer);
+      if (home === gone) expect(mended.homeVoterOf(peer)).not.toBe(gone);
+      else expect(mended.homeVoterOf(peer)).toBe(home);
     }
   });
 });
@@ -163,7 +163,7 @@ describe("routes over the overlay", () => {
 
   it("to voters take the own voter as only relay", () => {
     const self = members[150] as PeerId;
-    const home = over.homeOf(self) as PeerId;
+    const home = over.homeVoterOf(self) as PeerId;
     const voter = members.slice(0, 5).find((peer) => peer !== home && !over.areLinked(self, peer)) as PeerId;
     const routes = routesTo(
       { overlay: over, self, target: voter, connected: [...over.linked(self)], isUp },

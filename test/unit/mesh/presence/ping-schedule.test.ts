@@ -10,8 +10,8 @@ function pings(story: { lost?: number; reconnected?: number; accused?: number; s
   const sent: number[] = [];
   for (let second = 0; second < 80; second += 0.25) {
     const now = second * 1000 - (second >= (story.setBack ?? 80) ? 3_600_000 : 0);
-    if (second === story.reconnected) schedule.disturbed(peer);
-    if (Number.isInteger(second) && second !== story.lost) schedule.pulse(peer, now);
+    if (second === story.reconnected) schedule.connectionChanged(peer);
+    if (Number.isInteger(second) && second !== story.lost) schedule.heartbeat(peer, now);
     if (schedule.take(peer, now, second >= (story.accused ?? 80)) && second >= 70) sent.push(second);
   }
   return sent;

@@ -310,7 +310,7 @@ describe("a member that doubts itself", () => {
     const scene = steady([a, b]);
     // Eight ticks of waking time would be two seconds, however long they took.
     scene.ticks(9, 2000);
-    expect(scene.core.stretch).toBeGreaterThan(2);
+    expect(scene.core.timeoutFactor).toBeGreaterThan(2);
     expect(scene.state(a)).toBe("alive");
   });
 
@@ -347,12 +347,12 @@ describe("a member that doubts itself", () => {
     one.answering.delete(a);
     one.testimony = nobodyReaches(b, c, d);
     one.run(4000);
-    expect(one.core.stretch).toBe(1);
+    expect(one.core.timeoutFactor).toBe(1);
     const most = steady([a, b, c, d]);
     most.answering = new Set([a]);
     most.testimony = nobodyReaches(a, b, c);
     most.run(4500);
-    expect(most.core.stretch).toBeGreaterThanOrEqual(1.5);
+    expect(most.core.timeoutFactor).toBeGreaterThanOrEqual(1.5);
     expect(most.core.testify(d)).toBeNull();
     // 5 s would do otherwise.
     most.run(1500);
@@ -363,11 +363,11 @@ describe("a member that doubts itself", () => {
     const scene = steady([a, b, c, d]);
     scene.answering.delete(d);
     scene.run(8000);
-    expect(scene.core.stretch).toBe(1.75);
+    expect(scene.core.timeoutFactor).toBe(1.75);
     expect(scene.core.testify(d)).toBeNull();
     scene.testimony = nobodyReaches(a, b, c);
     scene.run(6000);
-    expect(scene.core.stretch).toBe(1);
+    expect(scene.core.timeoutFactor).toBe(1);
   });
 
   it("still fails all within 10 s when nobody is left to ask", () => {
@@ -380,10 +380,10 @@ describe("a member that doubts itself", () => {
 describe("refutation", () => {
   it("answers an accusation with a higher incarnation, once", () => {
     const { core, now } = steady([a, b]);
-    core.hear({ kind: "failed", peer: self, incarnation: 100, witnesses: [a, b] }, a, now);
+    core.receiveRumour({ kind: "failed", peer: self, incarnation: 100, witnesses: [a, b] }, a, now);
     expect(core.incarnation).toBe(101);
     expect(core.takeRumours()).toEqual([{ kind: "alive", peer: self, incarnation: 101, witnesses: [] }]);
-    core.hear({ kind: "suspect", peer: self, incarnation: 100, witnesses: [a] }, b, now);
+    core.receiveRumour({ kind: "suspect", peer: self, incarnation: 100, witnesses: [a] }, b, now);
     expect(core.incarnation).toBe(101);
     expect(core.takeRumours()).toEqual([]);
   });
@@ -422,9 +422,9 @@ describe("refutation", () => {
     expect(core.accusation(a)).toBeUndefined();
     expect(core.left(a, 51, now).map(({ to }) => to)).toEqual(["left"]);
     // And so does this node when it hears of a run of its own that was before.
-    core.hear({ kind: "alive", peer: self, incarnation: 100, witnesses: [] }, a, now);
+    core.receiveRumour({ kind: "alive", peer: self, incarnation: 100, witnesses: [] }, a, now);
     expect(core.incarnation).toBe(100);
-    core.hear({ kind: "alive", peer: self, incarnation: 500, witnesses: [] }, a, now);
+    core.receiveRumour({ kind: "alive", peer: self, incarnation: 500, witnesses: [] }, a, now);
     expect(core.incarnation).toBe(501);
   });
 
@@ -432,7 +432,7 @@ describe("refutation", () => {
     const { core, now } = steady([a, b]);
     core.leave();
     expect(core.takeRumours()).toMatchObject([{ kind: "left", peer: self }]);
-    core.hear({ kind: "left", peer: self, incarnation: 100, witnesses: [] }, a, now);
+    core.receiveRumour({ kind: "left", peer: self, incarnation: 100, witnesses: [] }, a, now);
     expect(core.incarnation).toBe(100);
     expect(core.takeRumours()).toEqual([]);
   });

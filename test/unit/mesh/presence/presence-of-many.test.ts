@@ -34,7 +34,7 @@ class Scene {
   }
 
   hear(heard: Rumour, by: PeerId): string[] {
-    const changes = this.core.hear(heard, by, this.now);
+    const changes = this.core.receiveRumour(heard, by, this.now);
     this.#take();
     return changes.map(({ peer, to }) => `${peer} ${to}`);
   }
@@ -151,7 +151,7 @@ describe("presence of many members", () => {
     core.watch({ peers: new Set(near), watchersOf: () => near }, 0);
     core.seen(near1, 1, 0);
     expect(core.accusation(near1)).toBe(0);
-    core.hear(rumour("alive", near1), near1, 0);
+    core.receiveRumour(rumour("alive", near1), near1, 0);
     expect(core.accusation(near1)).toBeUndefined();
   });
 

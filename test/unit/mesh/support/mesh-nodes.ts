@@ -24,7 +24,7 @@ export class MeshNodes {
 
   async start(
     count: number,
-    options: { pulseMs?: number; format?: number } = {},
+    options: { heartbeatIntervalMs?: number; format?: number } = {},
     now = () => performance.now(),
   ): Promise<MeshHost[]> {
     const started = await Promise.all(

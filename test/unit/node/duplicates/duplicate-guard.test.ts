@@ -42,7 +42,7 @@ function boot(options: Partial<DuplicateGuardOptions> = {}): DuplicateGuard {
         },
       },
       binding: () => "member",
-      discovery: { sightings: () => [], on: () => () => undefined },
+      discovery: { discovered: () => [], on: () => () => undefined },
       silentPeers: () => [],
       interfaces: () => interfaces,
       lobbyPort: () => 7443,

@@ -2,7 +2,7 @@ import { pino } from "pino";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import {
-  certificateMs,
+  certificateLifetimeMs,
   type MemberCertificate,
   signCertificate,
 } from "../../../../src/mesh/identity/certificate.ts";
@@ -18,11 +18,11 @@ const endsIn = (ms: number): MemberCertificate => signCertificate({ ...member, u
 
 describe("a certificate", () => {
   it.each<[string, MemberCertificate, string, boolean]>([
-    ["good for long", endsIn(certificateMs), key.publicKey, false],
-    ["in the second half of its time", endsIn(certificateMs / 2 - 1), key.publicKey, true],
+    ["good for long", endsIn(certificateLifetimeMs), key.publicKey, false],
+    ["in the second half of its time", endsIn(certificateLifetimeMs / 2 - 1), key.publicKey, true],
     ["that has ended", endsIn(-1), key.publicKey, true],
     ["of the release before", signCertificate(member, key), key.publicKey, true],
-    ["by the key that was replaced", endsIn(certificateMs), successor.publicKey, true],
+    ["by the key that was replaced", endsIn(certificateLifetimeMs), successor.publicKey, true],
   ])("%s", (_what, certificate, inUse, due) => {
     expect(isRenewalDue(certificate, inUse, now)).toBe(due);
   });
@@ -44,7 +44,7 @@ describe("its renewal", () => {
       ask: async (voter) => {
         asked.push(voter);
         if (voter === peer("b")) throw new Error("unknown method");
-        return { certificate: { ...endsIn(certificateMs) } };
+        return { certificate: { ...endsIn(certificateLifetimeMs) } };
       },
       renewed: (certificate) => {
         own = certificate as MemberCertificate;
@@ -62,7 +62,7 @@ describe("its renewal", () => {
       await settle();
     }
     expect(asked).toEqual([peer("b"), peer("c")]);
-    expect(own.until).toBe(now + certificateMs);
+    expect(own.until).toBe(now + certificateLifetimeMs);
   });
 
   it("is asked for at the start, and soon again where it has ended: the cluster was off for long", async () => {
@@ -75,7 +75,7 @@ describe("its renewal", () => {
       vi.advanceTimersByTime(5_000);
       await settle();
       expect(asked).toEqual([peer("b"), peer("c")]);
-      expect(own.until).toBe(now + certificateMs);
+      expect(own.until).toBe(now + certificateLifetimeMs);
       await renewal.stop();
     } finally {
       vi.useRealTimers();

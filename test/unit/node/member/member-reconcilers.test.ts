@@ -98,7 +98,7 @@ function runtime(): MemberContext {
       of: daemonOf,
       all: () => registeredKinds.daemons.map((kind) => ({ kind, daemon: daemonOf(kind) })),
     },
-    followClientOptions: async (options: Record<string, string>) => {
+    applyClientOptions: async (options: Record<string, string>) => {
       clients.push(options);
       return true;
     },
@@ -113,12 +113,12 @@ function runtime(): MemberContext {
       return hasCommands ? { monMap, reconnect: () => void reconnected.push("reconnect") } : null;
     },
     configure: async (given: unknown) => void configured.push(given),
-    follow: async () => undefined,
-    followNetworks: async ({ id, publicNetwork }: { id: string; publicNetwork: string }) => {
+    applyMonMap: async () => undefined,
+    applyNetworks: async ({ id, publicNetwork }: { id: string; publicNetwork: string }) => {
       networks.push(`${id} ${publicNetwork}`);
       return false;
     },
-    followMove: async (move: { id: string } | null) => {
+    applyMove: async (move: { id: string } | null) => {
       moves.push(move?.id ?? null);
       return false;
     },

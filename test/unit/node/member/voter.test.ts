@@ -9,14 +9,14 @@ import { entryId, handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { TunnelOpener } from "../../../../src/mesh/host/tunnel.ts";
 import {
-  certificateMs,
+  certificateLifetimeMs,
   type MemberCertificate,
   signCertificate,
   signerOf,
   verifyCertificate,
 } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { succeed } from "../../../../src/mesh/identity/succession.ts";
+import { signKeyStep } from "../../../../src/mesh/identity/succession.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { Voter } from "../../../../src/node/member/voter.ts";
 import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
@@ -235,7 +235,7 @@ describe("a voter's seat", () => {
     }
     const { signal } = new AbortController();
     expect(signerOf(await seat.certify(self, signal))).toBe(publicKey);
-    const result = { step: succeed(key, successor.publicKey) };
+    const result = { step: signKeyStep(key, successor.publicKey) };
     entries = [
       {
         id: entryId("7-cluster.key"),
@@ -253,7 +253,7 @@ describe("a voter's seat", () => {
       },
     ];
     const certificate = await seat.certify(self, signal);
-    expect(verifyCertificate(certificate, { cluster: id, peer: self, at: certificateMs - 1 })).toBeDefined();
+    expect(verifyCertificate(certificate, { cluster: id, peer: self, at: certificateLifetimeMs - 1 })).toBeDefined();
     expect([signerOf(certificate), certificate.decision]).toEqual([successor.publicKey, 3]);
     await expect(seat.certify(testPeer(2), signal)).rejects.toMatchObject({ code: "NOT_FOUND" });
   });

@@ -8,7 +8,7 @@ import {
   parseVersion,
   peerUrlOf,
 } from "../../../../src/state/etcd/etcd-arguments.ts";
-import { refusedEtcd } from "../../../../src/state/etcd/etcd-leap.ts";
+import { etcdUpgradeObstacle } from "../../../../src/state/etcd/etcd-leap.ts";
 import { exitCauseOf } from "../../../../src/state/etcd/exit-cause.ts";
 import {
   decodeError,
@@ -196,7 +196,7 @@ describe("etcd's command line", () => {
     ["3.5.25", "3.6.6", "could corrupt etcd's list of voters"],
     ["3.5.16", "3.4.23", "cannot be downgraded"],
   ] as const)("data of etcd %s under %s: %s", (before, installed, refusal) => {
-    const said = refusedEtcd(before, installed);
+    const said = etcdUpgradeObstacle(before, installed);
     if (refusal === null) expect(said).toBeNull();
     else expect(said).toContain(refusal);
   });

@@ -33,7 +33,7 @@ function opened(options: { cluster?: typeof key.id; witness?: string } = {}): Jo
         certificate: (value) => verifyCertificate(value, { cluster: key.id }),
         tombstone: (value) => verifyTombstone(value, { cluster: key.id }),
       },
-      witness: () => options.witness ?? null,
+      trustedSealKey: () => options.witness ?? null,
       log: silent,
     },
   );

@@ -50,7 +50,7 @@ function node(
   const proofs = { certificate: () => undefined, tombstone: () => undefined };
   const copy = new JournalCopy(
     { cluster: key.id, clusterKey: key.publicKey },
-    { store, verify: verifyWithClusterKey, proofs, witness: () => witness, log: silent },
+    { store, verify: verifyWithClusterKey, proofs, trustedSealKey: () => witness, log: silent },
   );
   copy.open();
   copy.append(records);

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import { daemonBody } from "../../../../../src/control/decisions.ts";
-import { isStillWanted } from "../../../../../src/control/services/still-wanted.ts";
+import { isStillDesired } from "../../../../../src/control/services/still-wanted.ts";
 import { nfsKind } from "../../../../../src/features/access/nfs/kind.ts";
 import {
   configureNfsGateways,
@@ -232,7 +232,7 @@ describe("two NFS clusters", () => {
       rank: 1,
     });
     expect(
-      [second, self].map((host) => isStillWanted(registeredKinds, body, peerId(host), services)),
+      [second, self].map((host) => isStillDesired(registeredKinds, body, peerId(host), services)),
     ).toEqual([true, false]);
   });
 

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
 import { kinds } from "../../../../../src/control/decisions.ts";
-import { nobody } from "../../../../../src/control/monitors/rekey.ts";
+import { placeholderPeerId } from "../../../../../src/control/monitors/rekey.ts";
 import { lastRevocation } from "../../../../../src/features/admin/page-server/ended-sessions.ts";
 
-const removed = nobody(randomBytes);
+const removed = placeholderPeerId(randomBytes);
 const openedAt = "2026-01-01T00:00:00.000Z";
 
 function revocationAfterRekeyFor(peer: string): number {
@@ -18,5 +18,5 @@ it("ends the sessions when a member has revoked itself", () => {
 });
 
 it("keeps the sessions through a routine rotation of keys", () => {
-  expect(revocationAfterRekeyFor(nobody(randomBytes))).toBe(0);
+  expect(revocationAfterRekeyFor(placeholderPeerId(randomBytes))).toBe(0);
 });

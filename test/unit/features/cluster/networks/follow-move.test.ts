@@ -12,7 +12,7 @@ const move = (id: string, publicNetwork: string, state: string) => ({
 
 it("does not restore the networks of the previous move while the next move is open", async () => {
   const next = move("2", "10.2.0.0/24", "open");
-  const cephNode = { access: {}, followNetworks: vi.fn(), followMove: async () => false };
+  const cephNode = { access: {}, applyNetworks: vi.fn(), applyMove: async () => false };
   const member = partialMember({
     journal: { entries: () => [move("1", "10.1.0.0/24", "done"), next] },
     deps: { cephNode },
@@ -20,10 +20,10 @@ it("does not restore the networks of the previous move while the next move is op
   const [task] = followMove(member);
   const { signal } = new AbortController();
   await task?.run(signal);
-  expect(cephNode.followNetworks).not.toHaveBeenCalled();
+  expect(cephNode.applyNetworks).not.toHaveBeenCalled();
   next.state = "done";
   await task?.run(signal);
-  expect(cephNode.followNetworks).toHaveBeenCalledExactlyOnceWith(
+  expect(cephNode.applyNetworks).toHaveBeenCalledExactlyOnceWith(
     expect.objectContaining({ publicNetwork: "10.2.0.0/24" }),
   );
 });

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
 import { kinds } from "../../../../../src/control/decisions.ts";
-import { nobody, renewSetting, revokePrefix } from "../../../../../src/control/monitors/rekey.ts";
+import { placeholderPeerId, renewSetting, revokePrefix } from "../../../../../src/control/monitors/rekey.ts";
 import { revocationPlanner } from "../../../../../src/features/lifecycle/members/revocation-planner.ts";
 import { entryId, isPeerId, type PeerId } from "../../../../../src/ids/ids.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
@@ -56,9 +56,9 @@ async function planned(
 }
 
 it("keys of the newer kind for client.admin and mon. are on nobody's account, and asked for once", async () => {
-  const peer = nobody(randomBytes);
+  const peer = placeholderPeerId(randomBytes);
   expect(isPeerId(peer)).toBe(true);
-  expect(nobody(randomBytes)).not.toBe(peer);
+  expect(placeholderPeerId(randomBytes)).not.toBe(peer);
   const settings = { [renewSetting]: peer };
   const body = { peer, handle: "anybody" };
   expect(await planned(settings)).toEqual([{ kind: kinds.rekey, body }]);
@@ -69,7 +69,7 @@ it("keys of the newer kind for client.admin and mon. are on nobody's account, an
 });
 
 it("who left is followed by other keys all the same after that", async () => {
-  const [left, never] = [nobody(randomBytes), nobody(randomBytes)];
+  const [left, never] = [placeholderPeerId(randomBytes), placeholderPeerId(randomBytes)];
   const entries = [entryOf(kinds.rekey, { peer: never, handle: "anybody" }, "done")];
   const settings = { [`${revokePrefix}n3`]: left };
   expect(await planned(settings, { entries, gone: [left] })).toEqual([

@@ -47,7 +47,7 @@ const daemon = (): Daemon =>
       joinAny: () => {
         spec = null;
       },
-      showToken: async () => {
+      presentToken: async () => {
         const outcome = answer();
         if (outcome === "honoured") state = "member";
         return outcome;

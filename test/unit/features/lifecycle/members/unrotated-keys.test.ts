@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { nobody } from "../../../../../src/control/monitors/rekey.ts";
+import { placeholderPeerId } from "../../../../../src/control/monitors/rekey.ts";
 import {
   revocationConditions,
   unrotatedFor,
 } from "../../../../../src/features/lifecycle/members/unrotated-keys.ts";
 
-const [removed, draining] = [nobody(randomBytes), nobody(randomBytes)];
+const [removed, draining] = [placeholderPeerId(randomBytes), placeholderPeerId(randomBytes)];
 const facts = {
   document: {
     view: () => ({

@@ -84,8 +84,8 @@ async function carryOut(kind: string, more: Record<string, Json> = {}, agent: Pe
     ceph: () => ceph,
     callMs: () => 1000,
     specs: () => specs,
-    isAway: () => isAway,
-    give: async () => {
+    isUnreachable: () => isAway,
+    sendToAgent: async () => {
       given += 1;
       if (entry) entry = { ...entry, up: false };
       return null;
