@@ -1,6 +1,6 @@
 import type { CephCommands } from "../ceph/command/commands.ts";
 import type { MovedDeps } from "./restart-moved.ts";
-import type { KeyValueStore } from "./services/placed-here.ts";
+import type { KeyValueStore } from "./services/deployment-record.ts";
 import type { KindRegistry } from "./services/registry.ts";
 
 export interface CephNodeDeps extends MovedDeps {

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Json } from "../ids/json.ts";
-import type { KeyValueStore } from "./services/placed-here.ts";
+import type { KeyValueStore } from "./services/deployment-record.ts";
 
 export const clientOptionsKey = "ceph/client-options";
 /** Set while ceph.conf may lack a value that has been stored for it. */

@@ -1,13 +1,13 @@
 import { networkInterfaces } from "node:os";
 import type { Logger } from "pino";
 import { DiscoveryCore } from "./core/discovery-core.ts";
-import type { InstanceChange } from "./core/sighting-table.ts";
+import type { InstanceChange } from "./core/instance-table.ts";
 import { type IsDeprecated, readDeprecated } from "./deprecated-addresses.ts";
 import { allAddresses, linksOf, type NetworkInterfaces } from "./interfaces.ts";
 import { LinkPool, type LinkReport, type OpenLink } from "./link-pool.ts";
 import { LinkSocket } from "./link-socket.ts";
 import { OwnPackets } from "./packet-gate.ts";
-import type { ServiceAnnouncement, DiscoveredInstance, DiscoveryEvent } from "./service.ts";
+import type { DiscoveredInstance, DiscoveryEvent, ServiceAnnouncement } from "./service.ts";
 
 /** Milliseconds between two looks at the interfaces. */
 const interfacePollMs = 2_000;

@@ -6,7 +6,7 @@ import { canonicalJson } from "../../src/ids/canonical-json.ts";
 import { clusterId } from "../../src/ids/ids.ts";
 import type { Json } from "../../src/ids/json.ts";
 import { relayMethod } from "../../src/mesh/host/relay.ts";
-import { nonceFor, unknownCacheId } from "../../src/mesh/host/relay-memory.ts";
+import { nonceFor, unknownCacheId } from "../../src/mesh/host/replay-cache.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { loadOrCreateIdentity, type NodeIdentity } from "../../src/mesh/identity/node-identity.ts";
 import { methods } from "../../src/node/member/member-rpc.ts";

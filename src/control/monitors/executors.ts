@@ -7,7 +7,7 @@ import type { Executor, Outcome } from "../engine/controller.ts";
 import { agentGone, because, done } from "../engine/done.ts";
 import type { ExecutorDeps, Executors } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
-import { whileDesired } from "../services/still-wanted.ts";
+import { whileDesired } from "../services/still-desired.ts";
 import { continueAloneExecutor } from "./continue-alone.ts";
 import { renumberExecutor } from "./renumber.ts";
 
@@ -128,7 +128,8 @@ export function cephExecutors(
 
   const monitorOut: Executor = async (entry, signal) => {
     const { handle, monmapEpoch, withoutQuorum } = monitorOutBody.parse(entry.body);
-    if (withoutQuorum !== undefined) return continueAloneExecutor({ ceph, sendToAgent, withdraw })(entry, signal);
+    if (withoutQuorum !== undefined)
+      return continueAloneExecutor({ ceph, sendToAgent, withdraw })(entry, signal);
     const { quorum, monMap } = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
     if (!monMap.monitors.some(({ name }) => name === handle)) {
       return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: monMap.epoch });
@@ -156,7 +157,8 @@ export function cephExecutors(
   async function withdraw(entry: Entry, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
     // A leftover learner would keep etcd from accepting another.
-    if (entry.kind === kinds.voter) await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
+    if (entry.kind === kinds.voter)
+      await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
     if (!current.handed || current.agent === null) {
       return { state: "abandoned", reason, cancelAcknowledged: false };
     }
@@ -180,7 +182,8 @@ export function cephExecutors(
       if (gone) {
         // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
         // entry is open.
-        if (entry.kind === kinds.voter) await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
+        if (entry.kind === kinds.voter)
+          await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
         return agentGone("the node responsible for the decision was declared dead or was removed");
       }
       try {

@@ -6,7 +6,7 @@ import type { Json } from "../../ids/json.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import type { DaemonBody } from "../decisions.ts";
-import type { KeyValueStore } from "./placed-here.ts";
+import type { KeyValueStore } from "./deployment-record.ts";
 
 /** The `services` part of the document: the desired state of every service, by name. */
 export type DesiredServices = Readonly<Record<string, Json>>;

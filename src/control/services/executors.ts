@@ -5,7 +5,7 @@ import { because, done } from "../engine/done.ts";
 import type { Executors } from "../engine/executor-deps.ts";
 import { isFollowing, unconfirmed } from "./follow-virtual-ip.ts";
 import type { KindRegistry } from "./registry.ts";
-import { isStillDesired, whileDesired } from "./still-wanted.ts";
+import { isStillDesired, whileDesired } from "./still-desired.ts";
 
 const outdated =
   "this change was skipped, because the service's configuration changed after the change was planned";
@@ -29,7 +29,9 @@ export const daemonExecutors =
       const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
       // A withdrawal needs the host's reply, and the gateway could not follow the virtual IP until then.
       const isHostLost = (): boolean =>
-        entry.agent !== null && deps.isUnreachable(entry.agent) && isFollowing(registry, body.type, deps.services());
+        entry.agent !== null &&
+        deps.isUnreachable(entry.agent) &&
+        isFollowing(registry, body.type, deps.services());
       const hostLost = done(`${body.handle} failed while ${body.type} was being started there`, unconfirmed);
       if (isHostLost()) return hostLost;
       if (!isDesired()) return withdraw(entry, outdated, signal);
@@ -41,7 +43,11 @@ export const daemonExecutors =
       try {
         const payload = { access: await deps.access(signal), key, ...prepared.secrets };
         const shouldContinue = (): boolean => isDesired() && !isHostLost();
-        const reply = await whileDesired(shouldContinue, (until) => sendToAgent(entry, payload, until), signal);
+        const reply = await whileDesired(
+          shouldContinue,
+          (until) => sendToAgent(entry, payload, until),
+          signal,
+        );
         if (reply === null && isHostLost()) return hostLost;
         if (reply === null) return withdraw(entry, outdated, signal);
       } catch (error) {

@@ -12,7 +12,7 @@ import {
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import type { Cephx, Deployment, LocalDaemon, LocalNode, ProbeFailure, Restart } from "./daemon-kind.ts";
-import { DeploymentRecord } from "./placed-here.ts";
+import { DeploymentRecord } from "./deployment-record.ts";
 import { probeTimeoutMs } from "./probes.ts";
 
 const answerTimeoutMs = 120_000;

@@ -1,12 +1,12 @@
-import type { ServiceAnnouncement, DiscoveredInstance } from "../service.ts";
+import type { DiscoveredInstance, ServiceAnnouncement } from "../service.ts";
 import { announcedIdentity } from "./announced-identity.ts";
 import { Browser } from "./browser.ts";
+import { type InstanceChange, InstanceTable } from "./instance-table.ts";
 import { LinkPublisher } from "./link-publisher.ts";
 import type { Message } from "./message.ts";
 import { fold, nextHost, nextInstance } from "./names.ts";
 import type { Identity } from "./record-set.ts";
 import type { Sender } from "./responder.ts";
-import { type InstanceChange, InstanceTable } from "./sighting-table.ts";
 
 /** Port of multicast DNS; whoever asks from another one is a simple resolver. */
 export const mdnsPort = 5353;
@@ -162,7 +162,8 @@ export class DiscoveryCore {
     const identity = this.#identity;
     const requested = this.#announced;
     if (identity === null || requested === null) return;
-    const to = what === "instance" ? nextInstance(identity.instance) : nextHost(identity.host, requested.host);
+    const to =
+      what === "instance" ? nextInstance(identity.instance) : nextHost(identity.host, requested.host);
     this.#renames.push({ what, from: identity[what], to });
     if (now - (this.#conflicts.at(-1) ?? now) > conflictResetMs) this.#isSlow = false;
     this.#conflicts = [...this.#conflicts.filter((at) => at > now - conflictWindowMs), now];

@@ -8,7 +8,7 @@ import { generateIdentity } from "../identity/node-identity.ts";
 import { LobbyHost } from "../lobby/lobby-host.ts";
 import { lobbyVersion } from "../lobby/messages.ts";
 import { protocolTimes } from "../membership/settings.ts";
-import { type KeyUsage, keyUsageSchema } from "./key-holder.ts";
+import { type KeyUsage, keyUsageSchema } from "./duplicate-key.ts";
 
 const kind = "key-probe";
 const requestSchema = z.object({

@@ -3,7 +3,7 @@ import type { Connection } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { abortConnection } from "./cut-connection.ts";
+import { abortConnection } from "./abort-connection.ts";
 import { type Endpoint, endpointsToTry, redialDelayMs } from "./redial.ts";
 
 interface Target {
@@ -132,7 +132,8 @@ export class Dialer {
       return;
     }
     const lasted = target.upSince === undefined ? 0 : now - target.upSince;
-    target.failures = lasted >= stableAfterMs ? 0 : Math.min(target.failures, maxFailuresAfterShortConnection);
+    target.failures =
+      lasted >= stableAfterMs ? 0 : Math.min(target.failures, maxFailuresAfterShortConnection);
     target.upSince = undefined;
     this.#schedule(target, redialDelayMs(target.failures, this.#deps.random()));
   }

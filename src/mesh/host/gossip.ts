@@ -12,7 +12,7 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { GossipRepair } from "./gossip-repair.ts";
-import type { Libp2pComponents } from "./tcp-door.ts";
+import type { Libp2pComponents } from "./tcp-listener.ts";
 import { type Topic, topicName, topics } from "./topics.ts";
 
 /** Longest frame between two nodes, bytes. */

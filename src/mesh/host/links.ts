@@ -2,7 +2,7 @@ import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
-import { abortConnection } from "./cut-connection.ts";
+import { abortConnection } from "./abort-connection.ts";
 import { chooseLink, type LinkFacts, simultaneousMs } from "./link-choice.ts";
 import type { LinkFormats } from "./link-format.ts";
 import { LinkHealth } from "./link-health.ts";
@@ -112,12 +112,14 @@ export class Links {
 
   /** Cut those to a peer that this node dialled; one that the other side wants stays. */
   release(peer: PeerId, reason: string): void {
-    for (const link of this.#linksTo(peer)) if (link.connection.direction === "outbound") abortLink(link, reason);
+    for (const link of this.#linksTo(peer))
+      if (link.connection.direction === "outbound") abortLink(link, reason);
   }
 
   /** Cuts the connections to members that lack the required format. */
   cutOutdated(): void {
-    for (const link of [...this.#links.values()]) if (link.heartbeatStream) this.#checkFormat(link, link.heartbeatStream);
+    for (const link of [...this.#links.values()])
+      if (link.heartbeatStream) this.#checkFormat(link, link.heartbeatStream);
   }
 
   /** A connection was opened, by either side. */

@@ -5,9 +5,9 @@ import { ping } from "@libp2p/ping";
 import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
 import { libp2pLogger } from "./libp2p-logger.ts";
-import { recordProtocolsOnce } from "./noted-protocols.ts";
-import type { TcpListener } from "./tcp-door.ts";
-import { yamuxWithFewerUpdates } from "./thrifty-yamux.ts";
+import { recordProtocolsOnce } from "./protocol-cache.ts";
+import type { TcpListener } from "./tcp-listener.ts";
+import { yamuxWithFewerUpdates } from "./yamux-window.ts";
 
 export interface MemberHostOptions {
   readonly privateKey: PrivateKey;

@@ -16,8 +16,8 @@ import { createMemberHost } from "./member-host.ts";
 import type { Endpoint } from "./redial.ts";
 import { Relay, relayMethod } from "./relay.ts";
 import { type MemberContact, Roster } from "./roster.ts";
-import { unwrapReply, type RequestOptions, Rpc, type RpcHandler, rpcProtocol } from "./rpc.ts";
-import { TcpListener } from "./tcp-door.ts";
+import { type RequestOptions, Rpc, type RpcHandler, rpcProtocol, unwrapReply } from "./rpc.ts";
+import { TcpListener } from "./tcp-listener.ts";
 import type { Topic } from "./topics.ts";
 import { type TunnelOpener, Tunnels, tunnelProtocol } from "./tunnel.ts";
 

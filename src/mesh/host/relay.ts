@@ -7,7 +7,7 @@ import type { Json } from "../../ids/json.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { maxRelays } from "../overlay/routes.ts";
 import type { Deadline } from "./deadline.ts";
-import { cacheIdOf, nonceFor, ReplayCache, unknownCacheId } from "./relay-memory.ts";
+import { cacheIdOf, nonceFor, ReplayCache, unknownCacheId } from "./replay-cache.ts";
 import type { RpcHandler } from "./rpc.ts";
 
 /** The method by which a member hands on a request that is not for itself. */

@@ -7,11 +7,11 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import { isPeerId, type PeerId, peerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { meshProtocol } from "../../version/protocol.ts";
-import { abortConnection } from "../host/cut-connection.ts";
+import { abortConnection } from "../host/abort-connection.ts";
 import { withDeadline } from "../host/deadline.ts";
 import { jsonFrames } from "../host/frames.ts";
 import { libp2pLogger } from "../host/libp2p-logger.ts";
-import { TcpListener } from "../host/tcp-door.ts";
+import { TcpListener } from "../host/tcp-listener.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { type Rate, RateLimiter, rateKey } from "./rate-limit.ts";
 

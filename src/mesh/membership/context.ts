@@ -5,7 +5,7 @@ import type { MemberCertificate } from "../identity/certificate.ts";
 import type { KeyStep } from "../identity/succession.ts";
 import type { Contact, LobbyRequest, LobbyView } from "../lobby/messages.ts";
 import type { InterfaceFact } from "./cidr.ts";
-import type { JournalStatus } from "./claim-standing.ts";
+import type { JournalStatus } from "./claim-status.ts";
 import type { Clock } from "./clock.ts";
 import type { FormationDecisions } from "./decisions.ts";
 import type { Founded, Lifecycle, LifecycleRecord, Removed } from "./lifecycle.ts";

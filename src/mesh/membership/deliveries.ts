@@ -11,7 +11,7 @@ import {
 } from "../lobby/messages.ts";
 import type { ClaimOutcome } from "./admission-facts.ts";
 import type { Context } from "./context.ts";
-import { admissionMessage } from "./lobby-door.ts";
+import { admissionMessage } from "./lobby-responder.ts";
 
 /** What came of handing something to a node in the lobby. */
 export type DeliveryOutcome = ClaimOutcome;
@@ -61,7 +61,12 @@ export class Deliveries {
     const { certificate, clusterName, contacts } = admitted;
     // The sender's own check: a certificate goes to the node that it names, and to no other.
     if (certificate.peer !== peer) return { outcome: "refused", code: "bad-proof" };
-    const request = admissionMessage("request", certificate, clusterName, contacts) as unknown as LobbyRequest;
+    const request = admissionMessage(
+      "request",
+      certificate,
+      clusterName,
+      contacts,
+    ) as unknown as LobbyRequest;
     return this.#deliver(peer, request, plainReplySchema);
   }
 

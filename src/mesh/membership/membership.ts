@@ -2,9 +2,9 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Tombstone } from "../identity/certificate.ts";
-import { type HelloReply, parseLobbyRequest, type LobbyView } from "../lobby/messages.ts";
+import { type HelloReply, type LobbyView, parseLobbyRequest } from "../lobby/messages.ts";
 import type { ClaimOutcome } from "./admission-facts.ts";
-import { askNeighbour } from "./ask-in-sight.ts";
+import { askNeighbour } from "./ask-neighbour.ts";
 import { ClaimedRole } from "./claimed-role.ts";
 import { type Clock, monotonicClock } from "./clock.ts";
 import type { Context, LobbyCaller, Role } from "./context.ts";
@@ -12,18 +12,18 @@ import { formationDecisions } from "./decisions.ts";
 import { Deliveries } from "./deliveries.ts";
 import { FounderRole } from "./founder-role.ts";
 import { FreshRole } from "./fresh-role.ts";
-import { NeighbourPoller } from "./greeter.ts";
-import { announcementOf, helloReplyOf } from "./greeting.ts";
+import { announcementOf, helloReplyOf } from "./hello-reply.ts";
 import { clusterOf, type Lifecycle, LifecycleRecord } from "./lifecycle.ts";
-import { LobbyResponder } from "./lobby-door.ts";
+import { LobbyResponder } from "./lobby-responder.ts";
 import { MemberRole } from "./member-role.ts";
 import type { MembershipDeps, MembershipOptions } from "./membership-deps.ts";
+import { NeighbourPoller } from "./neighbour-poller.ts";
 import { type NeighbourReport, reportNeighbours } from "./neighbour-report.ts";
-import { type Neighbour, provenClusters, lobbyViewOf } from "./neighbours.ts";
+import { lobbyViewOf, type Neighbour, provenClusters } from "./neighbours.ts";
 import { type Admission, type BootstrapOptions, Operator, type Restoration } from "./operator.ts";
+import { presentToken, type TokenOutcome, type TokenPresentation } from "./present-token.ts";
 import { ownNetworks } from "./public-network.ts";
 import { defaultMembershipSettings, type MembershipSettings } from "./settings.ts";
-import { presentToken, type TokenOutcome, type TokenPresentation } from "./show-token.ts";
 import {
   conflictsOf,
   type MembershipStatus,

@@ -1,16 +1,16 @@
 import type { PeerId } from "../../ids/ids.ts";
-import { RumourTable } from "./hearsay.ts";
 import { LocalHealth } from "./local-health.ts";
-import { OwnIncarnation, type PresenceSelf } from "./own-run.ts";
+import { OwnIncarnation, type PresenceSelf } from "./own-incarnation.ts";
 import type { PresenceChange, PresenceEntry, Testimony, Watch, WitnessCall } from "./presence-facts.ts";
 import { PresenceMember, type PresenceState } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
 import { witnessesForOffline } from "./recheck.ts";
 import { type Rumour, supersedes } from "./rumour.ts";
+import { RumourTable } from "./rumour-table.ts";
 import { verdictOn } from "./verdict.ts";
 import { WakingClock } from "./waking-clock.ts";
 
-export type { PresenceSelf } from "./own-run.ts";
+export type { PresenceSelf } from "./own-incarnation.ts";
 export type { PresenceChange, PresenceEntry, Testimony, Watch, WitnessCall } from "./presence-facts.ts";
 export type { PresenceState } from "./presence-member.ts";
 export { type PresenceTimings, timingsFor } from "./presence-timings.ts";
@@ -111,7 +111,8 @@ export class PresenceCore {
   unreached(): PeerId[] {
     const { failedMs } = this.#timings;
     return [...this.#watched].flatMap(([peer, member]) => {
-      const isSilent = member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.timeoutFactor;
+      const isSilent =
+        member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.timeoutFactor;
       return isSilent && member.isBehindBrokenLink(this.#clock.now, this.#timings) ? [peer] : [];
     });
   }
@@ -204,13 +205,17 @@ export class PresenceCore {
     const member = this.#members.get(rumour.peer);
     if (member === undefined || this.#watch === undefined) return [];
     const possible = this.#witnesses(rumour.peer).filter((peer) => peer !== by).length;
-    const latestRumour = this.#rumours.downgradeUnwitnessed(rumour, Math.min(this.#timings.witnessesNeeded, possible));
+    const latestRumour = this.#rumours.downgradeUnwitnessed(
+      rumour,
+      Math.min(this.#timings.witnessesNeeded, possible),
+    );
     if (!isPulled && latestRumour.kind === "failed") member.pulledAt = Number.NEGATIVE_INFINITY;
     if (!supersedes(latestRumour, member.latestRumour)) return [];
     if (isPulled && member.latestRumour !== undefined) member.pulledAt = this.#clock.now;
     this.#rumours.note(member, latestRumour, this.#clock.now);
     member.incarnation = Math.max(member.incarnation, latestRumour.incarnation);
-    if (this.#observesDirectly(rumour.peer, member)) return this.#applyRumourToObserved(rumour.peer, member, latestRumour, now);
+    if (this.#observesDirectly(rumour.peer, member))
+      return this.#applyRumourToObserved(rumour.peer, member, latestRumour, now);
     if (latestRumour.kind === "alive") member.lastSeen = now;
     return this.#applyRumour(rumour.peer, member, latestRumour, now);
   }
@@ -236,7 +241,8 @@ export class PresenceCore {
     const changes: PresenceChange[] = [];
     const calls: WitnessCall[] = [];
     for (const [peer, member] of this.#watched) {
-      if (member.state !== "alive" || !this.#observesDirectly(peer, member) || !this.#isSilent(member)) continue;
+      if (member.state !== "alive" || !this.#observesDirectly(peer, member) || !this.#isSilent(member))
+        continue;
       changes.push(...this.#enter(peer, member, "suspect", now, "the member does not answer"));
     }
     for (const peer of [...this.#mayRefute]) {
@@ -251,10 +257,13 @@ export class PresenceCore {
       if (this.#watch === undefined && (member.state === "failed" || member.state === "left")) {
         const facts = { awake: this.#clock.now, now, members: this.#members, timings: this.#timings };
         changes.push(...this.#revertIfReached(peer, member, now));
-        calls.push(...this.#askWitnesses(peer, member, witnessesForOffline(member, this.#witnesses(peer), facts)));
+        calls.push(
+          ...this.#askWitnesses(peer, member, witnessesForOffline(member, this.#witnesses(peer), facts)),
+        );
         continue;
       }
-      if (member.state !== "suspect" || !this.#observesDirectly(peer, member) || !this.#isSilent(member)) continue;
+      if (member.state !== "suspect" || !this.#observesDirectly(peer, member) || !this.#isSilent(member))
+        continue;
       const possible = this.#witnesses(peer);
       const verdict = verdictOn(peer, member, {
         awake: this.#clock.now,
@@ -360,7 +369,12 @@ export class PresenceCore {
     return this.#enter(peer, member, "suspect", now, "other members report that the member has failed");
   }
 
-  #applyRumourToObserved(peer: PeerId, member: PresenceMember, latestRumour: Rumour, now: number): PresenceChange[] {
+  #applyRumourToObserved(
+    peer: PeerId,
+    member: PresenceMember,
+    latestRumour: Rumour,
+    now: number,
+  ): PresenceChange[] {
     switch (latestRumour.kind) {
       case "alive":
         return this.#alive(peer, member, now);

@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { duplicateAction, type KeyUsage } from "../../mesh/duplicates/key-holder.ts";
+import { duplicateAction, type KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
 import { KeyProbe, parseKeyProbe } from "../../mesh/duplicates/key-probe.ts";
 import type { LobbyHandler } from "../../mesh/lobby/lobby-host.ts";
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";

@@ -1,5 +1,5 @@
 import { hostPort } from "../../ids/host-port.ts";
-import type { KeyUsage } from "../../mesh/duplicates/key-holder.ts";
+import type { KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
 import { dialOrder } from "../../mesh/membership/dial-order.ts";
 import type { LobbyAddress } from "./machine-record.ts";
 

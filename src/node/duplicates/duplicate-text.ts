@@ -1,4 +1,4 @@
-import { isActiveMember } from "../../mesh/duplicates/key-holder.ts";
+import { isActiveMember } from "../../mesh/duplicates/duplicate-key.ts";
 import type { DuplicateGuard } from "./duplicate-guard.ts";
 import type { Duplicate } from "./duplicate-search.ts";
 

@@ -2,7 +2,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { cephPaths } from "../../ceph/config/ceph-paths.ts";
 import type { Runner } from "../../ceph/runner/runner.ts";
-import type { KeyUsage } from "../../mesh/duplicates/key-holder.ts";
+import type { KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
 import type { Lifecycle } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { DaemonSettings } from "../settings.ts";

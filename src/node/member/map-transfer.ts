@@ -3,7 +3,7 @@ import { type Duplex, duplexPair } from "node:stream";
 import { z } from "zod";
 import { kinds, rebuildBody } from "../../control/decisions.ts";
 import { contributeMaps, type GatherMaps } from "../../control/monitors/rebuild.ts";
-import { receiveStore, sendKeepalive, sendStore } from "../../control/monitors/store-parcel.ts";
+import { receiveStore, sendKeepalive, sendStore } from "../../control/monitors/store-transfer.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type EntryId, entryId, osdId, type PeerId } from "../../ids/ids.ts";
 import { confirmSomewhere } from "./confirm.ts";

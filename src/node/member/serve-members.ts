@@ -2,7 +2,7 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { PeerId } from "../../ids/ids.ts";
 import type { RpcHandler } from "../../mesh/host/rpc.ts";
 import { verifyCertificate } from "../../mesh/identity/certificate.ts";
-import { checkTask, type ReceivedTask } from "../../state/journal/order-check.ts";
+import { checkTask, type ReceivedTask } from "../../state/journal/task-check.ts";
 import { votersAndLearners } from "./cluster-facts.ts";
 import { handleElectorate, relayedFor } from "./electorate.ts";
 import { handleExpulsion, requireNotExpelled } from "./expulsions.ts";

@@ -18,12 +18,12 @@ import {
   peerSocketName,
 } from "./etcd-arguments.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import { etcdUpgradeObstacle } from "./etcd-leap.ts";
+import { EtcdDirectory, logFile } from "./etcd-directory.ts";
 import { type ExitCause, exitCauseOf, fatalLines } from "./exit-cause.ts";
-import { EtcdDirectory, logFile } from "./left-over.ts";
 import { electLoneVoter } from "./lone-voter.ts";
 import { identify } from "./proc-identity.ts";
 import { servesPeers } from "./serves-peers.ts";
+import { etcdUpgradeObstacle } from "./upgrade-check.ts";
 
 export interface EtcdProcessOptions {
   /** Absolute path of the private directory: data, sockets, log. Made with mode 0700. */
@@ -140,7 +140,9 @@ export class EtcdProcess {
     const data = await this.#directory.data();
     if (data === "lost") throw unusable("data-lost", "its data directory is gone");
     const refused =
-      data === "present" ? etcdUpgradeObstacle(await this.#directory.lastVersion(), this.#version.text) : null;
+      data === "present"
+        ? etcdUpgradeObstacle(await this.#directory.lastVersion(), this.#version.text)
+        : null;
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
     const first = this.#options.mode === "new" && data !== "present";
     if (first && data === "unfinished") await this.#directory.setUnfinishedAside();

@@ -7,7 +7,7 @@ import { exists } from "../../files/exists.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { type RunOptions, runProgram } from "../../process/run-program.ts";
 import { clientSocketName, dataDirectoryName, peerUrlOf } from "./etcd-arguments.ts";
-import { EtcdDirectory } from "./left-over.ts";
+import { EtcdDirectory } from "./etcd-directory.ts";
 
 const snapshotMs = 120_000;
 const api = { ETCDCTL_API: "3" };

@@ -4,7 +4,7 @@ import { type MemberCertificate, signerOf, type Tombstone } from "../../../src/m
 import { type KeyStep, keyChainOf } from "../../../src/mesh/identity/succession.ts";
 import type { Contact, LobbyRequest } from "../../../src/mesh/lobby/messages.ts";
 import type { Context, IntroducedMember, MemberView } from "../../../src/mesh/membership/context.ts";
-import { type LobbyResponderEvents, LobbyResponder } from "../../../src/mesh/membership/lobby-door.ts";
+import { LobbyResponder, type LobbyResponderEvents } from "../../../src/mesh/membership/lobby-responder.ts";
 import { Introductions } from "../../../src/node/member/introductions.ts";
 import { meshMembers } from "../../../src/node/member/mesh-members.ts";
 import type { Membership } from "../../../src/state/journal/members.ts";

@@ -8,7 +8,7 @@ import { Decider } from "../../../src/state/journal/decider.ts";
 import { JournalFeed } from "../../../src/state/journal/journal-feed.ts";
 import { entryPrefix } from "../../../src/state/journal/keys.ts";
 import { entryIdOf } from "../../../src/state/journal/numbers.ts";
-import { checkTask, type ReceivedTask } from "../../../src/state/journal/order-check.ts";
+import { checkTask, type ReceivedTask } from "../../../src/state/journal/task-check.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { LeaseKeeper } from "../../../src/state/lease/lease-keeper.ts";
 import { leaseKey } from "../../../src/state/lease/lease-value.ts";

@@ -6,7 +6,7 @@ import {
 } from "../../../src/mesh/identity/certificate.ts";
 import { type ClusterKey, generateKeyPair } from "../../../src/mesh/identity/cluster-key.ts";
 import type { AdmissionFacts } from "../../../src/mesh/membership/admission-facts.ts";
-import type { JournalStatus } from "../../../src/mesh/membership/claim-standing.ts";
+import type { JournalStatus } from "../../../src/mesh/membership/claim-status.ts";
 
 export interface SimEntry {
   readonly entry: EntryId;

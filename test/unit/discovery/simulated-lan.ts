@@ -1,9 +1,9 @@
 import type { NameChange } from "../../../src/discovery/core/discovery-core.ts";
 import { DiscoveryCore, mdnsPort } from "../../../src/discovery/core/discovery-core.ts";
+import type { InstanceChange } from "../../../src/discovery/core/instance-table.ts";
 import type { Message } from "../../../src/discovery/core/message.ts";
 import type { ResourceRecord } from "../../../src/discovery/core/records.ts";
 import type { Sender } from "../../../src/discovery/core/responder.ts";
-import type { InstanceChange } from "../../../src/discovery/core/sighting-table.ts";
 import type { ServiceAnnouncement } from "../../../src/discovery/service.ts";
 
 export const serviceName = "_microceph._tcp.local";

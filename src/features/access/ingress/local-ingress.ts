@@ -6,7 +6,7 @@ import type {
   ProbeFailure,
   Restart,
 } from "../../../control/services/daemon-kind.ts";
-import { DeploymentRecord } from "../../../control/services/placed-here.ts";
+import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
 import { virtualAddresses, virtualAddressesKey } from "../../../control/services/virtual-addresses.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { hostPort } from "../../../ids/host-port.ts";

@@ -6,10 +6,10 @@ import type {
   ProbeFailure,
   Restart,
 } from "../../../control/services/daemon-kind.ts";
+import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
 import { certificatePair } from "../../../control/services/given-certificate.ts";
 import { storedHostKey } from "../../../control/services/key-only-daemon.ts";
-import { DeploymentRecord } from "../../../control/services/placed-here.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { GatewayProbe } from "./probe.ts";

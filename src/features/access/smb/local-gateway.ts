@@ -8,8 +8,8 @@ import type {
   ProbeFailure,
   Restart,
 } from "../../../control/services/daemon-kind.ts";
+import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { DeploymentRecord } from "../../../control/services/placed-here.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";

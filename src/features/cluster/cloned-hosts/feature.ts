@@ -1,6 +1,6 @@
 import type { Condition } from "../../../api/contract/health.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isActiveMember } from "../../../mesh/duplicates/key-holder.ts";
+import { isActiveMember } from "../../../mesh/duplicates/duplicate-key.ts";
 import type { Call } from "../../../node/call.ts";
 import {
   resetCommand,

@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { KeyUsage } from "../../../../src/mesh/duplicates/key-holder.ts";
+import type { KeyUsage } from "../../../../src/mesh/duplicates/duplicate-key.ts";
 import { KeyProbe, parseKeyProbe } from "../../../../src/mesh/duplicates/key-probe.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 import { type LobbyHandler, LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";

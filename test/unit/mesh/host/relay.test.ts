@@ -6,7 +6,7 @@ import { canonicalJson } from "../../../../src/ids/canonical-json.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { Relay, type RelayLimits, relayMethod } from "../../../../src/mesh/host/relay.ts";
-import { nonceFor, unknownCacheId } from "../../../../src/mesh/host/relay-memory.ts";
+import { nonceFor, unknownCacheId } from "../../../../src/mesh/host/replay-cache.ts";
 import { unwrapReply } from "../../../../src/mesh/host/rpc.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 

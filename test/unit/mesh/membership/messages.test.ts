@@ -11,8 +11,8 @@ import {
   parseLobbyRequest,
 } from "../../../../src/mesh/lobby/messages.ts";
 import { founderClaim, isFounderClaimProved } from "../../../../src/mesh/membership/claim-proof.ts";
-import { maxSeenByMember } from "../../../../src/mesh/membership/greeting.ts";
-import { admissionMessage } from "../../../../src/mesh/membership/lobby-door.ts";
+import { maxSeenByMember } from "../../../../src/mesh/membership/hello-reply.ts";
+import { admissionMessage } from "../../../../src/mesh/membership/lobby-responder.ts";
 import { greeting, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

@@ -8,7 +8,6 @@ import {
   parseVersion,
   peerUrlOf,
 } from "../../../../src/state/etcd/etcd-arguments.ts";
-import { etcdUpgradeObstacle } from "../../../../src/state/etcd/etcd-leap.ts";
 import { exitCauseOf } from "../../../../src/state/etcd/exit-cause.ts";
 import {
   decodeError,
@@ -24,6 +23,7 @@ import {
 } from "../../../../src/state/etcd/gateway-codec.ts";
 import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
 import { readLines } from "../../../../src/state/etcd/read-lines.ts";
+import { etcdUpgradeObstacle } from "../../../../src/state/etcd/upgrade-check.ts";
 
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 

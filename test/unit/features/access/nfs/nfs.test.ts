@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import { daemonBody } from "../../../../../src/control/decisions.ts";
-import { isStillDesired } from "../../../../../src/control/services/still-wanted.ts";
+import { isStillDesired } from "../../../../../src/control/services/still-desired.ts";
 import { nfsKind } from "../../../../../src/features/access/nfs/kind.ts";
 import {
   configureNfsGateways,

@@ -1,5 +1,5 @@
 import type { PeerId } from "../../ids/ids.ts";
-import type { OwnIncarnation } from "./own-run.ts";
+import type { OwnIncarnation } from "./own-incarnation.ts";
 import type { PresenceMember } from "./presence-member.ts";
 import type { Rumour } from "./rumour.ts";
 import { digestsOf, partOf } from "./view-digest.ts";

@@ -2,7 +2,7 @@ import { generateKeyPair } from "@libp2p/crypto/keys";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
 import { createLibp2p } from "libp2p";
 import { expect, it, vi } from "vitest";
-import { recordProtocolsOnce } from "../../../../src/mesh/host/noted-protocols.ts";
+import { recordProtocolsOnce } from "../../../../src/mesh/host/protocol-cache.ts";
 
 it.each([
   ["a protocol of ours", { protocols: ["/microceph/rpc/1"] }, 1],

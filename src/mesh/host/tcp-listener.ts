@@ -6,7 +6,7 @@ import type { Libp2pOptions } from "libp2p";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { batchingUpgrader } from "./gathered-writes.ts";
+import { batchingUpgrader } from "./batched-writes.ts";
 import { endpointOf, parseIpAddress, tcpMultiaddr } from "./ip-address.ts";
 
 /** What libp2p hands to the factories of its parts. */

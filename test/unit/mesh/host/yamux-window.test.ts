@@ -2,7 +2,7 @@ import type { Stream, StreamMuxerFactory } from "@libp2p/interface";
 import { multiaddrConnectionPair } from "@libp2p/utils";
 import { yamux } from "@libp2p/yamux";
 import { expect, it, vi } from "vitest";
-import { yamuxWithFewerUpdates } from "../../../../src/mesh/host/thrifty-yamux.ts";
+import { yamuxWithFewerUpdates } from "../../../../src/mesh/host/yamux-window.ts";
 
 /** A stream from one end to the other, and how often the other end has sent something. */
 async function opened(make: () => () => StreamMuxerFactory): Promise<{
@@ -50,7 +50,9 @@ it.each([
 });
 
 it("more than all windows is carried, and what waits while the reader pauses comes when it resumes", async () => {
-  const { near, far } = await opened(() => yamuxWithFewerUpdates({ streamOptions: { maxStreamWindowSize: 2 ** 20 } }));
+  const { near, far } = await opened(() =>
+    yamuxWithFewerUpdates({ streamOptions: { maxStreamWindowSize: 2 ** 20 } }),
+  );
   const chunk = new Uint8Array(2 ** 16);
   const chunks = 128;
   const all = arrived(far, chunks * chunk.byteLength);

@@ -22,7 +22,7 @@ import {
   type TokenRequest,
 } from "../lobby/messages.ts";
 import { isFounderClaimProved } from "./claim-proof.ts";
-import { claimStatus } from "./claim-standing.ts";
+import { claimStatus } from "./claim-status.ts";
 import type { Context, LobbyCaller } from "./context.ts";
 import type { HeldClaim } from "./lifecycle.ts";
 import { isLater } from "./member-role.ts";

@@ -5,7 +5,7 @@ import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
 import { isTokenProved, tokenPublicKey } from "../../../../src/mesh/identity/token-proof.ts";
 import type { LobbyClient } from "../../../../src/mesh/membership/context.ts";
-import { presentToken } from "../../../../src/mesh/membership/show-token.ts";
+import { presentToken } from "../../../../src/mesh/membership/present-token.ts";
 import { now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();
