@@ -211,7 +211,7 @@ export class Daemon implements NodeContext {
           this.events.emit("claim.released", { reason });
         },
         onRemoved: () => this.#life.removed(),
-        onMemberIntroduced: (fellow) => this.cluster?.introduce(fellow),
+        onMemberIntroduced: (introduced) => this.cluster?.introduce(introduced),
         onAnnouncement: () => this.#announce(),
         onNeighbours: () => this.#neighboursChanged(),
       },

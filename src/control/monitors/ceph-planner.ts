@@ -141,7 +141,9 @@ export function cephPlanners(
     const settledReason = deps.hasMonitorQuorum()
       ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
       : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader cannot reach a majority of Ceph's monitors`;
-    const reasons = plan.reasons.map((reason) => (needsNoChange && reason === monitorsSilent ? settledReason : reason));
+    const reasons = plan.reasons.map((reason) =>
+      needsNoChange && reason === monitorsSilent ? settledReason : reason,
+    );
     const next = plan.next ?? (monmap && removedByHand(decidedMonitors(deps.entries()), monmap, members));
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();

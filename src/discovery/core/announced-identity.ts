@@ -1,5 +1,5 @@
 import type { ServiceAnnouncement } from "../service.ts";
-import { truncateToBytes, maxLabelBytes } from "./names.ts";
+import { maxLabelBytes, truncateToBytes } from "./names.ts";
 import type { Identity } from "./record-set.ts";
 import { encodeText } from "./text-record.ts";
 

@@ -102,7 +102,11 @@ export class Browser {
    * an hour away, so we ask once, soon.
    */
   #onQuery(query: Message, now: number, from: string): void {
-    if (this.#triggeredQueryAt !== Number.POSITIVE_INFINITY || now - this.#lastTriggeredQueryAt < triggeredQueryIntervalMs) return;
+    if (
+      this.#triggeredQueryAt !== Number.POSITIVE_INFINITY ||
+      now - this.#lastTriggeredQueryAt < triggeredQueryIntervalMs
+    )
+      return;
     const isOurs = ({ type, name }: Question): boolean => type === "PTR" && sameName(name, this.#serviceName);
     if (!query.questions.some(isOurs) || this.#isKnown(from)) return;
     this.#triggeredQueryAt = now + firstWait(this.#random);

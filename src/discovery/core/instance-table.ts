@@ -15,13 +15,18 @@ export interface LinkObservation extends LinkInstance {
 }
 
 /** One instance over all links. The link that was told last decides where they differ. */
-export function mergeObservations(observations: readonly LinkObservation[], firstSeen: number): DiscoveredInstance | null {
+export function mergeObservations(
+  observations: readonly LinkObservation[],
+  firstSeen: number,
+): DiscoveredInstance | null {
   const newest = observations.reduce<LinkObservation | null>(
     (best, one) => (best === null || one.receivedAt > best.receivedAt ? one : best),
     null,
   );
   if (newest === null) return null;
-  const addresses = observations.flatMap((one) => one.addresses.map((address) => scoped(address, one.interface)));
+  const addresses = observations.flatMap((one) =>
+    one.addresses.map((address) => scoped(address, one.interface)),
+  );
   return {
     instance: newest.instance,
     host: newest.host,

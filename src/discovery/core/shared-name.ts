@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { byteLength, truncateToBytes, fold, maxLabelBytes } from "./names.ts";
+import { byteLength, fold, maxLabelBytes, truncateToBytes } from "./names.ts";
 import { addressRecord, instanceRecords, type RecordSet } from "./record-set.ts";
 import { hostTtl, identityOf, otherTtl, type ResourceRecord } from "./records.ts";
 import { maxTextBytes, textBytes } from "./text-record.ts";

@@ -22,6 +22,8 @@ export class LinkHealth {
   /** One pulse interval went by here. Returns whether the link is to be given up. */
   tick(): boolean {
     this.#silentTicks += 1;
-    return this.#silentTicks > Math.min(maxSilentTicks, Math.max(minSilentTicks, 2 * this.#longestRecentSilence));
+    return (
+      this.#silentTicks > Math.min(maxSilentTicks, Math.max(minSilentTicks, 2 * this.#longestRecentSilence))
+    );
   }
 }

@@ -12,7 +12,8 @@ export function recordProtocolsOnce(store: Pick<PeerStore, "merge">): void {
     const known = recorded.get(id);
     const isRecorded = (name: string): boolean =>
       name.startsWith("/microceph/") && known?.protocols.includes(name) === true;
-    if (known !== undefined && Object.keys(data).length === 1 && data.protocols?.every(isRecorded)) return known;
+    if (known !== undefined && Object.keys(data).length === 1 && data.protocols?.every(isRecorded))
+      return known;
     const peer = await merge(id, data, options);
     recorded.set(id, peer);
     return peer;

@@ -49,7 +49,8 @@ export class ReplayCache {
     if (generation === undefined) return "gone";
     if (generations.some(({ seen }) => seen.has(nonce))) return "known";
     generation.seen.add(nonce);
-    if (this.#current.seen.size >= this.#capacity) [this.#current, this.#previous] = [newGeneration(), this.#current];
+    if (this.#current.seen.size >= this.#capacity)
+      [this.#current, this.#previous] = [newGeneration(), this.#current];
     return "new";
   }
 }

@@ -22,7 +22,9 @@ export function yamuxWithFewerUpdates(init: YamuxMuxerInit = {}): () => StreamMu
       const muxer = create(connection);
       const open: unknown = Reflect.get(muxer, "_newStream");
       if (typeof open !== "function") return muxer;
-      Reflect.set(muxer, "_newStream", (...args: unknown[]) => deferWindowUpdates(open.apply(muxer, args) as YamuxStream));
+      Reflect.set(muxer, "_newStream", (...args: unknown[]) =>
+        deferWindowUpdates(open.apply(muxer, args) as YamuxStream),
+      );
       return muxer;
     };
     return factory;

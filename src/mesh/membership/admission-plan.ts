@@ -182,7 +182,12 @@ function planNonMember(draft: Draft, facts: AdmissionFacts, node: SeenNode): voi
 }
 
 /** Why a node in sight is not claimed now; undefined when it is. */
-function reasonNotToClaim(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boolean): string | undefined {
+function reasonNotToClaim(
+  draft: Draft,
+  facts: AdmissionFacts,
+  node: SeenNode,
+  ours: boolean,
+): string | undefined {
   const { peer, report } = node;
   const { now, steadyNow, cluster } = facts;
   if (isTooOld(node, facts)) return tooOld;

@@ -191,13 +191,18 @@ export function withRequestSent(attempt: Attempt, peer: PeerId, now: number): At
 export function withAnswer(
   attempt: Attempt,
   peer: PeerId,
-  answer: { readonly status: "accepted" | "confirmed" | "refused"; readonly lobbyView: LobbyView | null } | null,
+  answer: {
+    readonly status: "accepted" | "confirmed" | "refused";
+    readonly lobbyView: LobbyView | null;
+  } | null,
 ): Attempt {
   const known = attempt.participants.get(peer);
   if (answer === null)
     return change(attempt, peer, { inFlight: false, failures: (known?.failures ?? 0) + 1 });
   const lobbyView =
-    answer.lobbyView === null ? (known?.lobbyView ?? null) : mergeViews(known?.lobbyView ?? null, answer.lobbyView);
+    answer.lobbyView === null
+      ? (known?.lobbyView ?? null)
+      : mergeViews(known?.lobbyView ?? null, answer.lobbyView);
   const failures = answer.status === "refused" ? (known?.failures ?? 0) + 1 : 0;
   return change(attempt, peer, { inFlight: false, status: answer.status, failures, lobbyView });
 }

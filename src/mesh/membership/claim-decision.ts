@@ -100,7 +100,8 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
       return refuse("two-clusters", "the node sees more than one cluster, and no operator has chosen one");
     }
     // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
-    const remainingMs = (facts.discoveringSince ?? facts.startedAt) + protocolTimes.minDiscoveryMs - facts.now;
+    const remainingMs =
+      (facts.discoveringSince ?? facts.startedAt) + protocolTimes.minDiscoveryMs - facts.now;
     if (remainingMs <= 0 && facts.untried === 0) return { answer: "hold", claim };
     const retryInMs = Math.min(remainingMs, protocolTimes.minDiscoveryMs);
     return {

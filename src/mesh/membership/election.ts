@@ -142,7 +142,12 @@ export function quietFrom(now: number): QuietPeriod {
  * Fold a new set in. A newcomer starts the quiet time again, and so does the loss of a lower PeerId, whose
  * part another takes over; one that only flaps does not.
  */
-export function trackQuiet(quiet: QuietPeriod, present: ReadonlySet<PeerId>, self: PeerId, now: number): QuietPeriod {
+export function trackQuiet(
+  quiet: QuietPeriod,
+  present: ReadonlySet<PeerId>,
+  self: PeerId,
+  now: number,
+): QuietPeriod {
   const known = new Map([...quiet.known].filter(([, at]) => now - at < protocolTimes.flapMs));
   const newcomer = [...present].some((peer) => !known.has(peer));
   const lower = [...quiet.present].some((peer) => peer < self && !present.has(peer));

@@ -6,8 +6,8 @@ import {
   type AttemptStep,
   newAttempt,
   withAnswer,
-  withRequestSent,
   withConfirming,
+  withRequestSent,
 } from "./attempt.ts";
 import { founderClaim } from "./claim-proof.ts";
 import type { Context, Role } from "./context.ts";
@@ -144,7 +144,9 @@ export class FounderRole implements Role {
           this.#update(cluster, (attempt) => withAnswer(attempt, peer, { status, lobbyView: reply }));
         } else {
           log.debug({ peer, kind: request.kind, reply }, "a node refused to join the new cluster");
-          this.#update(cluster, (attempt) => withAnswer(attempt, peer, { status: "refused", lobbyView: null }));
+          this.#update(cluster, (attempt) =>
+            withAnswer(attempt, peer, { status: "refused", lobbyView: null }),
+          );
         }
       } catch (error) {
         log.debug({ peer, kind: request.kind, reason: messageOf(error) }, "no answer");

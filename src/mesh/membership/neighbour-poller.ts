@@ -6,7 +6,7 @@ import { type MemberCertificate, verifyCertificate } from "../identity/certifica
 import { type HelloReply, helloReplySchema, lobbyVersion } from "../lobby/messages.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import type { Clock } from "./clock.ts";
-import type { LobbyCaller, LobbyClient, DiscoveredLobby, LobbyDiscovery } from "./context.ts";
+import type { DiscoveredLobby, LobbyCaller, LobbyClient, LobbyDiscovery } from "./context.ts";
 import { dialOrder } from "./dial-order.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";

@@ -48,7 +48,8 @@ export async function presentToken(
       if (answer.peer === peer && parsed.success && "ok" in parsed.data) return "honoured";
       // A member of the release before cannot check a proof: another one can.
       if (parsed.success && "error" in parsed.data && parsed.data.error === "unknown-kind") continue;
-      const isClosed = parsed.success && "refused" in parsed.data && parsed.data.refused === "admission-closed";
+      const isClosed =
+        parsed.success && "refused" in parsed.data && parsed.data.refused === "admission-closed";
       outcome = isClosed || outcome === "closed" ? "closed" : "refused";
     } catch (error) {
       if (signal.aborted) throw error;

@@ -95,7 +95,9 @@ function narrowerCandidates(own: readonly Candidate[], nodes: readonly ReachedNo
     const subnet = subnetOf(text);
     const enclosing = subnet && own.find((one) => subnetCovers(one.subnet, subnet));
     if (subnet === undefined || enclosing === undefined) return [];
-    return enclosing.addresses.some((address) => subnetContains(subnet, address)) ? [{ ...enclosing, subnet }] : [];
+    return enclosing.addresses.some((address) => subnetContains(subnet, address))
+      ? [{ ...enclosing, subnet }]
+      : [];
   });
 }
 

@@ -46,7 +46,9 @@ export class PingSchedule {
       return true;
     }
     const isSteady =
-      !accused && contact.punctual >= steadyAfter && this.#since(contact.heartbeatAt, now) <= heartbeatLateAfter;
+      !accused &&
+      contact.punctual >= steadyAfter &&
+      this.#since(contact.heartbeatAt, now) <= heartbeatLateAfter;
     if (this.#since(contact.pingedAt, now) <= (isSteady ? steadyDueAfter : dueAfter)) return false;
     contact.pingedAt = now;
     return true;

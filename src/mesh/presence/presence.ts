@@ -231,7 +231,11 @@ export class Presence {
   async #ping(other: PeerId): Promise<void> {
     try {
       // Longer than the interval: an answer that comes late is a sign of life, too.
-      const options = { deadlineMs: 2.5 * this.#intervalMs, signal: this.#stopped.signal, mayArriveLate: true };
+      const options = {
+        deadlineMs: 2.5 * this.#intervalMs,
+        signal: this.#stopped.signal,
+        mayArriveLate: true,
+      };
       const pong = await this.#deps.mesh.request(other, methods.ping, this.#pingOf(other), options);
       this.#heardPing(other, pong);
     } catch (error) {

@@ -15,7 +15,11 @@ export interface RecheckFacts {
  * Whom to ask about a member that is gone, of which only the link to this node may stay broken: now and then any
  * witness, in between those who have just come back, or reach it. Nobody while its last words may still be heard.
  */
-export function witnessesForOffline(member: PresenceMember, possible: PeerId[], facts: RecheckFacts): PeerId[] {
+export function witnessesForOffline(
+  member: PresenceMember,
+  possible: PeerId[],
+  facts: RecheckFacts,
+): PeerId[] {
   const { awake, now, members, timings } = facts;
   if (awake - member.quietSince < timings.failedMs) return [];
   if (awake - member.askedAt >= timings.recheckMs) return possible;

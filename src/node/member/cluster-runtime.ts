@@ -275,8 +275,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
    * Reports a node that has presented a certificate of this cluster in a lobby. The journal decides whether the
    * node is a member, but the local copy may be behind.
    */
-  introduce(fellow: IntroducedMember): void {
-    this.#links.introduce(fellow);
+  introduce(introduced: IntroducedMember): void {
+    this.#links.introduce(introduced);
   }
 
   /**

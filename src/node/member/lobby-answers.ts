@@ -28,7 +28,7 @@ export function memberView(runtime: MemberContext): MemberView {
     },
     succession: () => successionOf(runtime.journal.entries()),
     contacts: () => contactsOf(runtime),
-    introduced: (fellow) => runtime.introduce(fellow),
+    introduced: (other) => runtime.introduce(other),
     isMember: (peer) => runtime.isMember(peer),
     honourToken: (peer, shown) => honourToken(runtime, peer, shown, runtime.deps.now()),
     connected: (peer) => runtime.mesh.connected().includes(peer),

@@ -127,7 +127,7 @@ export interface MemberContext {
   /** Whether the mesh admits a peer. */
   isMember(peer: PeerId): boolean;
   /** Reports a node that has presented a certificate of this cluster in a lobby. */
-  introduce(fellow: IntroducedMember): void;
+  introduce(introduced: IntroducedMember): void;
   /** Resolves with Ceph's UUID once its monitors answer. `onWait` is called before each wait, and may end it by throwing. */
   whenCephAnswers(onWait: () => void, signal: AbortSignal): Promise<Fsid>;
   /** Forwards an API request to another member. */

@@ -37,8 +37,7 @@ export function meshMembers(facts: MeshMembersFacts): {
   const add = (peer: PeerId, addresses: readonly string[], port: number | null): void => {
     if (peer === self) return;
     // A member of an earlier version may list the addresses of a dozen local bridges first.
-    const ordered =
-      addresses.length > maxEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
+    const ordered = addresses.length > maxEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
     members.set(peer, { peer, addresses: ordered, port });
   };
   for (const { peer, addresses, port } of contacts) {

@@ -6,7 +6,7 @@ import type { LocalStore } from "../store/local-store.ts";
 import type { AdmissionMode } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 import type { Edit } from "./automerge-map.ts";
-import { validateEntryJson, checkFacts, validateInput } from "./check-input.ts";
+import { checkFacts, validateEntryJson, validateInput } from "./check-input.ts";
 import type {
   ClusterDocument,
   DocumentProblem,
@@ -36,7 +36,7 @@ import { OwnFacts } from "./own-facts.ts";
 import { Replica } from "./replica.ts";
 import { encodeDocument } from "./saved-document.ts";
 import { type DecodedFacts, decodeFacts, type Sign, type Verify } from "./signed-facts.ts";
-import { type TimeIndependentView, timeIndependentView, resolveView } from "./view.ts";
+import { resolveView, type TimeIndependentView, timeIndependentView } from "./view.ts";
 
 export interface DocumentOptions extends Declarations {
   readonly self: PeerId;
@@ -138,7 +138,8 @@ export class DocumentStore {
 
   view(): ClusterDocument {
     const entries = this.#read();
-    if (this.#timeIndependent?.of !== entries) this.#timeIndependent = { of: entries, view: timeIndependentView(entries) };
+    if (this.#timeIndependent?.of !== entries)
+      this.#timeIndependent = { of: entries, view: timeIndependentView(entries) };
     return resolveView(entries, this.#deps.now(), this.#timeIndependent.view).view;
   }
 
@@ -270,7 +271,11 @@ export class DocumentStore {
 
   /** `until` (RFC 3339) ends `auto`; with null it lasts. It replaces every request that this node has seen. */
   setAdmission(mode: AdmissionMode, until: string | null): void {
-    const spec = validateInput(admissionRequest, { mode, until, at: this.#time(), by: this.self }, "admission");
+    const spec = validateInput(
+      admissionRequest,
+      { mode, until, at: this.#time(), by: this.self },
+      "admission",
+    );
     this.#change([{ key: keyOf.admission, value: JSON.stringify(spec) }]);
   }
 

@@ -1,6 +1,6 @@
 import type { Json } from "../../ids/json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
-import { maxEntryLength, factLimits } from "./entry-schemas.ts";
+import { factLimits, maxEntryLength } from "./entry-schemas.ts";
 
 /** Characters for what is around the facts in their entry: cluster, node and signature. */
 const envelopeLength = 512;

@@ -106,7 +106,11 @@ export class HistoryConversion {
         this.#successors.set(id, [...(this.#successors.get(id) ?? []), { counter, actor }]);
       const byActor = this.#edits.get(key) ?? new Map<string, ConvertedEdit[]>();
       const own = byActor.get(actor) ?? [];
-      own.push({ counter, version, textOperation: isWrite ? { counter, actor } : (kept?.textOperation ?? null) });
+      own.push({
+        counter,
+        version,
+        textOperation: isWrite ? { counter, actor } : (kept?.textOperation ?? null),
+      });
       this.#edits.set(key, byActor.set(actor, own));
       clock = new Map(clock).set(actor, counter);
     }
@@ -153,8 +157,11 @@ export class HistoryConversion {
 
 /** The value that Automerge shows: a write beats a deletion, and the highest operation beats other writes. */
 function winnerOf(edits: readonly ConvertedEdit[]): ConvertedEdit | undefined {
-  const rank = ({ textOperation }: ConvertedEdit): string => `${textOperation?.counter}`.padStart(16, "0") + textOperation?.actor;
-  return edits.filter(({ textOperation }) => textOperation !== null).sort((a, b) => (rank(a) < rank(b) ? 1 : -1))[0];
+  const rank = ({ textOperation }: ConvertedEdit): string =>
+    `${textOperation?.counter}`.padStart(16, "0") + textOperation?.actor;
+  return edits
+    .filter(({ textOperation }) => textOperation !== null)
+    .sort((a, b) => (rank(a) < rank(b) ? 1 : -1))[0];
 }
 
 function idOf(operation: Operation | null): string {

@@ -117,7 +117,11 @@ export class SyncLink {
     const session = this.#newId();
     const reply = await this.#send({ kind: "snapshot", session }, signal);
     if (reply.kind !== "snapshot") throw unexpected(reply);
-    await this.#document.replica.adopt(reply.epoch, join(await this.#fetchRemainingParts(session, reply, signal)), signal);
+    await this.#document.replica.adopt(
+      reply.epoch,
+      join(await this.#fetchRemainingParts(session, reply, signal)),
+      signal,
+    );
   }
 
   /** Speak until neither has anything to say. */

@@ -81,7 +81,9 @@ export class EtcdDirectory {
   /** Move what is left of the data aside, never delete it, so that the next start is a first one. */
   async setDataAside(suffix: string): Promise<void> {
     await mkdir(this.#dir, { recursive: true, mode: 0o700 });
-    await rename(join(this.#dir, dataDirectoryName), join(this.#dir, `${dataDirectoryName}.${suffix}`)).catch(ignoreAbsent);
+    await rename(join(this.#dir, dataDirectoryName), join(this.#dir, `${dataDirectoryName}.${suffix}`)).catch(
+      ignoreAbsent,
+    );
     await unlink(join(this.#dir, startedFile)).catch(ignoreAbsent);
     await syncDirectory(this.#dir);
   }

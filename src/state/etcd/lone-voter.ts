@@ -37,7 +37,8 @@ export async function electLoneVoter(socketPath: string, version: string): Promi
     },
   });
   const replyText = await readBody(reply, replyLimit);
-  if (reply.statusCode !== 204) throw new Error(`etcd answered ${reply.statusCode}: ${replyText.slice(0, 200)}`);
+  if (reply.statusCode !== 204)
+    throw new Error(`etcd answered ${reply.statusCode}: ${replyText.slice(0, 200)}`);
   return true;
 }
 

@@ -11,7 +11,8 @@ export function etcdUpgradeObstacle(before: string | undefined, installed: strin
   if (from === undefined || to === undefined) return null;
   const situation = `etcd ${installed} is installed, but this voter's data was written by etcd ${before}`;
   if (to.minor < from.minor) return `${situation}: etcd cannot be downgraded`;
-  if (to.minor > from.minor + 1) return `${situation}: etcd must be upgraded one minor version at a time: ${upgradeAdvice}`;
+  if (to.minor > from.minor + 1)
+    return `${situation}: etcd must be upgraded one minor version at a time: ${upgradeAdvice}`;
   if (to.minor >= 6 && from.minor === 5 && from.patch < 26)
     return `${situation}: a direct upgrade could corrupt etcd's list of voters: ${upgradeAdvice}`;
   return null;

@@ -189,7 +189,8 @@ export class JournalCopy implements RecordSink {
       if (before) replaceFrom = record.revision;
       taken.push(record);
       tail = tailOf(record);
-      const needsNoSeal = trustedKey === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
+      const needsNoSeal =
+        trustedKey === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
       // A seal covers the hash of the record before, and so all of them.
       if (fromVoter || needsNoSeal || isSealed(record, trustedKey ?? rule.key, verify)) {
         proven = taken.length;

@@ -187,7 +187,11 @@ export class JournalSync {
     let fromStart = after === 0;
     let buffered: (readonly unknown[])[] = [];
     while (!signal.aborted) {
-      const pullRequest = { after, hash: hashOfLast(buffered.at(-1)) ?? copy.hashAt(after), limit: maxRecordsPerReply };
+      const pullRequest = {
+        after,
+        hash: hashOfLast(buffered.at(-1)) ?? copy.hashAt(after),
+        limit: maxRecordsPerReply,
+      };
       const { diverged, head, records } = pullReplySchema.parse(await request(peer, pullRequest, signal));
       if (records.length === 0 && buffered.length > 0) return this.#pullFromVoter(peer);
       const own = copy.head();
@@ -204,7 +208,11 @@ export class JournalSync {
       const before = copy.head()?.revision ?? 0;
       const isProof = buffered.length === 0 || records.some((record) => copy.mayVouch(record));
       const { taken, unsealed } = isProof ? this.#take([...buffered.flat(), ...records], peer) : nothingNew;
-      if (unsealed && taken === 0 && buffered.length < (copy.head() ? maxBufferedReplies.later : maxBufferedReplies.first)) {
+      if (
+        unsealed &&
+        taken === 0 &&
+        buffered.length < (copy.head() ? maxBufferedReplies.later : maxBufferedReplies.first)
+      ) {
         buffered.push(records);
         after += records.length;
         continue;

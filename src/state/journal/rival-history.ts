@@ -36,7 +36,11 @@ export async function readOtherHistory(
   const records: JournalRecord[] = [];
   while (common + records.length < head.revision) {
     const last = records.at(-1);
-    const reply = await ask(common + records.length, last ? hashOf(last) : own.hashAt(common), maxRecordsPerReply);
+    const reply = await ask(
+      common + records.length,
+      last ? hashOf(last) : own.hashAt(common),
+      maxRecordsPerReply,
+    );
     const page = reply.records.flatMap((value) => parseRecord(value) ?? []);
     if (page.length === 0)
       throw new Error("the member's copy of the decision journal changed while it was being read");

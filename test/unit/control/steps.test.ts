@@ -10,7 +10,7 @@ import { storedKey } from "../../../src/ceph/daemons/keyed-daemon.ts";
 import { prepareMon, startMon } from "../../../src/ceph/daemons/mon.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
 import { kinds } from "../../../src/control/decisions.ts";
-import type { Task, Step } from "../../../src/control/engine/agent.ts";
+import type { Step, Task } from "../../../src/control/engine/agent.ts";
 import { cephSteps, cephUndo } from "../../../src/control/steps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { entryId, fsid, handle } from "../../../src/ids/ids.ts";

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 import {
   byteLength,
-  truncateToBytes,
   hostLabel,
   instanceLabel,
   isCleanName,
   nextHost,
   nextInstance,
   sameName,
+  truncateToBytes,
 } from "../../../src/discovery/core/names.ts";
 import { serviceName } from "./simulated-lan.ts";
 

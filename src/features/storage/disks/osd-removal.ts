@@ -261,7 +261,8 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     // An OSD that is just starting is also down, and would add itself to the map again, so it is stopped too unless its
     // host is offline.
     const { agent } = entry;
-    if (agent !== null && (mapped.up || !deps.isUnreachable(agent))) await deps.sendToAgent(entry, null, signal);
+    if (agent !== null && (mapped.up || !deps.isUnreachable(agent)))
+      await deps.sendToAgent(entry, null, signal);
     await ceph().run(["osd", "down", String(osd)], call);
     // The cluster may have changed since the first check, so the check is repeated right before the purge.
     const stopped = { ...mapped, up: false };

@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { Agent, type Fence, type Task, type Step, type Undo } from "../../../../src/control/engine/agent.ts";
+import { Agent, type Fence, type Step, type Task, type Undo } from "../../../../src/control/engine/agent.ts";
 import type { EntryId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { DecisionNumber } from "../../../../src/state/journal/types.ts";

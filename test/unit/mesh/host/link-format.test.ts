@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from "vitest";
-import { LinkFormats, heartbeatProtocol } from "../../../../src/mesh/host/link-format.ts";
+import { heartbeatProtocol, LinkFormats } from "../../../../src/mesh/host/link-format.ts";
 import type { MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
 import { n2 } from "../../../support/adopted-member.ts";
 import { connectAll, contactOf, isUp, MeshNodes } from "../support/mesh-nodes.ts";

@@ -370,7 +370,7 @@ describe("hints", () => {
       // An older member cannot be relied on for any part of the repair.
       const passive = { "the dialling side": b, "the listening side": a }[repairer];
       const { repair } = Gossip.prototype;
-      const spy = vi.spyOn(Gossip.prototype, "mend").mockImplementation(function (this: Gossip, links) {
+      const spy = vi.spyOn(Gossip.prototype, "repair").mockImplementation(function (this: Gossip, links) {
         if (passive === undefined || links[0]?.peer === passive.self) repair.call(this, links);
       });
       onTestFinished(() => spy.mockRestore());

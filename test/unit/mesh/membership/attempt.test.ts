@@ -5,8 +5,8 @@ import {
   newAttempt,
   nextStep,
   withAnswer,
-  withRequestSent,
   withConfirming,
+  withRequestSent,
 } from "../../../../src/mesh/membership/attempt.ts";
 import { cluster, emptySight, now, peer } from "./fixtures.ts";
 

@@ -11,7 +11,7 @@ it("forgets who was at an address once somebody else answers there: a node that 
   let there = "a";
   const answered: (() => void)[] = [];
   const timers: (() => void)[] = [];
-  const greeter = new NeighbourPoller({ self: peer("s"), ownPort: () => 7443 }, {
+  const poller = new NeighbourPoller({ self: peer("s"), ownPort: () => 7443 }, {
     lobby: {
       ask: async () => ({ peer: peer(there), reply: greeting(there) as unknown as Json }),
     },
@@ -32,14 +32,14 @@ it("forgets who was at an address once somebody else answers there: a node that 
   } as unknown as NeighbourPollerDeps);
   const next = (): Promise<void> => new Promise((resolve) => answered.push(resolve));
   const first = next();
-  greeter.start();
+  poller.start();
   await first;
-  expect(greeter.neighbours().map((one) => one.peer)).toEqual([peer("a")]);
+  expect(poller.neighbours().map((one) => one.peer)).toEqual([peer("a")]);
   there = "b";
   await next();
   await next();
-  expect(greeter.neighbours().map((one) => one.peer)).toEqual([peer("b")]);
-  await greeter.stop();
+  expect(poller.neighbours().map((one) => one.peer)).toEqual([peer("b")]);
+  await poller.stop();
 });
 
 it.each([
@@ -47,17 +47,17 @@ it.each([
   ["the first knock, where its first probe has met nobody", 250, 250],
 ])("looks around since %s", async (_case, knockAfterMs, sinceMs) => {
   let clock = now;
-  const greeter = new NeighbourPoller({ self: peer("s"), ownPort: () => 7443 }, {
+  const poller = new NeighbourPoller({ self: peer("s"), ownPort: () => 7443 }, {
     discovery: { discovered: () => [], on: () => () => undefined },
     staticPeers: () => [{ address: "10.0.0.9", port: 7443 }],
     interfaces: () => [],
     clock: { now: () => clock, after: () => () => undefined },
     random: () => 0.5,
   } as unknown as NeighbourPollerDeps);
-  greeter.start();
+  poller.start();
   clock += knockAfterMs;
-  expect(greeter.discoveringSince).toBeNull();
-  greeter.helloReceived({ peer: peer("a"), address: "10.0.0.1" }, 7443);
-  expect(greeter.discoveringSince).toBe(now + sinceMs);
-  await greeter.stop();
+  expect(poller.discoveringSince).toBeNull();
+  poller.helloReceived({ peer: peer("a"), address: "10.0.0.1" }, 7443);
+  expect(poller.discoveringSince).toBe(now + sinceMs);
+  await poller.stop();
 });

@@ -6,7 +6,7 @@ import {
   neighbourReportsSchema,
   reportNeighbours,
 } from "../../../../src/mesh/membership/neighbour-report.ts";
-import { provenClusters, seenFoundings, lobbyViewOf } from "../../../../src/mesh/membership/neighbours.ts";
+import { lobbyViewOf, provenClusters, seenFoundings } from "../../../../src/mesh/membership/neighbours.ts";
 import { cluster, neighbour, now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();
@@ -21,7 +21,7 @@ const claimOf = (
   digit: string,
   confirmed: boolean,
   founder: string | null,
-): { claim: NonNullable<ReturnType<typeof neighbour>["greeting"]["claim"]>; state: "claimed" } => ({
+): { claim: NonNullable<ReturnType<typeof neighbour>["hello"]["claim"]>; state: "claimed" } => ({
   state: "claimed",
   claim: {
     cluster: cluster(digit),

@@ -253,7 +253,9 @@ describe("a voter's seat", () => {
       },
     ];
     const certificate = await seat.certify(self, signal);
-    expect(verifyCertificate(certificate, { cluster: id, peer: self, at: certificateLifetimeMs - 1 })).toBeDefined();
+    expect(
+      verifyCertificate(certificate, { cluster: id, peer: self, at: certificateLifetimeMs - 1 }),
+    ).toBeDefined();
     expect([signerOf(certificate), certificate.decision]).toEqual([successor.publicKey, 3]);
     await expect(seat.certify(testPeer(2), signal)).rejects.toMatchObject({ code: "NOT_FOUND" });
   });
