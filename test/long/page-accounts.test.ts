@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { totpCode, totpStepMs } from "../../src/features/admin/page-server/accounts/totp.ts";
+import { totpCode, totpStepMs } from "../../src/features/admin/accounts/totp.ts";
 import type {
   ActivityRow,
   ChangedAccount,

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { actionOf, subjectOf } from "../../../src/features/admin/page-server/accounts/activity.ts";
+import { actionOf, subjectOf } from "../../../src/features/admin/accounts/activity.ts";
 import type { PageCall } from "../../../src/features/admin/page-server/page-calls.ts";
 import { activityWords } from "../../../src/web/model/activity-words.ts";
 

@@ -12,7 +12,7 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { hostPort } from "../../../ids/host-port.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
-import { readCertificate } from "../s3/certificate-store.ts";
+import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { frontOf } from "./backends.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 import {

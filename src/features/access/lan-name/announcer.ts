@@ -4,10 +4,10 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { sharedLook } from "../../../process/shared-look.ts";
 import { PageHost } from "../../admin/page-server/page-host.ts";
+import { type LanName, lanNameOf, putRename } from "../../cluster/host-names/spec.ts";
 import { RunningAnnouncement } from "./announcement.ts";
 import type { ResponderState } from "./contract.ts";
 import { type MemberPlan, memberPlan } from "./member-plan.ts";
-import { type LanName, lanNameOf, putRename } from "./spec.ts";
 
 /** A device that claims every name must not be able to fill the document's history. */
 const renameIntervalMs = 60_000;

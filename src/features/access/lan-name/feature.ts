@@ -1,9 +1,9 @@
 import type { Feature } from "../../../node/feature.ts";
+import { lanNameOf, nameEntry, putNameSpec, renameEntry } from "../../cluster/host-names/spec.ts";
 import { Announcer } from "./announcer.ts";
 import { nameEndpoints } from "./contract.ts";
 import { conflictConditions, nameReport } from "./report.ts";
 import { setName } from "./set-name.ts";
-import { lanNameOf, nameEntry, putNameSpec, renameEntry } from "./spec.ts";
 
 /** The cluster's name on the local network, and the announcements of its services (docs/design/name.md). */
 export const feature: Feature<typeof nameEndpoints> = {

@@ -4,8 +4,8 @@ import type { NamedMember } from "../../../node/member/cluster-report.ts";
 import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import { lanHostName } from "../../cluster/host-names/spec.ts";
 import { type Host, type NamePlan, planName } from "./plan.ts";
-import { lanHostName } from "./spec.ts";
 
 export type MemberPlan = NamePlan<Host & NamedMember>;
 

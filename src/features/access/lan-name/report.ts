@@ -1,12 +1,12 @@
 import type { Condition } from "../../../api/contract/health.ts";
 import type { Call } from "../../../node/call.ts";
 import { readFrom } from "../../../node/member-job.ts";
+import { type LanName, lanNameOf } from "../../cluster/host-names/spec.ts";
 import { info, warning } from "../../monitoring/status/condition.ts";
 import { CertificateExpiry } from "../s3/certificate-expiry.ts";
 import { Announcer } from "./announcer.ts";
 import { type NameReport, type ResponderState, responderState } from "./contract.ts";
 import { routes } from "./routes.ts";
-import { type LanName, lanNameOf } from "./spec.ts";
 
 /** A read must answer within two seconds. */
 const askTimeoutMs = 1_500;

@@ -2,9 +2,9 @@ import type { Job } from "../../../api/contract/jobs.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { changeConfigJob } from "../../cluster/config/ceph-config.ts";
+import { lanNameOf, memberLabels, putNameSpec, putRename } from "../../cluster/host-names/spec.ts";
 import { planHostNames } from "../s3/host-names.ts";
 import type { SetNameRequest } from "./contract.ts";
-import { lanNameOf, memberLabels, putNameSpec, putRename } from "./spec.ts";
 
 /**
  * Stores the name, and configures the S3 gateways if there is a DNS name or if it is being removed. Throws USAGE and

@@ -3,7 +3,7 @@ import type { Condition } from "../../../api/contract/health.ts";
 import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { readCertificate } from "./certificate-store.ts";
+import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { s3Kind } from "./kind.ts";
 
 const callTimeoutMs = 10_000;

@@ -7,13 +7,18 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
-import { storeAuthority } from "../../admin/page-server/account-handlers.ts";
+import { storeAuthority } from "../../admin/accounts/feature.ts";
 import { memberAddresses, sharedHostsOf } from "../../admin/page-server/page-addresses.ts";
 import { PageHost } from "../../admin/page-server/page-host.ts";
-import { covers } from "../../admin/page-server/tls/authority.ts";
+import { covers } from "../../cluster/certificates/authority.ts";
+import {
+  authorityIn,
+  issueGatewayCertificate,
+  needsRenewal,
+  unlistedHosts,
+} from "../../cluster/certificates/gateway-certificate.ts";
+import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
 import { warning } from "../../monitoring/status/condition.ts";
-import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
-import { authorityIn, issueGatewayCertificate, needsRenewal, unlistedHosts } from "./cluster-certificate.ts";
 import { s3Kind } from "./kind.ts";
 
 const callTimeoutMs = 20_000;

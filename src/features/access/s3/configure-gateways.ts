@@ -14,10 +14,10 @@ import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
+import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
 import { createStorage } from "../../storage/pools/new-storage.ts";
 import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
 import { newClusterCertificate } from "./certificate-renewal.ts";
-import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
 import type { certificateRequest, enableGatewayRequest } from "./contract.ts";
 import {
   type GivenCertificate,

@@ -1,7 +1,7 @@
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { hostPort } from "../../../ids/host-port.ts";
+import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { gatewayUser } from "./capabilities.ts";
-import { readCertificate } from "./certificate-store.ts";
 import { ensureGatewayPools } from "./gateway-pools.ts";
 import { LocalS3Gateway } from "./local-gateway.ts";
 import {

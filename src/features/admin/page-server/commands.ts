@@ -2,7 +2,7 @@ import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-o
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { portNumber } from "../../../cli/option-values.ts";
 import { line } from "../../../cli/render/words.ts";
-import { accountCommands } from "./account-commands.ts";
+import { accountCommands } from "../accounts/commands.ts";
 import type { PageLinks } from "./contract.ts";
 
 export const commands: CliCommand[] = [

@@ -3,7 +3,7 @@ import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, json, name, type Shape, time } from "../../../api/contract/shape.ts";
 import { certificateRequest } from "../../access/s3/contract.ts";
 import { userName } from "../../access/users/names.ts";
-import { outcome, role } from "./shared/state.ts";
+import { outcome, role } from "../accounts/state.ts";
 
 export const pagePort = z.int().min(1024).max(65_535);
 

@@ -4,7 +4,7 @@ import type { PeerId } from "../../../ids/ids.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { virtualIpOf } from "../../../node/services/placed-report.ts";
-import { lanHostName, lanNameOf } from "../../access/lan-name/spec.ts";
+import { lanHostName, lanNameOf } from "../../cluster/host-names/spec.ts";
 
 export interface PageAddress {
   readonly node: string;

@@ -10,10 +10,18 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { expelledBy } from "../../../node/member/expulsions.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { nodeSigner, nodeVerifier } from "../../../node/node-signature.ts";
-import { defaultLabel, lanNameOf } from "../../access/lan-name/spec.ts";
-import type { SessionDeps } from "./accounts/account-sessions.ts";
-import { Activity, actors } from "./accounts/activity.ts";
-import { SignIn } from "./accounts/sign-in.ts";
+import { Replica } from "../../../state/secret-store/replica.ts";
+import {
+  expiryWarning,
+  type HostNames,
+  keepCertificate,
+} from "../../cluster/certificates/own-certificate.ts";
+import { ServedCertificates } from "../../cluster/certificates/served-certificates.ts";
+import { defaultLabel, lanNameOf } from "../../cluster/host-names/spec.ts";
+import type { SessionDeps } from "../accounts/account-sessions.ts";
+import { Activity, actors } from "../accounts/activity.ts";
+import { peersOf } from "../accounts/collection.ts";
+import { SignIn } from "../accounts/sign-in.ts";
 import type { CheckedCall } from "./call-check.ts";
 import { endSession, hasEnded, lastRevocation } from "./ended-sessions.ts";
 import { Logins, linkRefused } from "./logins.ts";
@@ -22,10 +30,6 @@ import { pageCalls } from "./page-calls.ts";
 import { type PageServer, type PageServerDeps, servePage } from "./page-server.ts";
 import { hasClusterSpec, pageSpecOf, publishLocalSpec, putPageSpec } from "./page-spec.ts";
 import { routes } from "./routes.ts";
-import { peersOf } from "./shared/member-peers.ts";
-import { Replica } from "./shared/replica.ts";
-import { expiryWarning, type HostNames, keepCertificate } from "./tls/own-certificate.ts";
-import { ServedCertificates } from "./tls/served-certificates.ts";
 
 const defaultPort = 7445;
 const jobWaitMs = 600_000;

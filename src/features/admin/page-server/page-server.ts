@@ -2,13 +2,13 @@ import type { AddressInfo, Socket } from "node:net";
 import fastify from "fastify";
 import { codedError, errorReply, syncReply } from "../../../api/envelopes.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { actors } from "./accounts/activity.ts";
+import { actors } from "../accounts/activity.ts";
 import { type CheckedCall, checkCall } from "./call-check.ts";
+import { type CertificateFor, certificateByAddress, certificateByName } from "./choose-certificate.ts";
 import { ConnectionLimits } from "./connection-limits.ts";
 import { pageCalls } from "./page-calls.ts";
 import { addPageFiles, sendCompressed } from "./page-files.ts";
 import { addSessionRoutes, callerOf, type SessionRouteDeps } from "./session-routes.ts";
-import { type CertificateFor, certificateByAddress, certificateByName } from "./tls/choose-certificate.ts";
 import { withoutFileNames } from "./viewer-jobs.ts";
 
 /** Anybody on the network reaches this server, so all that it holds for a caller is bounded. */

@@ -12,7 +12,7 @@ import {
   type PeerId,
 } from "../../../ids/ids.ts";
 import { newestFormat } from "../../../version/formats.ts";
-import { type SharedState, sharedState } from "../../admin/page-server/shared/state.ts";
+import { type SharedState, sharedState } from "../../admin/accounts/state.ts";
 
 /** Bytes of a backup once it is unpacked. */
 const maxBytes = 1024 * 1024 * 1024;

@@ -8,15 +8,15 @@ import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { CertificatePair } from "../../../../../src/control/services/given-certificate.ts";
-import { addAccount } from "../../../../../src/features/admin/page-server/accounts/account-admin.ts";
+import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
 import {
   type PageServer,
   type PageServerDeps,
   servePage,
 } from "../../../../../src/features/admin/page-server/page-server.ts";
-import { issueServerCertificate } from "../../../../../src/features/admin/page-server/tls/issue.ts";
-import { certificateOf } from "../../../../../src/features/admin/page-server/tls/own-certificate.ts";
-import { MemoryStore, TestCluster } from "./test-members.ts";
+import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
+import { certificateOf } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
+import { MemoryStore, TestCluster } from "../accounts/test-members.ts";
 
 const store = new MemoryStore();
 const member = await new TestCluster().add("n1");

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import { type CertificatePair, certificatePair } from "../../../../control/services/given-certificate.ts";
-import type { Json } from "../../../../ids/json.ts";
+import { type CertificatePair, certificatePair } from "../../../control/services/given-certificate.ts";
+import type { Json } from "../../../ids/json.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
 
 export interface CertificateStore {

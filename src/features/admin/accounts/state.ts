@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import type { Shape } from "../../../../api/contract/shape.ts";
-import { certificatePair } from "../../../../control/services/given-certificate.ts";
-import { canonicalJson } from "../../../../ids/canonical-json.ts";
+import type { Shape } from "../../../api/contract/shape.ts";
+import { certificatePair } from "../../../control/services/given-certificate.ts";
+import { canonicalJson } from "../../../ids/canonical-json.ts";
 
 /** Changes and sign-ins have separate limits, so that failed sign-ins cannot push changes out of the history. */
 export const stateLimits = { changes: 1000, signIns: 200, signOuts: 32, certificates: 16 } as const;

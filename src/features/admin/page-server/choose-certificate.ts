@@ -1,8 +1,8 @@
 import type { ServerOptions } from "node:https";
 import type { Socket } from "node:net";
 import { createSecureContext, type Server } from "node:tls";
-import type { CertificatePair } from "../../../../control/services/given-certificate.ts";
-import { plainAddress } from "../session-routes.ts";
+import type { CertificatePair } from "../../../control/services/given-certificate.ts";
+import { plainAddress } from "./session-routes.ts";
 
 /** Returns the certificate for a DNS name or an IP address. */
 export type CertificateFor = (host: string) => CertificatePair;

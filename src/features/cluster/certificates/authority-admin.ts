@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../../node/member/member-roles.ts";
-import type { AuthorityReport } from "../contract.ts";
-import { memberAddresses, sharedHostsOf } from "../page-addresses.ts";
-import type { Replica } from "../shared/replica.ts";
-import type { Authority } from "../shared/state.ts";
+import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { Authority } from "../../admin/accounts/state.ts";
+import type { AuthorityReport } from "../../admin/page-server/contract.ts";
+import { memberAddresses, sharedHostsOf } from "../../admin/page-server/page-addresses.ts";
 import { covers, createAuthority } from "./authority.ts";
 
 type Member = KnowsMembers & KnowsServices & KnowsAddresses;

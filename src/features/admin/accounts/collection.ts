@@ -1,11 +1,11 @@
-import type { Json } from "../../../../ids/json.ts";
-import { namedMembers } from "../../../../node/member/cluster-report.ts";
-import { expelledBy } from "../../../../node/member/expulsions.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../../node/member/member-roles.ts";
-import { askMember } from "../../../../node/member-job.ts";
-import { routes } from "../routes.ts";
-import { type Peer, stateMessage } from "./replica.ts";
+import type { Json } from "../../../ids/json.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { expelledBy } from "../../../node/member/expulsions.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
+import { askMember } from "../../../node/member-job.ts";
+import { type Peer, stateMessage } from "../../../state/secret-store/replica.ts";
+import { routes } from "../page-server/routes.ts";
 
 const exchangeTimeoutMs = 3_000;
 

@@ -3,7 +3,7 @@ import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
 import {
   readCertificate,
   storeCertificatePair,
-} from "../../../../../src/features/access/s3/certificate-store.ts";
+} from "../../../../../src/features/cluster/certificates/gateway-store.ts";
 
 const one = { certificate: "certificate of one\n", key: "key of one\n" };
 const two = { ...one, key: "another key\n" };

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { isIpAddress } from "../../../../ids/address.ts";
-import { type Subnet, subnetContains, subnetOf } from "../../../../mesh/membership/cidr.ts";
-import { type Authority, nextVersion } from "../shared/state.ts";
+import { isIpAddress } from "../../../ids/address.ts";
+import { type Subnet, subnetContains, subnetOf } from "../../../mesh/membership/cidr.ts";
+import { type Authority, nextVersion } from "../../admin/accounts/state.ts";
 import { issueAuthority, selfSignedName } from "./issue.ts";
 
 /** A wider network is not a LAN, and an authority for it could vouch for other people's hosts. */

@@ -2,7 +2,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { numberFromOne } from "../../../cli/option-values.ts";
 import { line, moment } from "../../../cli/render/words.ts";
 import { passwordOption, readPassword } from "../../access/users/commands.ts";
-import type { AuthorityReport, ChangedAccount } from "./contract.ts";
+import type { AuthorityReport, ChangedAccount } from "../page-server/contract.ts";
 
 const roles = ["administrator", "viewer"] as const;
 const pemLine = /^(?:-----[A-Z ]+-----|[A-Za-z0-9+/=]+)$/;

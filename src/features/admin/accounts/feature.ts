@@ -1,5 +1,9 @@
 import type { Call, HandlersOf } from "../../../node/call.ts";
 import { interfaceFacts } from "../../../node/interface-facts.ts";
+import { stateMessage } from "../../../state/secret-store/replica.ts";
+import { authorityReport, ensureAuthority } from "../../cluster/certificates/authority-admin.ts";
+import type { AuthorityReport, uiEndpoints } from "../page-server/contract.ts";
+import { PageHost } from "../page-server/page-host.ts";
 import {
   type AdminDeps,
   addAccount,
@@ -7,13 +11,9 @@ import {
   removeAccount,
   resetAccount,
   setAccountRole,
-} from "./accounts/account-admin.ts";
-import { actionOf, actors, subjectOf } from "./accounts/activity.ts";
-import type { AuthorityReport, uiEndpoints } from "./contract.ts";
-import { PageHost } from "./page-host.ts";
-import { stateMessage } from "./shared/replica.ts";
-import type { Authority } from "./shared/state.ts";
-import { authorityReport, ensureAuthority } from "./tls/authority-admin.ts";
+} from "./account-admin.ts";
+import { actionOf, actors, subjectOf } from "./activity.ts";
+import type { Authority } from "./state.ts";
 
 type LinkRoutes = "openPage" | "closePage" | "pageCertificate" | "redeemPageLink";
 

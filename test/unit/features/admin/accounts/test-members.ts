@@ -2,18 +2,18 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { SessionDeps } from "../../../../../src/features/admin/page-server/accounts/account-sessions.ts";
-import { Activity, type JobState } from "../../../../../src/features/admin/page-server/accounts/activity.ts";
-import { SignIn } from "../../../../../src/features/admin/page-server/accounts/sign-in.ts";
+import type { SessionDeps } from "../../../../../src/features/admin/accounts/account-sessions.ts";
+import { Activity, type JobState } from "../../../../../src/features/admin/accounts/activity.ts";
+import { SignIn } from "../../../../../src/features/admin/accounts/sign-in.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
+import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
 import {
   type Peer,
   Replica,
   type StateMessage,
   stateMessage,
-} from "../../../../../src/features/admin/page-server/shared/replica.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
-import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
+} from "../../../../../src/state/secret-store/replica.ts";
 
 export class MemoryStore {
   readonly #values = new Map<string, string>();

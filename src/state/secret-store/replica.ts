@@ -2,10 +2,16 @@ import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { z } from "zod";
-import type { Shape } from "../../../../api/contract/shape.ts";
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import type { Json } from "../../../../ids/json.ts";
-import { digestOf, emptyState, merge, type SharedState, sharedState } from "./state.ts";
+import type { Shape } from "../../api/contract/shape.ts";
+import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import {
+  digestOf,
+  emptyState,
+  merge,
+  type SharedState,
+  sharedState,
+} from "../../features/admin/accounts/state.ts";
+import type { Json } from "../../ids/json.ts";
 
 const storeKey = "ui/shared";
 const stored = z.object({ cluster: z.string().nullable(), state: sharedState });

@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
-import type { Job } from "../../../../api/contract/jobs.ts";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import { fieldsOf, type Json } from "../../../../ids/json.ts";
-import type { CheckedCall } from "../call-check.ts";
-import type { ActivityRow } from "../contract.ts";
-import type { Replica } from "../shared/replica.ts";
-import type { ActivityEntry } from "../shared/state.ts";
+import type { Job } from "../../../api/contract/jobs.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { fieldsOf, type Json } from "../../../ids/json.ts";
+import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { CheckedCall } from "../page-server/call-check.ts";
+import type { ActivityRow } from "../page-server/contract.ts";
+import type { ActivityEntry } from "./state.ts";
 
 /** Stands in for the account's name where there is no account. Names cannot contain parentheses. */
 export const actors = { link: "(sign-in link)", terminal: "(terminal)" } as const;

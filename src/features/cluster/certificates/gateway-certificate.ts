@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { isIpAddress } from "../../../ids/address.ts";
-import type { Authority } from "../../admin/page-server/shared/state.ts";
-import { covers } from "../../admin/page-server/tls/authority.ts";
-import { issueServerCertificate, selfSignedName } from "../../admin/page-server/tls/issue.ts";
-import { renewBeforeMs } from "../../admin/page-server/tls/served-certificates.ts";
+import type { Authority } from "../../admin/accounts/state.ts";
+import { covers } from "./authority.ts";
+import { issueServerCertificate, selfSignedName } from "./issue.ts";
+import { renewBeforeMs } from "./served-certificates.ts";
 
 // The gateways can use a certificate from the cluster's authority. It is stored like an operator's certificate, so
 // members of earlier versions serve it too. Only its subject marks it as ours.

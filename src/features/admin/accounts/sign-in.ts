@@ -1,14 +1,14 @@
 import { z } from "zod";
-import type { Shape } from "../../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { accountPassword } from "../contract.ts";
-import { sessionMs } from "../logins.ts";
-import type { Replica } from "../shared/replica.ts";
-import { type Account, nextVersion } from "../shared/state.ts";
+import type { Shape } from "../../../api/contract/shape.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Replica } from "../../../state/secret-store/replica.ts";
+import { accountPassword } from "../page-server/contract.ts";
+import { sessionMs } from "../page-server/logins.ts";
 import { type AccountSession, issueSession, type SessionDeps, verifySession } from "./account-sessions.ts";
 import type { Activity } from "./activity.ts";
 import { CredentialCheck } from "./credential-check.ts";
 import { hashPassword } from "./password-hash.ts";
+import { type Account, nextVersion } from "./state.ts";
 import { isReplayed, stepOfCode } from "./totp.ts";
 
 export const longSessionMs = 30 * 86_400_000;

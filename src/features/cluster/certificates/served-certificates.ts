@@ -1,8 +1,13 @@
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import type { CertificatePair } from "../../../../control/services/given-certificate.ts";
-import type { Replica } from "../shared/replica.ts";
-import { type Authority, type HostCertificate, hostCertificate, nextVersion } from "../shared/state.ts";
+import type { CertificatePair } from "../../../control/services/given-certificate.ts";
+import type { Replica } from "../../../state/secret-store/replica.ts";
+import {
+  type Authority,
+  type HostCertificate,
+  hostCertificate,
+  nextVersion,
+} from "../../admin/accounts/state.ts";
 import { covers } from "./authority.ts";
 import { issueServerCertificate } from "./issue.ts";
 import { type CertificateStore, certificateOf, type HostNames, isInstalled } from "./own-certificate.ts";

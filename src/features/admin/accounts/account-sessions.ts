@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { isPeerId } from "../../../../ids/ids.ts";
-import type { LoginDeps } from "../logins.ts";
-import { type Account, stateLimits } from "../shared/state.ts";
+import { isPeerId } from "../../../ids/ids.ts";
+import type { LoginDeps } from "../page-server/logins.ts";
+import { type Account, stateLimits } from "./state.ts";
 
 const prefix = "account.";
 

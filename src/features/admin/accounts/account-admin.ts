@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { Role } from "../call-rule.ts";
-import type { AccountRow, ChangedAccount } from "../contract.ts";
-import type { Replica } from "../shared/replica.ts";
-import { type Account, nextVersion } from "../shared/state.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { Role } from "../page-server/call-rule.ts";
+import type { AccountRow, ChangedAccount } from "../page-server/contract.ts";
 import { hashPassword } from "./password-hash.ts";
+import { type Account, nextVersion } from "./state.ts";
 
 export const maxAccounts = 50;
 

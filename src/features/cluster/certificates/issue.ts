@@ -6,8 +6,8 @@ import {
   sign,
   X509Certificate,
 } from "node:crypto";
-import type { CertificatePair } from "../../../../control/services/given-certificate.ts";
-import { type Subnet, subnetOf } from "../../../../mesh/membership/cidr.ts";
+import type { CertificatePair } from "../../../control/services/given-certificate.ts";
+import { type Subnet, subnetOf } from "../../../mesh/membership/cidr.ts";
 import * as der from "./der.ts";
 
 const dayMs = 86_400_000;

@@ -1,9 +1,9 @@
-import { Exclusive } from "../../../../ceph/disks/exclusive.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { counted } from "../../../../ids/counted.ts";
-import type { Account } from "../shared/state.ts";
+import { Exclusive } from "../../../ceph/disks/exclusive.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { counted } from "../../../ids/counted.ts";
 import { AttemptLimit } from "./attempt-limit.ts";
 import { verifyPassword } from "./password-hash.ts";
+import type { Account } from "./state.ts";
 
 /** The failed attempts that one member allows. */
 export const attemptRates = {

@@ -7,19 +7,19 @@ import {
   removeAccount,
   resetAccount,
   setAccountRole,
-} from "../../../../../src/features/admin/page-server/accounts/account-admin.ts";
+} from "../../../../../src/features/admin/accounts/account-admin.ts";
 import {
   type AccountSession,
   issueSession,
-} from "../../../../../src/features/admin/page-server/accounts/account-sessions.ts";
-import { AttemptLimit } from "../../../../../src/features/admin/page-server/accounts/attempt-limit.ts";
-import { attemptRates } from "../../../../../src/features/admin/page-server/accounts/credential-check.ts";
-import { hashPassword } from "../../../../../src/features/admin/page-server/accounts/password-hash.ts";
-import { totpCode, totpStepMs } from "../../../../../src/features/admin/page-server/accounts/totp.ts";
+} from "../../../../../src/features/admin/accounts/account-sessions.ts";
+import { AttemptLimit } from "../../../../../src/features/admin/accounts/attempt-limit.ts";
+import { attemptRates } from "../../../../../src/features/admin/accounts/credential-check.ts";
+import { hashPassword } from "../../../../../src/features/admin/accounts/password-hash.ts";
+import { digestOf, stateLimits } from "../../../../../src/features/admin/accounts/state.ts";
+import { totpCode, totpStepMs } from "../../../../../src/features/admin/accounts/totp.ts";
 import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
 import { sessionMs } from "../../../../../src/features/admin/page-server/logins.ts";
-import { startGraceMs } from "../../../../../src/features/admin/page-server/shared/replica.ts";
-import { digestOf, stateLimits } from "../../../../../src/features/admin/page-server/shared/state.ts";
+import { startGraceMs } from "../../../../../src/state/secret-store/replica.ts";
 import { TestCluster, type TestMember } from "./test-members.ts";
 
 vi.setConfig({ testTimeout: 60_000 });

@@ -4,18 +4,18 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { addAccount } from "../../../../../src/features/admin/page-server/accounts/account-admin.ts";
-import { covers, createAuthority } from "../../../../../src/features/admin/page-server/tls/authority.ts";
-import { issueServerCertificate } from "../../../../../src/features/admin/page-server/tls/issue.ts";
+import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
+import { covers, createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
+import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
 import {
   expiryWarning,
   keepCertificate,
-} from "../../../../../src/features/admin/page-server/tls/own-certificate.ts";
+} from "../../../../../src/features/cluster/certificates/own-certificate.ts";
 import {
   renewBeforeMs,
   ServedCertificates,
-} from "../../../../../src/features/admin/page-server/tls/served-certificates.ts";
-import { TestCluster, type TestMember } from "./test-members.ts";
+} from "../../../../../src/features/cluster/certificates/served-certificates.ts";
+import { TestCluster, type TestMember } from "../../admin/accounts/test-members.ts";
 
 const scope = {
   hosts: ["nas.local", "192.0.2.5", "2001:db8:0:1::5", "203.0.113.9"],
