@@ -179,13 +179,23 @@ install_packages() {
   [ -z "$left" ] || fail MISSING_PROGRAM 1 "still missing after the installation: $left"
 }
 
+# Whether node_modules has every package of the lock file, for example after an `npm install` by hand. npm writes
+# .package-lock.json last, so an interrupted installation does not count.
+has_locked_packages() {
+  sh scripts/run.sh -e '
+    const installed = require("./node_modules/.package-lock.json").packages;
+    const { "": root, ...locked } = require("./package-lock.json").packages;
+    const isThere = ([path, { integrity, optional }]) =>
+      path in installed ? installed[path].integrity === integrity : optional;
+    process.exit(Object.entries(locked).every(isThere) ? 0 : 1);' 2>/dev/null
+}
+
 install_npm() {
   npm_is_current && return 0
-  # An installation by hand counts if it is complete and younger than the lock file.
-  if [ ! -f "$stamp" ] && [ node_modules/.package-lock.json -nt package-lock.json ] && node_runs; then :; else
+  rm -f "$stamp"
+  if ! has_locked_packages; then
     command -v npm >/dev/null 2>&1 || fail MISSING_PROGRAM 3 "npm is needed (Node 20 or later)"
     say "installing npm packages and the pinned Node"
-    rm -f "$stamp"
     # Scripts of packages would be run by the pinned Node, which may lack a library yet; none is needed.
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error 1>&2 ||
       fail PROGRAM_FAILED 1 "npm ci failed; are the package registries reachable?"
