@@ -14,10 +14,10 @@ export const list = {
   "monitoring/trends": { api: await import("./monitoring/trends/routes.ts"), words: [] },
   "monitoring/advise": { api: await import("./monitoring/advise/routes.ts"), words: ["advise"] },
   "cluster/memory": { api: await import("./cluster/memory/routes.ts"), words: ["memory"] },
-  "admin/page-server": {
-    api: await import("./admin/page-server/routes.ts"),
-    words: ["ui", "account", "certificate", "disable"],
-  },
+  // The residents of these three features are created in this order, because each uses the ones before it.
+  "cluster/certificates": { api: await import("./cluster/certificates/routes.ts"), words: ["certificate"] },
+  "admin/accounts": { api: await import("./admin/accounts/routes.ts"), words: ["account"] },
+  "admin/page-server": { api: await import("./admin/page-server/routes.ts"), words: ["ui", "disable"] },
   "access/lan-name": { api: await import("./access/lan-name/routes.ts"), words: ["name", "disable"] },
   "lifecycle/members": { api: await import("./lifecycle/members/routes.ts"), words: ["cluster", "init"] },
   "lifecycle/roles": { api: await import("./lifecycle/roles/routes.ts"), words: ["cluster"] },

@@ -41,6 +41,7 @@ import { openPorts } from "./open-ports.ts";
 import { recentOwnInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
+import type { SecretStore } from "./secret-store.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import { runStartupSteps, type StartupSteps } from "./startup-steps.ts";
@@ -126,6 +127,10 @@ export class Daemon implements NodeContext {
 
   conditions(mesh: MeshStatus): Condition[] {
     return features.flatMap((feature) => feature.conditions?.(this, mesh) ?? []);
+  }
+
+  get secrets(): SecretStore {
+    return this.#residents.secrets;
   }
 
   resident<One extends Resident>(kind: ResidentKind<One>): One {

@@ -12,6 +12,7 @@ import { firstMonitorEntry } from "./member/genesis.ts";
 import type { Decisions } from "./member/member-context.ts";
 import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
+import type { ReplicatedSecrets } from "./secret-store.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
 
@@ -30,6 +31,8 @@ export interface AnyFeature {
   readonly services?: readonly ServiceKind[];
   /** The kinds of entries that the feature stores in the document, apart from the desired state of its `services`. */
   readonly entries?: readonly EntryKind[];
+  /** The feature's secrets that members replicate without a quorum. A backup of the cluster includes them. */
+  readonly secrets?: readonly ReplicatedSecrets<object>[];
   /** The settings by which the feature records its operations. A name that ends with a dot is a prefix. */
   readonly operationSettings?: readonly string[];
   /** The jobs that the feature starts, and that resume after a crash. */

@@ -17,6 +17,7 @@ import type { MemberContext } from "./member/member-context.ts";
 import type { LoopWatch } from "./metrics/loop-watch.ts";
 import type { NodeDisks } from "./node-disks.ts";
 import type { ProgramVersions } from "./program-versions.ts";
+import type { SecretStore } from "./secret-store.ts";
 import type { DaemonSettings } from "./settings.ts";
 import type { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
@@ -44,6 +45,7 @@ export interface NodeContext {
   readonly identity: NodeIdentity;
   readonly log: Logger;
   readonly store: LocalStore;
+  readonly secrets: SecretStore;
   readonly events: EventLog;
   readonly jobs: Jobs;
   readonly membership: Membership;

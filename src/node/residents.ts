@@ -1,10 +1,12 @@
 import type { AnyFeature } from "./feature.ts";
 import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
+import { SecretStore } from "./secret-store.ts";
 
-/** The long-running components (`Resident`) of all features. */
+/** The long-running components (`Resident`) of all features, and the store of their secrets. */
 export class Residents {
-  #all: readonly Resident[] = [];
+  readonly #all: Resident[] = [];
+  #secrets: SecretStore | undefined;
 
   /** On a member, the residents reconcile whenever the document changes. */
   readonly reconcilers: ReconcilerFactory = () => [
@@ -17,7 +19,17 @@ export class Residents {
 
   /** Creates the residents. Call this once the node's components exist. */
   make(node: NodeContext, features: readonly AnyFeature[]): void {
-    this.#all = features.flatMap(({ resident = [] }) => resident).map((Kind) => new Kind(node));
+    this.#secrets = new SecretStore(
+      node,
+      features.flatMap(({ secrets = [] }) => secrets),
+    );
+    // A resident's constructor may use the residents of the features that are listed before its own.
+    for (const Kind of features.flatMap(({ resident = [] }) => resident)) this.#all.push(new Kind(node));
+  }
+
+  get secrets(): SecretStore {
+    if (this.#secrets === undefined) throw new Error("the node has not opened its store yet");
+    return this.#secrets;
   }
 
   of<One extends Resident>(kind: ResidentKind<One>): One {
@@ -27,6 +39,7 @@ export class Residents {
   }
 
   async follow(): Promise<void> {
+    this.#secrets?.reconcile();
     await Promise.all(this.#all.map((one) => one.follow()));
   }
 
@@ -35,6 +48,7 @@ export class Residents {
   }
 
   async stop(): Promise<void> {
+    this.#secrets?.stop();
     await Promise.all(this.#all.map((one) => one.stop()));
   }
 }

@@ -6,12 +6,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import type { ActivityRow, ChangedAccount } from "../../src/features/admin/accounts/contract.ts";
 import { totpCode, totpStepMs } from "../../src/features/admin/accounts/totp.ts";
-import type {
-  ActivityRow,
-  ChangedAccount,
-  PageLinks,
-} from "../../src/features/admin/page-server/contract.ts";
+import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
 import { picture, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

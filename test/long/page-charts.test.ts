@@ -2,7 +2,7 @@
 // outlives it.
 import type { Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { ActivityRow } from "../../src/features/admin/page-server/contract.ts";
+import type { ActivityRow } from "../../src/features/admin/accounts/contract.ts";
 import type { BackupTarget } from "../../src/features/protection/backup/contract.ts";
 import { webhookServer } from "../lab/support/alert-receivers.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";

@@ -25,6 +25,9 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/protection/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
   "features/protection/snapshots/restore-plan.ts": "it asks the SMB gateway which files are open",
   "features/access/users/feature.ts": "it waits until the SMB gateway has applied a change",
+  "features/admin/accounts/activity.ts": "it writes the names of protocols in capitals",
+  "features/cluster/certificates/gateway-store.ts":
+    "a key of the monitors' key store keeps its released name",
   "features/admin/page-server/": "it lists the routes that the web page may call",
   "web/": "the web page is a client of every feature",
   "features/lifecycle/upgrade/contract.ts": "the released routes list the services that can be restarted",

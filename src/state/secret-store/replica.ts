@@ -1,80 +1,57 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import {
-  digestOf,
-  emptyState,
-  merge,
-  type SharedState,
-  sharedState,
-} from "../../features/admin/accounts/state.ts";
-import type { Json } from "../../ids/json.ts";
-
-const storeKey = "ui/shared";
-const stored = z.object({ cluster: z.string().nullable(), state: sharedState });
+import type { SecretCollection, SecretFile, SecretMessage, SecretPeer } from "./collection.ts";
 
 /** After its start, a member waits this long for another member before it trusts its own copy. */
 export const startGraceMs = 6_000;
 const retryMs = 2_000;
-/** How often a member compares its copy with that of one random member. */
-const compareMs = 9_000;
 
-export const stateMessage = z.object({ digest: z.string(), state: sharedState.nullable() });
-export type StateMessage = Shape<typeof stateMessage>;
-
-export interface Peer {
-  readonly id: string;
-  readonly name: string;
-  readonly isReachable: boolean;
-  /** Throws NOT_FOUND if the member's version has no accounts. */
-  exchange(message: StateMessage): Promise<StateMessage>;
-}
-
-interface Store {
-  get(key: string): unknown;
-  put(key: string, value: Json): void;
-}
-
-export interface ReplicaDeps {
-  readonly store: Store;
+export interface ReplicaDeps<State> {
+  readonly store: SecretFile;
   /** Null until this node knows that it is a member. */
-  readonly membership: () => { readonly cluster: string; readonly peers: readonly Peer[] } | null;
-  readonly onChange: () => void;
+  membership(): { readonly cluster: string; readonly peers: readonly SecretPeer<State>[] } | null;
   readonly steadyNow: () => number;
   readonly log: Pick<Logger, "debug" | "warn">;
 }
 
-/** This node's copy of the shared state. It synchronises directly with the other members, so it needs no quorum. */
-export class Replica {
-  readonly #deps: ReplicaDeps;
+/** This node's copy of one collection. It synchronises directly with the other members, so it needs no quorum. */
+export class Replica<State> {
+  readonly collection: SecretCollection<State>;
+  readonly #deps: ReplicaDeps<State>;
+  readonly #listeners: (() => void)[] = [];
   /** The last exchange with each member since that member became reachable. */
   readonly #exchanges = new Map<string, { at: number; hasFailed: boolean; first: Promise<boolean> }>();
   /** The last answer of each member that has answered. */
-  readonly #answers = new Map<string, "state" | "no accounts">();
-  #state: SharedState;
+  readonly #answers = new Map<string, "state" | "unsupported">();
+  #state: State;
   /** Null while the state belongs to this node alone, as it does before the node has a cluster. */
   #cluster: string | null;
   #memberSince: number | undefined;
   #comparedAt = 0;
   #hasSynchronised = false;
 
-  constructor(deps: ReplicaDeps) {
+  constructor(collection: SecretCollection<State>, deps: ReplicaDeps<State>) {
+    this.collection = collection;
     this.#deps = deps;
-    const record = stored.safeParse(deps.store.get(storeKey)).data;
-    this.#state = record?.state ?? emptyState;
-    this.#cluster = record?.cluster ?? null;
+    const { cluster, state } = collection.read(deps.store);
+    this.#state = state;
+    this.#cluster = cluster;
   }
 
-  get state(): SharedState {
+  get state(): State {
     return this.#state;
   }
 
-  /** True if the member runs a version without accounts. */
-  lacksAccounts(peer: string): boolean {
-    return this.#answers.get(peer) === "no accounts";
+  /** Calls `listener` after each change that this node sends or receives. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** True if the member runs a version without this collection. */
+  isUnsupportedBy(peer: string): boolean {
+    return this.#answers.get(peer) === "unsupported";
   }
 
   /** True if this member has another member's state, or has waited for it long enough. */
@@ -83,7 +60,7 @@ export class Replica {
   }
 
   /** The state, after catching up with every member that has just become reachable. */
-  async current(): Promise<SharedState> {
+  async current(): Promise<State> {
     await this.#catchUp();
     while (this.#isStarting()) {
       await delay(100);
@@ -95,56 +72,70 @@ export class Replica {
   /** Repairs what the members have missed. Call it every few seconds. It never throws. */
   async reconcile(): Promise<void> {
     // A member without a state has nothing to send, and the others send theirs when it becomes reachable.
-    if (this.#state === emptyState) return;
+    if (this.#state === this.collection.empty) return;
     await this.#catchUp();
     const peers = this.#peers().filter(({ isReachable }) => isReachable);
     const now = this.#deps.steadyNow();
-    if (peers.length === 0 || now - this.#comparedAt < compareMs) return;
+    if (peers.length === 0 || now - this.#comparedAt < this.collection.compareIntervalMs) return;
     this.#comparedAt = now;
     const peer = peers[randomInt(peers.length)];
     if (peer !== undefined) await this.#synchronise(peer, null);
+  }
+
+  /** Makes the next `reconcile` compare with every member, because one of them is known to lack something. */
+  compareSoon(): void {
+    this.#exchanges.clear();
+  }
+
+  /** Stores a change without sending it. Throws DISK_FULL. */
+  put(delta: Partial<State>): void {
+    this.#followMembership();
+    this.replace(this.collection.merge(this.#state, delta));
   }
 
   /**
    * Stores a change at once, and then sends it to the other members. Throws DISK_FULL.
    * @returns the names of the members that have not received the change yet
    */
-  async change(delta: Partial<SharedState>): Promise<string[]> {
-    this.#followMembership();
-    const state = merge(this.#state, delta);
-    this.#store(this.#cluster, state);
-    this.#state = state;
-    return this.#spread(delta);
+  async change(delta: Partial<State>): Promise<string[]> {
+    this.put(delta);
+    return this.spread(delta);
   }
 
   /** Like `change`, but a full disk does not fail it. People must be able to sign in and act on such a host. */
-  async note(delta: Partial<SharedState>): Promise<void> {
-    this.#adopt(merge(this.#state, delta));
-    await this.#spread(delta);
+  async note(delta: Partial<State>): Promise<void> {
+    this.#adopt(this.collection.merge(this.#state, delta));
+    await this.spread(delta);
   }
 
-  /** Replaces the state with that of a backup. Throws DISK_FULL. */
-  restore(cluster: string, state: SharedState): void {
-    this.#store(cluster, state);
+  /** Replaces this node's copy, for example with that of a backup. Throws DISK_FULL. */
+  replace(state: State, cluster = this.#cluster): void {
+    this.collection.write(this.#deps.store, { cluster, state });
     this.#cluster = cluster;
     this.#state = state;
   }
 
   /** Handles the request of another member. */
-  answer({ digest, state }: StateMessage): StateMessage {
+  answer({ digest, state }: SecretMessage<State>): SecretMessage<State> {
     this.#followMembership();
     if (state !== null) this.#receive(state);
     const own = this.#message(null);
     return own.digest === digest ? own : this.#message(this.#state);
   }
 
-  async #spread(delta: Partial<SharedState>): Promise<string[]> {
-    this.#deps.onChange();
+  /**
+   * Sends a change that is already stored.
+   * @returns the names of the members that have not received the change yet
+   */
+  async spread(delta: Partial<State>): Promise<string[]> {
+    this.#notify();
     const peers = this.#peers();
     if (this.#cluster === null) return peers.map(({ name }) => name);
     const missed = await Promise.all(
       peers.map(async (peer) =>
-        peer.isReachable && (await this.#synchronise(peer, { ...emptyState, ...delta })) ? [] : [peer.name],
+        peer.isReachable && (await this.#synchronise(peer, { ...this.collection.empty, ...delta }))
+          ? []
+          : [peer.name],
       ),
     );
     return missed.flat();
@@ -170,14 +161,14 @@ export class Replica {
     await Promise.all(waits);
     const membership = this.#deps.membership();
     if (this.#cluster !== null || membership === null) return;
-    // The accounts that this node created alone become the cluster's when every member has reported having none.
+    // A state that grants access becomes the cluster's only when every member has reported having none.
     if (!membership.peers.every(({ id }) => this.#answers.has(id))) return;
     this.#join(membership.cluster, this.#state);
-    await this.#spread(this.#state);
+    await this.spread(this.#state);
   }
 
-  /** Returns whether the member now has this node's state, or has a version without accounts. */
-  async #synchronise(peer: Peer, delta: SharedState | null): Promise<boolean> {
+  /** Returns whether the member now has this node's state, or has a version without the collection. */
+  async #synchronise(peer: SecretPeer<State>, delta: State | null): Promise<boolean> {
     let hasFailed = false;
     try {
       const reply = await peer.exchange(this.#message(delta));
@@ -187,10 +178,10 @@ export class Replica {
       if (this.#message(null).digest !== reply.digest) await peer.exchange(this.#message(this.#state));
     } catch (error) {
       hasFailed = !isMicrocephError(error, "NOT_FOUND");
-      if (!hasFailed) this.#answers.set(peer.id, "no accounts");
+      if (!hasFailed) this.#answers.set(peer.id, "unsupported");
       this.#deps.log.debug(
-        { error: messageOf(error) },
-        "could not exchange the web page's accounts with another member",
+        { collection: this.collection.name, error: messageOf(error) },
+        "could not exchange secrets with another member",
       );
     }
     const last = this.#exchanges.get(peer.id);
@@ -198,36 +189,37 @@ export class Replica {
     return !hasFailed;
   }
 
-  /** A node sends nothing until it knows whether its cluster has accounts already. */
-  #message(state: SharedState | null): StateMessage {
-    if (this.#cluster === null) return { digest: digestOf(emptyState), state: null };
-    return { digest: digestOf(this.#state), state };
+  /** A node sends nothing until it knows whether its own state or that of its cluster applies. */
+  #message(state: State | null): SecretMessage<State> {
+    if (this.#cluster === null) return { digest: this.collection.digest(this.collection.empty), state: null };
+    return { digest: this.collection.digest(this.#state), state };
   }
 
-  #receive(state: SharedState): void {
+  #receive(state: State): void {
     const cluster = this.#deps.membership()?.cluster;
     if (cluster === undefined) return;
     // A node that joins must not bring an administrator into a cluster that has its own.
-    if (this.#cluster === null && state.accounts.length > 0) this.#join(cluster, emptyState);
-    const merged = merge(this.#state, state);
-    if (digestOf(merged) === digestOf(this.#state)) return;
+    if (this.#cluster === null && this.collection.grantsAccess(state))
+      this.#join(cluster, this.collection.empty);
+    const merged = this.collection.merge(this.#state, state);
+    if (this.collection.digest(merged) === this.collection.digest(this.#state)) return;
     this.#adopt(merged);
-    this.#deps.onChange();
+    this.#notify();
   }
 
-  #peers(): readonly Peer[] {
+  #peers(): readonly SecretPeer<State>[] {
     this.#followMembership();
     return this.#deps.membership()?.peers ?? [];
   }
 
-  /** Discards the state of another cluster. A state without accounts becomes the cluster's at once. */
+  /** Discards the state of another cluster. A state that grants no access becomes the cluster's at once. */
   #followMembership(): void {
     const membership = this.#deps.membership();
     if (membership === null) return;
     this.#memberSince ??= this.#deps.steadyNow();
     if (this.#cluster !== null && this.#cluster !== membership.cluster)
-      this.#join(membership.cluster, emptyState);
-    if (this.#cluster === null && this.#state.accounts.length === 0)
+      this.#join(membership.cluster, this.collection.empty);
+    if (this.#cluster === null && !this.collection.grantsAccess(this.#state))
       this.#join(membership.cluster, this.#state);
   }
 
@@ -236,21 +228,24 @@ export class Replica {
     return this.#deps.steadyNow() - (this.#memberSince ?? 0) < startGraceMs;
   }
 
-  #join(cluster: string, state: SharedState): void {
+  #join(cluster: string, state: State): void {
     this.#cluster = cluster;
     this.#adopt(state);
   }
 
-  #store(cluster: string | null, state: SharedState): void {
-    this.#deps.store.put(storeKey, { cluster, state } as unknown as Json);
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
   }
 
-  #adopt(state: SharedState): void {
+  #adopt(state: State): void {
     this.#state = state;
     try {
-      this.#store(this.#cluster, state);
+      this.replace(state);
     } catch (error) {
-      this.#deps.log.warn({ error: messageOf(error) }, "could not store the web page's accounts and history");
+      this.#deps.log.warn(
+        { collection: this.collection.name, error: messageOf(error) },
+        "could not store replicated secrets",
+      );
     }
   }
 }

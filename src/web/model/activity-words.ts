@@ -1,4 +1,4 @@
-import type { ActivityRow } from "../../features/admin/page-server/contract.ts";
+import type { ActivityRow } from "../../features/admin/accounts/contract.ts";
 
 /** The history names an action after its API route. These names differ too much from the page's buttons. */
 const buttonNames: Readonly<Record<string, string>> = {

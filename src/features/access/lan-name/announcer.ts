@@ -3,7 +3,6 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { sharedLook } from "../../../process/shared-look.ts";
-import { PageHost } from "../../admin/page-server/page-host.ts";
 import { type LanName, lanNameOf, putRename } from "../../cluster/host-names/spec.ts";
 import { RunningAnnouncement } from "./announcement.ts";
 import type { ResponderState } from "./contract.ts";
@@ -21,6 +20,8 @@ interface Running {
 
 /** Announces the cluster's name while the plan chooses this member. Any other member has no socket and no timer for it. */
 export class Announcer implements Resident {
+  /** The port on which this node serves the web page; null if it does not. The page's server sets it. */
+  pagePort: number | null = null;
   readonly #node: NodeContext;
   #running: Running | null = null;
   /** What another member announces, as far as this member knows. */
@@ -50,7 +51,7 @@ export class Announcer implements Resident {
   }
 
   plan(member: MemberContext): MemberPlan | null {
-    return memberPlan(member, this.#node.resident(PageHost).port);
+    return memberPlan(member, this.pagePort);
   }
 
   stop(): Promise<void> {

@@ -2,12 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { job } from "../../../api/contract/jobs.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
-
-/** Leaves room in a DNS label for a number after a conflict, and for the suffix of a further address. */
-export const maxNameLength = 40;
-
-const dnsLabel = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
-export const hostLabel = z.string().regex(new RegExp(`^${dnsLabel}$`));
+import { domainName, hostLabel, maxNameLength } from "../../cluster/host-names/names.ts";
 
 const nameRule = `must be 1 to ${maxNameLength} letters (a to z), digits or '-', and must start and end with a letter or digit`;
 export const requestedName = z
@@ -16,16 +11,6 @@ export const requestedName = z
   .toLowerCase()
   .overwrite((name) => name.replace(/\.local$/, ""))
   .refine((name) => name.length <= maxNameLength && hostLabel.safeParse(name).success, nameRule);
-
-export const domainName = z
-  .string()
-  .max(180)
-  .toLowerCase()
-  .regex(
-    new RegExp(`^(?:${dnsLabel}\\.)+(?=[a-z])${dnsLabel}$`),
-    "must be a DNS name, such as nas.example.com",
-  )
-  .refine((name) => !name.endsWith(".local"), "must not end in .local, which is reserved for multicast DNS");
 
 const setNameRequest = z.strictObject({
   name: requestedName

@@ -3,28 +3,22 @@ import type { Condition } from "../../../api/contract/health.ts";
 import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { nearExpiry, type Validity, validityOf } from "../../cluster/certificates/expiry.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { s3Kind } from "./kind.ts";
 
 const callTimeoutMs = 10_000;
-const warningMs = 14 * 86_400_000;
 
-/** The first and the last moment at which a certificate is valid, in epoch milliseconds. */
-export interface Validity {
-  readonly from: number;
-  readonly to: number;
-}
-
-/** The warning for a short-lived certificate begins in the last quarter of its life, so a new one never has it. */
-export function expiryCondition({ from, to }: Validity, hosts: readonly string[], now: number): Condition[] {
-  if (to - now > Math.min(warningMs, (to - from) / 4)) return [];
+export function expiryCondition(validity: Validity, hosts: readonly string[], now: number): Condition[] {
+  const expiry = nearExpiry(validity, now);
+  if (expiry === null) return [];
+  const { hasExpired, day } = expiry;
   const subject = `the TLS certificate of the S3 gateway on ${hosts.join(", ")}`;
-  const day = new Date(to).toISOString().slice(0, 10);
-  const problem = to > now ? `expires on ${day}` : `expired on ${day}, so clients refuse to connect`;
+  const problem = hasExpired ? `expired on ${day}, so clients refuse to connect` : `expires on ${day}`;
   return [
     {
       code: "CERTIFICATE_EXPIRES",
-      severity: to > now ? "warning" : "error",
+      severity: hasExpired ? "error" : "warning",
       text: `${subject} ${problem}; to renew it, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
     },
   ];
@@ -45,8 +39,7 @@ export class CertificateExpiry implements Resident {
     return [...this.#hostsByDigest()].flatMap(([digest, hosts]) => {
       const leaf = this.#certificates.get(digest);
       if (!leaf) return [];
-      const validity = { from: Date.parse(leaf.validFrom), to: Date.parse(leaf.validTo) };
-      return expiryCondition(validity, hosts, this.#node.now());
+      return expiryCondition(validityOf(leaf), hosts, this.#node.now());
     });
   }
 

@@ -7,10 +7,8 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
-import { storeAuthority } from "../../admin/accounts/feature.ts";
-import { memberAddresses, sharedHostsOf } from "../../admin/page-server/page-addresses.ts";
-import { PageHost } from "../../admin/page-server/page-host.ts";
 import { covers } from "../../cluster/certificates/authority.ts";
+import { Certificates } from "../../cluster/certificates/certificates.ts";
 import {
   authorityIn,
   issueGatewayCertificate,
@@ -18,15 +16,11 @@ import {
   unlistedHosts,
 } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
+import { allHostsOf, sharedHostsOf } from "../../cluster/host-names/hosts.ts";
 import { warning } from "../../monitoring/status/condition.ts";
 import { s3Kind } from "./kind.ts";
 
 const callTimeoutMs = 20_000;
-
-/** A certificate lists all members, so that a gateway can move without a new one. */
-function allHosts(cluster: MemberContext): string[] {
-  return [...sharedHostsOf(cluster), ...memberAddresses(cluster).map(({ address }) => address)];
-}
 
 /** The names and addresses at which clients reach a gateway now. */
 function servedHosts(cluster: MemberContext): string[] {
@@ -38,8 +32,9 @@ function servedHosts(cluster: MemberContext): string[] {
 export async function newClusterCertificate(
   call: Pick<Call, "cluster" | "daemon">,
 ): Promise<CertificatePair> {
-  const authority = await storeAuthority(false, call);
-  const hosts = allHosts(call.cluster);
+  const authority = await call.daemon.resident(Certificates).ensureAuthority(call.cluster);
+  // The certificate lists all members, so that a gateway can move without a new one.
+  const hosts = allHostsOf(call.cluster);
   if (hosts.some((host) => covers(authority, host)))
     return issueGatewayCertificate(hosts, authority, call.daemon.now());
   throw new MicrocephError(
@@ -65,7 +60,7 @@ export class CertificateRenewal implements Resident {
 
   conditions(): Condition[] {
     const { cluster } = this.#node;
-    const { authority } = this.#node.resident(PageHost).replica.state;
+    const { authority } = this.#node.resident(Certificates).replica.state;
     const known = this.#known;
     if (cluster === null || !known?.leaf || known.digest !== digestOf(cluster)) return [];
     const lacking = unlistedHosts(known.leaf, servedHosts(cluster)).filter(
@@ -105,11 +100,11 @@ export class CertificateRenewal implements Resident {
     }
     const { leaf } = this.#known;
     const { ok, holder } = cluster.quorum.report();
-    const { isCurrent, state } = this.#node.resident(PageHost).replica;
+    const { isCurrent, state } = this.#node.resident(Certificates).replica;
     if (leaf === null || !ok || holder !== cluster.self || !isCurrent || state.authority === null) return;
     const now = this.#node.now();
     if (!needsRenewal(leaf, servedHosts(cluster), state.authority, now)) return;
-    const pair = issueGatewayCertificate(allHosts(cluster), state.authority, now);
+    const pair = await issueGatewayCertificate(allHostsOf(cluster), state.authority, now);
     const certificate = await storeCertificatePair(ceph, pair, call);
     // The operator may have changed the service meanwhile.
     const spec = specOf(cluster, s3Kind);

@@ -1,15 +1,15 @@
 import { randomBytes } from "node:crypto";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { nextVersion } from "../../../state/secret-store/merging.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
-import type { Role } from "../page-server/call-rule.ts";
-import type { AccountRow, ChangedAccount } from "../page-server/contract.ts";
+import type { AccountRow, ChangedAccount } from "./contract.ts";
 import { hashPassword } from "./password-hash.ts";
-import { type Account, nextVersion } from "./state.ts";
+import type { Account, Role, SharedState } from "./state.ts";
 
 export const maxAccounts = 50;
 
 export interface AdminDeps {
-  readonly replica: Pick<Replica, "current" | "change" | "state">;
+  readonly replica: Pick<Replica<SharedState>, "current" | "change" | "state">;
   readonly now: () => number;
 }
 

@@ -1,11 +1,22 @@
 import { randomBytes } from "node:crypto";
-import { isPeerId } from "../../../ids/ids.ts";
-import type { LoginDeps } from "../page-server/logins.ts";
+import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import { type Account, stateLimits } from "./state.ts";
 
 const prefix = "account.";
+export const sessionMs = 12 * 3_600_000;
 
-export type SessionDeps = Omit<LoginDeps, "hasEnded" | "end">;
+export interface SessionDeps {
+  readonly self: PeerId;
+  readonly sign: (bytes: Uint8Array) => Uint8Array;
+  readonly verify: (peer: PeerId, bytes: Uint8Array, signature: Uint8Array) => boolean;
+  /** Whether that node may command this one now. */
+  readonly trusts: (peer: PeerId) => boolean;
+  /** Another one each time the page is enabled; null while it is disabled. */
+  readonly generation: () => string | null;
+  /** Links and sessions from this time or earlier are invalid. */
+  readonly lastRevocation: () => number;
+  readonly now: () => number;
+}
 
 export interface AccountSession {
   readonly account: Account;

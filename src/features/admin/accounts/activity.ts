@@ -3,9 +3,8 @@ import type { Job } from "../../../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { fieldsOf, type Json } from "../../../ids/json.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
-import type { CheckedCall } from "../page-server/call-check.ts";
-import type { ActivityRow } from "../page-server/contract.ts";
-import type { ActivityEntry } from "./state.ts";
+import type { ActivityRow } from "./contract.ts";
+import type { ActivityEntry, SharedState } from "./state.ts";
 
 /** Stands in for the account's name where there is no account. Names cannot contain parentheses. */
 export const actors = { link: "(sign-in link)", terminal: "(terminal)" } as const;
@@ -36,12 +35,23 @@ const uncertainCodes = ["DEADLINE_EXCEEDED", "PEER_UNREACHABLE", "DAEMON_NOT_RUN
 export type JobState = Pick<Job, "state" | "result">;
 
 export interface ActivityDeps {
-  readonly replica: Pick<Replica, "state" | "note">;
+  readonly replica: Pick<Replica<SharedState>, "state" | "note">;
   /** The name of the member that a request names, or else of this node. */
   readonly nodeName: (target: string | undefined) => string;
   /** Resolves when this node's job has ended, or after a while. Undefined if the job is another node's. */
   readonly waitForOwnJob: (id: string) => Promise<JobState | undefined>;
   readonly now: () => number;
+}
+
+/** A request that an account has made on the web page. */
+export interface RecordedCall {
+  /** The name of the route. */
+  readonly name: string;
+  readonly input: Readonly<Record<string, unknown>>;
+  /** The member that answers; undefined for the page's own host. */
+  readonly target: string | undefined;
+  /** Identifies the request if the browser sends it twice. */
+  readonly id: string | undefined;
 }
 
 type Described = Pick<ActivityEntry, "kind" | "account" | "action" | "subject" | "outcome">;
@@ -73,6 +83,12 @@ export class Activity {
     void this.#deps.replica.note({ activity: [this.#entry(described, randomUUID())] });
   }
 
+  /** Records a change that was made in a terminal. */
+  recordCommand(route: string, input: RecordedCall["input"]): void {
+    const described = { account: actors.terminal, action: actionOf(route), subject: subjectOf(input) };
+    this.record({ kind: "change", ...described, outcome: "done" });
+  }
+
   recordSignIn(account: string, address: string, outcome: "done" | "failed"): void {
     this.record({ kind: "sign-in", account, action: "sign in", subject: `from ${address}`, outcome });
   }
@@ -81,7 +97,7 @@ export class Activity {
    * Records a change before it starts, because it may take this host down, and again with its outcome. A browser resends
    * a request whose connection broke, so an ID that is already recorded throws REQUEST_REPEATED.
    */
-  async run<Reply>(account: string, call: CheckedCall, work: () => Promise<Reply>): Promise<Reply> {
+  async run<Reply>(account: string, call: RecordedCall, work: () => Promise<Reply>): Promise<Reply> {
     const { replica } = this.#deps;
     const { id = randomUUID(), name, input, target } = call;
     if (input.dry_run === true || input.check_only === true) return work();

@@ -1,28 +1,41 @@
+import { z } from "zod";
 import type { Json } from "../../../ids/json.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { expelledBy } from "../../../node/member/expulsions.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember } from "../../../node/member-job.ts";
-import { type Peer, stateMessage } from "../../../state/secret-store/replica.ts";
-import { routes } from "../page-server/routes.ts";
+import { type ReplicatedSecrets, trustedMembers } from "../../../node/secret-store.ts";
+import { certificateSecrets } from "../../cluster/certificates/state.ts";
+import { routes } from "./routes.ts";
+import { digestOf, emptyState, merge, type SharedState, sharedState } from "./state.ts";
 
+const storeKey = "ui/shared";
+const stored = z.object({ cluster: z.string().nullable(), state: sharedState });
 const exchangeTimeoutMs = 3_000;
 
-/** The members that get the shared state. A member that is being revoked gets no secrets. */
-export function peersOf(member: KnowsMembers & CallsMembers & Pick<MemberContext, "mesh">): Peer[] {
-  const expelled = expelledBy(member.journal.entries());
-  return namedMembers(member)
-    .filter(({ id }) => id !== member.self && !expelled.has(id))
-    .map(({ id, name }) => ({
-      id,
-      name,
-      isReachable: member.mesh.reaches(id),
-      exchange: async (message) => {
-        const body = message as unknown as Json;
-        const request = { method: "POST", path: routes.exchangePageState.path, body } as const;
-        const context = { deadlineMs: exchangeTimeoutMs, signal: AbortSignal.timeout(exchangeTimeoutMs) };
-        return stateMessage.parse(await askMember(member, id, request, context));
-      },
-    }));
-}
+export const stateMessage = z.object({ digest: z.string(), state: sharedState.nullable() });
+
+/** The accounts, the history and the certificates of the web page. Every member has a copy. */
+export const pageSecrets: ReplicatedSecrets<SharedState> = {
+  name: "page",
+  schema: sharedState,
+  includes: [certificateSecrets],
+  empty: emptyState,
+  compareIntervalMs: 9_000,
+  merge,
+  digest: digestOf,
+  grantsAccess: ({ accounts }) => accounts.length > 0,
+  read: (file) => stored.safeParse(file.get(storeKey)).data ?? { cluster: null, state: emptyState },
+  write: (file, record) => file.put(storeKey, record as unknown as Json),
+  peers: (member) =>
+    trustedMembers(member)
+      .filter(({ id }) => id !== member.self)
+      .map(({ id, name }) => ({
+        id,
+        name,
+        isReachable: member.mesh.reaches(id),
+        exchange: async (message) => {
+          const body = message as unknown as Json;
+          const request = { method: "POST", path: routes.exchangePageState.path, body } as const;
+          const context = { deadlineMs: exchangeTimeoutMs, signal: AbortSignal.timeout(exchangeTimeoutMs) };
+          return stateMessage.parse(await askMember(member, id, request, context));
+        },
+      })),
+};

@@ -2,12 +2,11 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { numberFromOne } from "../../../cli/option-values.ts";
 import { line, moment } from "../../../cli/render/words.ts";
 import { passwordOption, readPassword } from "../../access/users/commands.ts";
-import type { AuthorityReport, ChangedAccount } from "../page-server/contract.ts";
+import type { ChangedAccount } from "./contract.ts";
 
 const roles = ["administrator", "viewer"] as const;
-const pemLine = /^(?:-----[A-Z ]+-----|[A-Za-z0-9+/=]+)$/;
 
-export const accountCommands: CliCommand[] = [
+export const commands: CliCommand[] = [
   command("account", "Manage the accounts that sign in to the web page"),
 
   command("account list", "List the accounts").list(({ client, print }) =>
@@ -90,26 +89,6 @@ export const accountCommands: CliCommand[] = [
         ]),
       })),
     ),
-
-  command(
-    "certificate authority",
-    "Print the certificate that makes browsers trust the web page, and S3 clients trust the gateways of `enable rgw --https`; the first run creates the cluster's certificate authority",
-  )
-    .option(
-      "--replace",
-      "create a new certificate authority for the cluster's current names and networks; every device must then install the new certificate",
-    )
-    .run(async ({ client, print, tell }, { replace }) => {
-      const authority = await (replace ? client.replacePageAuthority() : client.createPageAuthority());
-      // The text is split first, because printing removes line breaks from the daemon's strings.
-      const lines = authority.certificate.split("\n").filter((one) => pemLine.test(one));
-      await print(
-        lines,
-        (clean) => clean.map(line).join(""),
-        () => authority,
-      );
-      tell(authority, authorityText);
-    }),
 ];
 
 function changedText(sentence: (account: ChangedAccount) => string): (account: ChangedAccount) => string {
@@ -118,15 +97,4 @@ function changedText(sentence: (account: ChangedAccount) => string): (account: C
     const note = `The change has not reached ${pending} yet. It takes effect there when contact is restored.`;
     return [sentence(account), ...(pending === "" ? [] : [note])].map(line).join("");
   };
-}
-
-function authorityText({ sha256, names, networks, uncovered }: AuthorityReport): string {
-  const missing = `The certificate authority does not cover ${uncovered.join(", ")}. To create one that does, run \`microceph certificate authority --replace\`.`;
-  return [
-    `SHA-256 fingerprint: ${sha256}`,
-    `The certificate authority is valid only for ${[...names, ...networks].join(", ")}.`,
-    ...(uncovered.length === 0 ? [] : [missing]),
-  ]
-    .map(line)
-    .join("");
 }

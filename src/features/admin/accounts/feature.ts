@@ -1,9 +1,6 @@
-import type { Call, HandlersOf } from "../../../node/call.ts";
-import { interfaceFacts } from "../../../node/interface-facts.ts";
-import { stateMessage } from "../../../state/secret-store/replica.ts";
-import { authorityReport, ensureAuthority } from "../../cluster/certificates/authority-admin.ts";
-import type { AuthorityReport, uiEndpoints } from "../page-server/contract.ts";
-import { PageHost } from "../page-server/page-host.ts";
+import type { Call } from "../../../node/call.ts";
+import type { Feature } from "../../../node/feature.ts";
+import { Certificates } from "../../cluster/certificates/certificates.ts";
 import {
   type AdminDeps,
   addAccount,
@@ -12,40 +9,34 @@ import {
   resetAccount,
   setAccountRole,
 } from "./account-admin.ts";
-import { actionOf, actors, subjectOf } from "./activity.ts";
-import type { Authority } from "./state.ts";
+import { Accounts } from "./accounts.ts";
+import { pageSecrets, stateMessage } from "./collection.ts";
+import { accountEndpoints } from "./contract.ts";
 
-type LinkRoutes = "openPage" | "closePage" | "pageCertificate" | "redeemPageLink";
-
-export const accountHandlers: HandlersOf<Omit<typeof uiEndpoints, LinkRoutes>> = {
-  accounts: (_, { daemon }) => listAccounts(daemon.resident(PageHost)),
-  addAccount: (request, call) =>
-    change("addAccount", request, call, async (deps) => {
-      const host = call.daemon.resident(PageHost);
-      if ((await host.replica.current()).accounts.length === 0) await host.certificates.shareOwn();
-      return addAccount(request, deps);
-    }),
-  resetAccount: (request, call) =>
-    change("resetAccount", request, call, (deps) => resetAccount(request, deps)),
-  setAccountRole: (request, call) =>
-    change("setAccountRole", request, call, (deps) => setAccountRole(request, deps)),
-  removeAccount: (request, call) =>
-    change("removeAccount", request, call, (deps) => removeAccount(request.name, deps)),
-  activity: ({ limit }, { daemon }) => daemon.resident(PageHost).activity.list(limit),
-  pageAuthority: async (_, { daemon }) => {
-    const { authority } = await daemon.resident(PageHost).replica.current();
-    return { authority: authority && daemon.cluster && authorityReport(authority, daemon.cluster) };
-  },
-  createPageAuthority: async (request, call) => {
-    const { authority } = await call.daemon.resident(PageHost).replica.current();
-    if (authority !== null) return authorityReport(authority, call.cluster);
-    return change("createPageAuthority", request, call, () => reportStored(false, call));
-  },
-  replacePageAuthority: (request, call) =>
-    change("replacePageAuthority", request, call, () => reportStored(true, call)),
-  exchangePageState: (message, { daemon }) => {
-    const { digest, state } = daemon.resident(PageHost).replica.answer(stateMessage.parse(message));
-    return { digest, state };
+/** The accounts that sign in to the web page, and the history of what they did. */
+export const feature: Feature<typeof accountEndpoints> = {
+  endpoints: accountEndpoints,
+  secrets: [pageSecrets],
+  resident: Accounts,
+  handlers: {
+    accounts: (_, { daemon }) => listAccounts(daemon.resident(Accounts)),
+    addAccount: (request, call) =>
+      change("addAccount", request, call, async (deps) => {
+        const isFirst = (await deps.replica.current()).accounts.length === 0;
+        if (isFirst) await call.daemon.resident(Certificates).served.shareOwn();
+        return addAccount(request, deps);
+      }),
+    resetAccount: (request, call) =>
+      change("resetAccount", request, call, (deps) => resetAccount(request, deps)),
+    setAccountRole: (request, call) =>
+      change("setAccountRole", request, call, (deps) => setAccountRole(request, deps)),
+    removeAccount: (request, call) =>
+      change("removeAccount", request, call, (deps) => removeAccount(request.name, deps)),
+    activity: ({ limit }, { daemon }) => daemon.resident(Accounts).activity.list(limit),
+    exchangePageState: (message, { daemon }) => {
+      const { digest, state } = daemon.resident(Accounts).replica.answer(stateMessage.parse(message));
+      return { digest, state };
+    },
   },
 };
 
@@ -57,30 +48,8 @@ async function change<Reply>(
   work: (deps: AdminDeps) => Promise<Reply>,
 ): Promise<Reply> {
   await daemon.settled();
-  const { replica, activity } = daemon.resident(PageHost);
+  const { replica, activity } = daemon.resident(Accounts);
   const reply = await work({ replica, now: () => daemon.now() });
-  const entry = { account: actors.terminal, action: actionOf(route), subject: subjectOf(request) };
-  if (!request.recorded) activity.record({ kind: "change", ...entry, outcome: "done" });
+  if (!request.recorded) activity.recordCommand(route, request);
   return reply;
-}
-
-async function reportStored(replace: boolean, call: Call): Promise<AuthorityReport> {
-  return authorityReport(await storeAuthority(replace, call), call.cluster);
-}
-
-/** Returns the existing authority unless `replace` is set. */
-export function storeAuthority(
-  replace: boolean,
-  { cluster, daemon }: Pick<Call, "cluster" | "daemon">,
-): Promise<Authority> {
-  const host = daemon.resident(PageHost);
-  const interfaces = interfaceFacts(daemon.settings.interfaces).filter(({ defaultRoute }) => defaultRoute);
-  const routable = host.addresses();
-  return ensureAuthority(replace, {
-    member: cluster,
-    replica: host.replica,
-    ownNetworks: interfaces.map(({ cidr }) => cidr),
-    ownAddresses: interfaces.map(({ address }) => address).filter((address) => routable.includes(address)),
-    now: daemon.now(),
-  });
 }

@@ -1,14 +1,20 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { nextVersion } from "../../../state/secret-store/merging.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
-import { accountPassword } from "../page-server/contract.ts";
-import { sessionMs } from "../page-server/logins.ts";
-import { type AccountSession, issueSession, type SessionDeps, verifySession } from "./account-sessions.ts";
+import {
+  type AccountSession,
+  issueSession,
+  type SessionDeps,
+  sessionMs,
+  verifySession,
+} from "./account-sessions.ts";
 import type { Activity } from "./activity.ts";
+import { accountPassword } from "./contract.ts";
 import { CredentialCheck } from "./credential-check.ts";
 import { hashPassword } from "./password-hash.ts";
-import { type Account, nextVersion } from "./state.ts";
+import type { Account, SharedState } from "./state.ts";
 import { isReplayed, stepOfCode } from "./totp.ts";
 
 export const longSessionMs = 30 * 86_400_000;
@@ -35,7 +41,7 @@ export const twoStepRequest = z.object({
 });
 
 export interface SignInDeps {
-  readonly replica: Pick<Replica, "state" | "current" | "change" | "note">;
+  readonly replica: Pick<Replica<SharedState>, "state" | "current" | "change" | "note">;
   readonly activity: Pick<Activity, "record" | "recordSignIn">;
   readonly sessions: SessionDeps;
   readonly steadyNow: () => number;

@@ -1,11 +1,12 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
-import { certificatePair } from "../../../control/services/given-certificate.ts";
 import { canonicalJson } from "../../../ids/canonical-json.ts";
+import { greater, newer, unite } from "../../../state/secret-store/merging.ts";
+import { certificateState, mergeCertificates } from "../../cluster/certificates/state.ts";
 
 /** Changes and sign-ins have separate limits, so that failed sign-ins cannot push changes out of the history. */
-export const stateLimits = { changes: 1000, signIns: 200, signOuts: 32, certificates: 16 } as const;
+export const stateLimits = { changes: 1000, signIns: 200, signOuts: 32 } as const;
 
 const id = z.string().regex(/^[\w-]{1,64}$/);
 const milliseconds = z.int().min(0);
@@ -15,6 +16,7 @@ const shortText = z.string().max(253);
 const versioned = <Value extends z.ZodType>(value: Value) => z.object({ value, version: milliseconds });
 
 export const role = z.enum(["administrator", "viewer"]);
+export type Role = Shape<typeof role>;
 /** A later outcome in this list replaces an earlier one. */
 export const outcome = z.enum(["requested", "started", "done", "failed"]);
 
@@ -46,41 +48,17 @@ const activityEntry = z.object({
 });
 export type ActivityEntry = Shape<typeof activityEntry>;
 
-const authority = certificatePair.extend({
-  id,
-  version: milliseconds,
-  /** The name constraints of the certificate. */
-  names: z.array(shortText),
-  networks: z.array(shortText),
-});
-export type Authority = Shape<typeof authority>;
-
-export const hostCertificate = certificatePair.extend({
-  /** A DNS name or an IP address. */
-  host: shortText,
-  /** The ID of the authority; null if the certificate is self-signed. */
-  issuer: id.nullable(),
-  version: milliseconds,
-});
-export type HostCertificate = Shape<typeof hostCertificate>;
-
 /** What the members share about the web page outside the document, because it is secret or changes often. */
 export const sharedState = z.object({
   accounts: z.array(account).default([]),
   /** The IDs of removed accounts. */
   removed: z.array(id).default([]),
   activity: z.array(activityEntry).default([]),
-  authority: authority.nullable().default(null),
-  certificates: z.array(hostCertificate).default([]),
+  ...certificateState.shape,
 });
 export type SharedState = Shape<typeof sharedState>;
 
 export const emptyState: SharedState = sharedState.parse({});
-
-/** A version that wins over `previous`, even if this node's clock is behind. */
-export function nextVersion(previous: { readonly version: number } | null | undefined, now: number): number {
-  return Math.max(Math.floor(now), (previous?.version ?? 0) + 1);
-}
 
 export function digestOf(state: SharedState): string {
   return createHash("sha256").update(canonicalJson(state)).digest("hex");
@@ -103,13 +81,7 @@ export function merge(own: SharedState, other: Partial<SharedState>): SharedStat
     accounts: accounts.filter((one) => !removed.has(one.id)),
     removed: [...removed].sort(),
     activity: mergeActivity([...own.activity, ...theirs.activity]),
-    authority:
-      own.authority && theirs.authority
-        ? newer(own.authority, theirs.authority)
-        : (own.authority ?? theirs.authority),
-    certificates: unite([...own.certificates, ...theirs.certificates], (one) => one.host, newer)
-      .sort((a, b) => a.version - b.version)
-      .slice(-stateLimits.certificates),
+    ...mergeCertificates(own, theirs),
   };
 }
 
@@ -137,21 +109,4 @@ function mergeActivity(entries: readonly ActivityEntry[]): ActivityEntry[] {
     ...all.filter(({ kind }) => kind === "sign-in").slice(-stateLimits.signIns),
   ]);
   return all.filter((one) => retained.has(one));
-}
-
-/** One item for each key, sorted by key. */
-function unite<T>(items: readonly T[], keyOf: (item: T) => string, combine: (a: T, b: T) => T): T[] {
-  return [...Map.groupBy(items, keyOf)]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([, same]) => same.reduce((a, b) => combine(a, b)));
-}
-
-function newer<T extends { readonly version: number }>(a: T, b: T): T {
-  if (a.version === b.version) return greater(a, b);
-  return a.version > b.version ? a : b;
-}
-
-/** Breaks a tie in the same way on every member. */
-function greater<T>(a: T, b: T): T {
-  return canonicalJson(a) >= canonicalJson(b) ? a : b;
 }

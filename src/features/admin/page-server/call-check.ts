@@ -2,7 +2,9 @@ import { z } from "zod";
 import { nodeReference } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { routes } from "../../routes.ts";
-import type { CallRule, Role } from "./call-rule.ts";
+import type { RecordedCall } from "../accounts/activity.ts";
+import type { Role } from "../accounts/state.ts";
+import type { CallRule } from "./call-rule.ts";
 import { confirmationOf, type PageCall, pageCalls } from "./page-calls.ts";
 
 const callBody = z.object({
@@ -13,13 +15,8 @@ const callBody = z.object({
   id: z.uuid().optional(),
 });
 
-export interface CheckedCall {
+export interface CheckedCall extends RecordedCall {
   readonly name: PageCall;
-  readonly input: Readonly<Record<string, unknown>>;
-  /** The member that answers; undefined for the page's own host. */
-  readonly target: string | undefined;
-  /** Identifies the request if the browser sends it twice. */
-  readonly id: string | undefined;
 }
 
 /** Decides whether a browser with this role may make a request. Throws PERMISSION_DENIED or CONFIRMATION_NEEDED. */

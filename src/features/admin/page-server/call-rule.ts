@@ -1,4 +1,4 @@
-export type Role = "administrator" | "viewer";
+import type { Role } from "../accounts/state.ts";
 
 /** A request's fields as the browser sent them. The API validates them only later. */
 type Unchecked<Field extends string> = { readonly [Name in Field]?: unknown };

@@ -2,12 +2,9 @@ import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-o
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { portNumber } from "../../../cli/option-values.ts";
 import { line } from "../../../cli/render/words.ts";
-import { accountCommands } from "../accounts/commands.ts";
 import type { PageLinks } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  ...accountCommands,
-
   command("ui", "Enable the cluster's web page and print a one-time sign-in link")
     .option(
       "--port <port>",

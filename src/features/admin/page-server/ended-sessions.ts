@@ -3,7 +3,7 @@ import type { PeerId } from "../../../ids/ids.ts";
 import { expelKind } from "../../../node/member/expulsions.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import type { Entry } from "../../../state/journal/types.ts";
-import { sessionMs } from "./logins.ts";
+import { sessionMs } from "../accounts/account-sessions.ts";
 
 /** The document has one setting for each session that was logged out. Its value is the time when the session expires. */
 export const logoutPrefix = "ui.logout.";

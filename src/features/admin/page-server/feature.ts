@@ -5,12 +5,12 @@ import type { Feature } from "../../../node/feature.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { activeVirtualIp } from "../../../node/services/placed-report.ts";
 import { Announcer } from "../../access/lan-name/announcer.ts";
+import { Certificates } from "../../cluster/certificates/certificates.ts";
+import { sharedHostsOf } from "../../cluster/host-names/hosts.ts";
 import { lanHostName } from "../../cluster/host-names/spec.ts";
 import { warning } from "../../monitoring/status/condition.ts";
-import { accountHandlers } from "../accounts/feature.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { logoutPrefix } from "./ended-sessions.ts";
-import { sharedHostsOf } from "./page-addresses.ts";
 import { PageHost } from "./page-host.ts";
 import { pageEntry } from "./page-spec.ts";
 
@@ -30,7 +30,6 @@ export const feature: Feature<typeof uiEndpoints> = {
     return certificateWarning === null ? [] : [warning("PAGE_CERTIFICATE_EXPIRES", certificateWarning)];
   },
   handlers: {
-    ...accountHandlers,
     openPage: (request, { daemon }) => openPage(daemon, request),
     closePage: async (_, { daemon }) => {
       await daemon.settled();
@@ -65,7 +64,7 @@ async function openPage(daemon: NodeContext, request: Shape<typeof openPageReque
     ),
   );
   const certificates = answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
-  const shared = host.replica.state.certificates.map((one) => one.host);
+  const shared = daemon.resident(Certificates).replica.state.certificates.map((one) => one.host);
   for (const one of cluster === null ? [] : sharedHostsOf(cluster)) {
     if (shared.includes(one)) certificates.push({ node: one, sha256: await host.fingerprint(one) });
   }

@@ -1,23 +1,13 @@
 import { createHash, randomBytes } from "node:crypto";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
+import { isPeerId } from "../../../ids/ids.ts";
+import { type SessionDeps, sessionMs } from "../accounts/account-sessions.ts";
 
 export const linkMs = 10 * 60_000;
-export const sessionMs = 12 * 3_600_000;
 
-export interface LoginDeps {
-  readonly self: PeerId;
-  readonly sign: (bytes: Uint8Array) => Uint8Array;
-  readonly verify: (peer: PeerId, bytes: Uint8Array, signature: Uint8Array) => boolean;
-  /** Whether that node may command this one now. */
-  readonly trusts: (peer: PeerId) => boolean;
-  /** Another one each time the page is enabled; null while it is disabled. */
-  readonly generation: () => string | null;
-  /** Links and sessions from this time or earlier are invalid. */
-  readonly lastRevocation: () => number;
+export interface LoginDeps extends SessionDeps {
   readonly hasEnded: (id: string) => boolean;
   readonly end: (id: string, until: number) => void;
-  readonly now: () => number;
 }
 
 /**

@@ -5,7 +5,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { firstIssue } from "../../../state/document/entry-schemas.ts";
 import { type AccountSession, isAccountSession } from "../accounts/account-sessions.ts";
 import { passwordRequest, type SignIn, signInRequest, twoStepRequest } from "../accounts/sign-in.ts";
-import type { Role } from "./call-rule.ts";
+import type { Role } from "../accounts/state.ts";
 import { loginCode } from "./contract.ts";
 import { type Logins, linkRefused } from "./logins.ts";
 import type { PageAddress } from "./page-addresses.ts";

@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { isIpAddress } from "../../../ids/address.ts";
 import { type Subnet, subnetContains, subnetOf } from "../../../mesh/membership/cidr.ts";
-import { type Authority, nextVersion } from "../../admin/accounts/state.ts";
+import { nextVersion } from "../../../state/secret-store/merging.ts";
 import { issueAuthority, selfSignedName } from "./issue.ts";
+import type { Authority } from "./state.ts";
 
 /** A wider network is not a LAN, and an authority for it could vouch for other people's hosts. */
 const shortestPrefix = { 4: 8, 6: 48 } as const;
@@ -11,13 +12,17 @@ const noName = "invalid";
 const noNetwork = "127.0.0.1/32";
 
 export interface AuthorityScope {
-  /** The DNS names and IP addresses at which the page is served now. */
+  /** The DNS names and IP addresses at which the cluster is reached now. */
   readonly hosts: readonly string[];
   /** Networks in CIDR notation. Those that contain a host are permitted whole, for later members and virtual IPs. */
   readonly networks: readonly string[];
 }
 
-export function createAuthority(scope: AuthorityScope, previous: Authority | null, now: number): Authority {
+export async function createAuthority(
+  scope: AuthorityScope,
+  previous: Authority | null,
+  now: number,
+): Promise<Authority> {
   const local = subnets(scope.networks).filter(({ family, prefix }) => prefix >= shortestPrefix[family]);
   const networkOf = (address: string): string =>
     local.find((one) => subnetContains(one, address))?.text ??
@@ -27,9 +32,9 @@ export function createAuthority(scope: AuthorityScope, previous: Authority | nul
   const id = randomBytes(4).toString("hex");
   const constraints = {
     names: names.length > 0 ? names : [noName],
-    networks: subnets(networks.length > 0 ? networks : [noNetwork]),
+    networks: subnets(networks.length > 0 ? networks : [noNetwork]).map(({ text }) => text),
   };
-  const pair = issueAuthority(`${selfSignedName} authority ${id}`, constraints, now);
+  const pair = await issueAuthority(`${selfSignedName} authority ${id}`, constraints, now);
   return { ...pair, id, version: nextVersion(previous, now), names, networks };
 }
 

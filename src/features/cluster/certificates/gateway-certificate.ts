@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { isIpAddress } from "../../../ids/address.ts";
-import type { Authority } from "../../admin/accounts/state.ts";
 import { covers } from "./authority.ts";
+import { isRenewalDue, validityOf } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
-import { renewBeforeMs } from "./served-certificates.ts";
+import type { Authority } from "./state.ts";
 
 // The gateways can use a certificate from the cluster's authority. It is stored like an operator's certificate, so
 // members of earlier versions serve it too. Only its subject marks it as ours.
@@ -12,13 +12,13 @@ import { renewBeforeMs } from "./served-certificates.ts";
 const purpose = "S3 gateways";
 
 /** One certificate for all gateways and the ingress, followed by the authority's. Hosts that the authority does not cover are omitted. */
-export function issueGatewayCertificate(
+export async function issueGatewayCertificate(
   hosts: readonly string[],
   authority: Authority,
   now: number,
-): CertificatePair {
+): Promise<CertificatePair> {
   const covered = [...new Set(hosts)].filter((host) => covers(authority, host));
-  const { certificate, key } = issueServerCertificate(covered, authority, now, purpose);
+  const { certificate, key } = await issueServerCertificate(covered, authority, now, purpose);
   return { certificate: `${certificate}${authority.certificate}`, key };
 }
 
@@ -43,8 +43,7 @@ export function needsRenewal(
   if (now < authority.version) return false;
   return (
     !leaf.verify(new X509Certificate(authority.certificate).publicKey) ||
-    Date.parse(leaf.validTo) - now <= renewBeforeMs ||
-    Date.parse(leaf.validFrom) > now ||
+    isRenewalDue(validityOf(leaf), authority, now) ||
     unlistedHosts(leaf, hosts).some((host) => covers(authority, host))
   );
 }

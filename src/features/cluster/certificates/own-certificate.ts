@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { type CertificatePair, certificatePair } from "../../../control/services/given-certificate.ts";
 import type { Json } from "../../../ids/json.ts";
+import { nearExpiry, validityOf, warningMs } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
 
 export interface CertificateStore {
@@ -11,7 +12,6 @@ export interface CertificateStore {
 const storeKey = "ui/certificate";
 /** Holds the self-signed certificate while the operator's has expired, which may be due to a wrong clock. */
 const substituteKey = "ui/substitute-certificate";
-const warningMs = 14 * 86_400_000;
 
 export function keepCertificate(store: CertificateStore, { certificate, key }: CertificatePair): void {
   store.put(storeKey, { certificate, key });
@@ -28,19 +28,19 @@ export interface HostNames {
  * This node's certificate; a self-signed one where it has none that is still valid. A certificate that the operator
  * has installed is never overwritten.
  */
-export function certificateOf(
+export async function certificateOf(
   store: CertificateStore,
   addresses: () => readonly string[],
   now: number,
   hostNames: HostNames = { all: [], required: [] },
-): CertificatePair {
+): Promise<CertificatePair> {
   const stored = certificatePair.safeParse(store.get(storeKey)).data;
   if (stored !== undefined && isUsable(stored, hostNames.required, now)) return stored;
   const key = stored !== undefined && isInstalled(stored) ? substituteKey : storeKey;
   const substitute = certificatePair.safeParse(store.get(key)).data;
   if (substitute !== undefined && isUsable(substitute, hostNames.required, now)) return substitute;
   const hosts = new Set(["localhost", ...hostNames.all, ...hostNames.required, ...addresses()]);
-  const created = issueServerCertificate([...hosts], null, now);
+  const created = await issueServerCertificate([...hosts], null, now);
   store.put(key, created);
   return created;
 }
@@ -49,12 +49,10 @@ export function certificateOf(
 export function expiryWarning(store: CertificateStore, now: number): string | null {
   const stored = certificatePair.safeParse(store.get(storeKey)).data;
   if (stored === undefined || !isInstalled(stored)) return null;
-  const { validFrom, validTo } = new X509Certificate(stored.certificate);
-  const expiry = Date.parse(validTo);
-  // A short-lived certificate is reported only in the last quarter of its life.
-  const earliest = expiry - Math.min(warningMs, (expiry - Date.parse(validFrom)) / 4);
-  if (now < earliest || now > expiry + warningMs) return null;
-  const problem = `${now < expiry ? "expires" : "expired"} on ${new Date(expiry).toISOString().slice(0, 10)}`;
+  const validity = validityOf(stored.certificate);
+  const expiry = nearExpiry(validity, now);
+  if (expiry === null || now > validity.to + warningMs) return null;
+  const problem = `${expiry.hasExpired ? "expired" : "expires"} on ${expiry.day}`;
   return `the certificate that you installed for the web page of this node ${problem}; to renew it, run: microceph ui --ssl-certificate FILE --ssl-private-key FILE`;
 }
 
@@ -66,6 +64,6 @@ export function isInstalled({ certificate }: CertificatePair): boolean {
 
 function isUsable(pair: CertificatePair, names: readonly string[], now: number): boolean {
   const certificate = new X509Certificate(pair.certificate);
-  if (Date.parse(certificate.validTo) <= now) return false;
+  if (validityOf(certificate).to <= now) return false;
   return isInstalled(pair) || names.every((name) => certificate.checkHost(name));
 }

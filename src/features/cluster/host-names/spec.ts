@@ -3,7 +3,7 @@ import { foundingOf } from "../../../node/member/cluster-facts.ts";
 import type { ReadsDocument, ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { byProperty } from "../../../state/document/merge-rule.ts";
-import { domainName, hostLabel, maxNameLength } from "../../access/lan-name/contract.ts";
+import { domainName, hostLabel, maxNameLength } from "./names.ts";
 
 const nameSpec = z.object({
   enabled: z.boolean(),

@@ -86,6 +86,7 @@ export class ChannelAdmin {
   async add(name: string, destination: Destination): Promise<ChannelStatus> {
     checkDestination(destination);
     const channel = this.#existing(name, destination) ?? this.#create(name, destination);
+    await this.#deps.destinations.spread();
     return this.#statusOf(channel, (await this.#deps.dispatcher.synchronise()).replies);
   }
 
@@ -95,7 +96,7 @@ export class ChannelAdmin {
     // A channel of a kind that only a later version knows can be removed too.
     if (document.view().settings[channelSetting(name)] === undefined) throw unknownChannel(name);
     document.setSetting(channelSetting(name), null);
-    destinations.retain(this.#channels().map(({ id }) => id));
+    destinations.prune();
   }
 
   /** Tests every channel if `name` is undefined. Throws NOT_FOUND. */
@@ -177,7 +178,7 @@ export class ChannelAdmin {
     // The destination comes first, so that a crash never leaves a channel without one.
     destinations.put(record.id, destination);
     document.setSetting(channelSetting(name), JSON.stringify(record));
-    destinations.retain(this.#channels().map(({ id }) => id));
+    destinations.prune();
     return { ...record, name };
   }
 

@@ -25,6 +25,10 @@ export function channelsIn(settings: Settings): Channel[] {
     });
 }
 
+export function channelIdsIn(settings: Settings): string[] {
+  return channelsIn(settings).map(({ id }) => id);
+}
+
 /** Null if alerts are not silenced at this time. */
 export function silencedUntil(settings: Settings, now: number): string | null {
   const until = time.safeParse(settings[silenceSetting]).data;

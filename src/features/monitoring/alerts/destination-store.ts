@@ -1,53 +1,60 @@
-import type { Json } from "../../../ids/json.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
-import { type Destination, destination } from "./contract.ts";
+import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { Destination } from "./contract.ts";
+import { type Destinations, destinationsOf } from "./destination-secrets.ts";
 
-const prefix = "alerts/destination/";
 /** A destination can arrive before the document lists its channel, so it is kept for this long without one. */
 const unlistedMs = 600_000;
 
-/** The secret part of each channel, by the channel's ID, in this node's own store. */
+/** The secret part of each channel. The document decides which channels exist, and so when a destination is deleted. */
 export class DestinationStore {
-  readonly #store: Pick<LocalStore, "list" | "put" | "delete">;
+  readonly #replica: Replica<Destinations>;
+  readonly #listed: () => readonly string[];
   readonly #steadyNow: () => number;
-  readonly #entries = new Map<string, { readonly destination: Destination; keepUntil: number }>();
+  /** By channel, the steady time after which its destination is deleted unless the document lists the channel. */
+  #keepUntil = new Map<string, number>();
 
-  constructor(store: Pick<LocalStore, "list" | "put" | "delete">, steadyNow: () => number) {
-    this.#store = store;
+  /** `listed` returns the IDs of the channels in the document. */
+  constructor(replica: Replica<Destinations>, listed: () => readonly string[], steadyNow: () => number) {
+    this.#replica = replica;
+    this.#listed = listed;
     this.#steadyNow = steadyNow;
-    for (const [key, value] of store.list(prefix)) {
-      const stored = destination.safeParse(value).data;
-      if (stored !== undefined) this.#remember(key.slice(prefix.length), stored);
-    }
   }
 
   ids(): string[] {
-    return [...this.#entries.keys()];
+    return Object.keys(this.#replica.state);
   }
 
   get(id: string): Destination | undefined {
-    return this.#entries.get(id)?.destination;
+    return this.#replica.state[id];
   }
 
-  /** A channel's destination never changes, so a second one for the same ID is ignored. */
-  put(id: string, value: Destination): void {
-    if (this.#entries.has(id)) return;
-    this.#store.put(prefix + id, value as Json);
-    this.#remember(id, value);
+  /** Stores a destination on this member only. Throws DISK_FULL. */
+  put(id: string, destination: Destination): void {
+    this.#replica.put({ [id]: destination });
   }
 
-  /** Deletes the destinations of removed channels. */
-  retain(listed: readonly string[]): void {
-    for (const [id, entry] of this.#entries) {
-      if (listed.includes(id)) entry.keepUntil = -Infinity;
-      else if (this.#steadyNow() > entry.keepUntil) {
-        this.#store.delete(prefix + id);
-        this.#entries.delete(id);
-      }
-    }
+  /** Gives the reachable senders the destinations that they lack. */
+  async spread(): Promise<void> {
+    await this.#replica.spread(this.#replica.state);
   }
 
-  #remember(id: string, value: Destination): void {
-    this.#entries.set(id, { destination: value, keepUntil: this.#steadyNow() + unlistedMs });
+  /** Takes note of the destinations that another sender has, so that the next `reconcile` sends it the others. */
+  compareWith(theirs: readonly string[]): void {
+    const lacks = (id: string): boolean => this.get(id) !== undefined && !theirs.includes(id);
+    if (this.#listed().some(lacks)) this.#replica.compareSoon();
+  }
+
+  reconcile(): Promise<void> {
+    return this.#replica.reconcile();
+  }
+
+  /** Deletes the destinations of removed channels. Throws DISK_FULL. */
+  prune(): void {
+    const [listed, now] = [this.#listed(), this.#steadyNow()];
+    const keepUntil = (id: string): number => this.#keepUntil.get(id) ?? now + unlistedMs;
+    const entries = Object.entries(this.#replica.state);
+    const retained = entries.filter(([id]) => listed.includes(id) || now <= keepUntil(id));
+    if (retained.length < entries.length) this.#replica.replace(destinationsOf(retained));
+    this.#keepUntil = new Map(retained.map(([id]) => [id, listed.includes(id) ? -Infinity : keepUntil(id)]));
   }
 }

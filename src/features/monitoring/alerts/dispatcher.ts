@@ -1,6 +1,5 @@
 import type { Logger } from "pino";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
 import type { Channel } from "./channels.ts";
 import type { Destination, Ledger, Notice, SenderState } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";
@@ -29,7 +28,6 @@ export interface DispatcherDeps extends Omit<SharedLedgerDeps, "channelIds"> {
   readonly hasQuorum: () => boolean;
   /** True while this member runs a job that restarts daemons one at a time, such as an upgrade. */
   readonly isRestarting: () => boolean;
-  readonly shareDestination: (peer: PeerId, id: string, destination: Destination) => Promise<void>;
   readonly send: (destination: Destination, message: Message) => Promise<Delivery>;
   /** Resolves after a short, random time. */
   readonly backOff: () => Promise<void>;
@@ -72,7 +70,7 @@ export class Dispatcher {
   async tick(): Promise<void> {
     const { channels, destinations, observe, log } = this.#deps;
     try {
-      destinations.retain(channels().map(({ id }) => id));
+      destinations.prune();
     } catch (error) {
       log.warn({ error: messageOf(error) }, "could not delete the URL of a removed alert channel");
     }
@@ -86,7 +84,7 @@ export class Dispatcher {
       this.#work ??= this.#doWork().finally(() => {
         this.#work = null;
       });
-      await this.#work;
+      await Promise.all([this.#work, destinations.reconcile()]);
     } catch (error) {
       log.warn({ error: messageOf(error) }, "could not process alerts");
     }
@@ -102,26 +100,16 @@ export class Dispatcher {
     this.#ledger.merge(theirs.ledger);
     this.#tracker.seenElsewhere(theirs.incidents, this.ledger);
     this.#noteHeartbeats();
-    if (this.#missingFrom(theirs).length > 0) this.#synced = null;
+    this.#deps.destinations.compareWith(theirs.destinations);
     return this.#state();
   }
 
-  /** Exchanges ledgers with the other senders, and gives them the destinations that they lack. Never rejects. */
+  /** Exchanges ledgers with the other senders. Never rejects. */
   async synchronise(): Promise<Exchange> {
     const view = this.#view();
     const exchange = await this.#exchange();
-    const replies = new Map(exchange.replies);
-    const shares = [...replies].map(async ([peer, state]) => {
-      const destinations = [...state.destinations];
-      replies.set(peer, { ...state, destinations });
-      for (const [id, destination] of this.#missingFrom(state)) {
-        await this.#deps.shareDestination(peer, id, destination);
-        destinations.push(id);
-      }
-    });
-    const isShared = (await Promise.allSettled(shares)).every(({ status }) => status === "fulfilled");
-    this.#synced = exchange.isComplete && isShared ? { view, at: this.#deps.steadyNow() } : null;
-    return { ...exchange, replies };
+    this.#synced = exchange.isComplete ? { view, at: this.#deps.steadyNow() } : null;
+    return exchange;
   }
 
   /** Sends a test message, even during a silence. */
@@ -257,8 +245,10 @@ export class Dispatcher {
     const exchange = await this.#ledger.exchange(own);
     if ([own, ...exchange.replies.values()].some(({ restarting }) => restarting))
       this.#tracker.noteRestarts();
-    for (const { incidents } of exchange.replies.values())
+    for (const { incidents, destinations } of exchange.replies.values()) {
       this.#tracker.seenElsewhere(incidents, this.ledger);
+      this.#deps.destinations.compareWith(destinations);
+    }
     this.#noteHeartbeats();
     if (!exchange.isComplete) this.#synced = null;
     return exchange;
@@ -276,13 +266,6 @@ export class Dispatcher {
 
   #view(): string {
     return [...this.#deps.channels().map(({ id }) => id), ...this.#deps.peers()].join();
-  }
-
-  #missingFrom(state: SenderState): [string, Destination][] {
-    return this.#deps.channels().flatMap(({ id }): [string, Destination][] => {
-      const destination = this.#deps.destinations.get(id);
-      return destination === undefined || state.destinations.includes(id) ? [] : [[id, destination]];
-    });
   }
 }
 

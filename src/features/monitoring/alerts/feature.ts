@@ -2,6 +2,7 @@ import type { Feature } from "../../../node/feature.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { alertEndpoints } from "./contract.ts";
 import { checkDestination } from "./destination.ts";
+import { destinationSecrets } from "./destination-secrets.ts";
 import { Alerts } from "./member-alerts.ts";
 
 const alertsOf = (node: Pick<NodeContext, "resident">): Alerts["member"] => node.resident(Alerts).member;
@@ -9,6 +10,7 @@ const alertsOf = (node: Pick<NodeContext, "resident">): Alerts["member"] => node
 /** Notifies people when an incident opens, worsens or is resolved. */
 export const feature: Feature<typeof alertEndpoints> = {
   endpoints: alertEndpoints,
+  secrets: [destinationSecrets],
   resident: Alerts,
   conditions: (node) => node.resident(Alerts).current?.admin.conditions() ?? [],
   handlers: {

@@ -2,35 +2,27 @@ import { setTimeout as delay } from "node:timers/promises";
 import { notInitialized } from "../../../api/not-initialized.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import type { Jobs } from "../../../node/jobs.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import {
-  memberStatuses,
-  type NamedMember,
-  namedMembers,
-  presenceOf,
-} from "../../../node/member/cluster-report.ts";
-import { expelledBy } from "../../../node/member/expulsions.ts";
+import { memberStatuses, namedMembers } from "../../../node/member/cluster-report.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { askMember } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { isRollingRestart } from "../../cluster/restarts/restart-turn.ts";
 import { shutdownRecords } from "../../cluster/shutdown/records.ts";
 import type { Incident } from "../incidents/contract.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { ChannelAdmin } from "./channel-admin.ts";
-import { channelsIn, silencedUntil } from "./channels.ts";
+import { channelIdsIn, channelsIn, silencedUntil } from "./channels.ts";
 import { senderState } from "./contract.ts";
+import { destinationSecrets } from "./destination-secrets.ts";
 import { DestinationStore } from "./destination-store.ts";
 import { Dispatcher, tickMs } from "./dispatcher.ts";
 import type { Observation } from "./incident-tracker.ts";
-import { hiddenNodes, isExpectedOutage, sendersAmong } from "./member-view.ts";
+import { hiddenNodes, isExpectedOutage } from "./member-view.ts";
 import { routes } from "./routes.ts";
 import { send } from "./send.ts";
+import { otherSenders, postTo, sendersOf } from "./senders.ts";
 
-const peerTimeoutMs = 3_000;
 /** A stopping daemon gives a delivery this long to finish, because an interrupted one has to be repeated. */
 const finishMs = 3_000;
 
@@ -48,8 +40,7 @@ export class Alerts implements Resident {
     const { cluster } = this.#node;
     if ((this.#current?.cluster ?? null) !== cluster) {
       void this.#current?.stop();
-      this.#current =
-        cluster && new MemberAlerts(cluster, this.#node.jobs, () => currentIncidents(this.#node));
+      this.#current = cluster && new MemberAlerts(cluster, this.#node, () => currentIncidents(this.#node));
     }
     return this.#current;
   }
@@ -84,22 +75,20 @@ class MemberAlerts {
   readonly #startedAt: number;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(cluster: MemberContext, jobs: Pick<Jobs, "list">, incidents: () => readonly Incident[]) {
+  constructor(
+    cluster: MemberContext,
+    { jobs, secrets }: Pick<NodeContext, "jobs" | "secrets">,
+    incidents: () => readonly Incident[],
+  ) {
     const { document, self } = cluster;
     const { store, now, steadyNow, log } = cluster.deps;
     const { signal } = this.#stop;
-    const post = (peer: PeerId, path: string, body: object): Promise<Json> =>
-      askMember(
-        cluster,
-        peer,
-        { method: "POST", path, body: body as Json },
-        { deadlineMs: peerTimeoutMs, signal },
-      );
     const nameOf = (peer: PeerId): string =>
       namedMembers(cluster).find(({ id }) => id === peer)?.name ?? peer;
     this.cluster = cluster;
     this.#startedAt = steadyNow();
-    this.destinations = new DestinationStore(store, steadyNow);
+    const listed = (): string[] => channelIdsIn(document.view().settings);
+    this.destinations = new DestinationStore(secrets.replicaOf(destinationSecrets), listed, steadyNow);
     this.dispatcher = new Dispatcher({
       store,
       destinations: this.destinations,
@@ -111,10 +100,7 @@ class MemberAlerts {
       isRestarting: () => jobs.list().some(isRollingRestart),
       peers: () => this.#peers(),
       exchange: async (peer, state) =>
-        senderState.parse(await post(peer, routes.exchangeAlertState.path, state)),
-      shareDestination: async (peer, id, destination) => {
-        await post(peer, routes.storeAlertDestination.path, { id, destination });
-      },
+        senderState.parse(await postTo(cluster, peer, routes.exchangeAlertState.path, state, signal)),
       send: (destination, message) => send(destination, message, signal),
       backOff: () => delay(100 + Math.random() * 900, undefined, { ref: false }),
       now,
@@ -146,25 +132,12 @@ class MemberAlerts {
     await this.dispatcher.idle();
   }
 
-  /** A member that is being revoked gets no secrets, and the others refuse its requests. */
-  #senders(): NamedMember[] {
-    const { cluster } = this;
-    const expelled = expelledBy(cluster.journal.entries());
-    return sendersAmong(
-      namedMembers(cluster).filter(({ id }) => !expelled.has(id)),
-      cluster.voters(),
-    );
-  }
-
   #isSender(): boolean {
-    return this.#senders().some(({ id }) => id === this.cluster.self);
+    return sendersOf(this.cluster).some(({ id }) => id === this.cluster.self);
   }
 
   #peers(): PeerId[] {
-    const { cluster } = this;
-    const isOnline = (id: PeerId): boolean =>
-      presenceOf(cluster, id) !== "failed" || cluster.mesh.reaches(id);
-    return this.#senders().flatMap(({ id }) => (id !== cluster.self && isOnline(id) ? [id] : []));
+    return otherSenders(this.cluster).map(({ id }) => id);
   }
 
   #observe(incidents: readonly Incident[]): Observation {

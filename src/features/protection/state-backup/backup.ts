@@ -12,7 +12,6 @@ import { formatOf } from "../../../node/member/member-format.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { initialFormat } from "../../../version/formats.ts";
 import { productVersion } from "../../../version/version.ts";
-import { PageHost } from "../../admin/page-server/page-host.ts";
 import { configDump } from "../../cluster/config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
 import { seal, shortestPassphrase } from "./sealed-file.ts";
@@ -47,7 +46,9 @@ export async function sealedBackup(
       "a majority of the voters must be reachable, so that the backup includes the cluster's latest decisions",
     );
   }
-  const contents = await gather(cluster, new Date(daemon.now()).toISOString(), signal);
+  const state = await gather(cluster, new Date(daemon.now()).toISOString(), signal);
+  // The secrets are read after the document, so that every alert channel in the backup has its destination.
+  const contents = { ...state, secrets: await daemon.secrets.save() };
   const about = {
     cluster: contents.key.id,
     name: contents.name,
@@ -56,8 +57,7 @@ export async function sealedBackup(
     product: productVersion,
     ceph: contents.ceph === null ? null : contents.ceph.access.fsid,
   };
-  const page = await daemon.resident(PageHost).replica.current();
-  const file = await seal(await pack({ ...contents, page }), passphrase, about);
+  const file = await seal(await pack(contents), passphrase, about);
   return { file, contents, hasCephRecords: contents.ceph?.records != null };
 }
 
@@ -73,7 +73,11 @@ function requireVoters(cluster: KnowsMembers & Pick<MemberContext, "voter">): vo
   throw new MicrocephError("BACKUP_REFUSED", `${reason}; run the command on ${names.join(" or ")}`);
 }
 
-async function gather(cluster: MemberContext, at: string, signal: AbortSignal): Promise<Contents> {
+async function gather(
+  cluster: MemberContext,
+  at: string,
+  signal: AbortSignal,
+): Promise<Omit<Contents, "secrets">> {
   const { journal, deps, options, document } = cluster;
   // The document first: what it requests for may not be decided yet, never the other way round.
   const saved = Buffer.from(document.save());

@@ -12,7 +12,6 @@ import {
   type PeerId,
 } from "../../../ids/ids.ts";
 import { newestFormat } from "../../../version/formats.ts";
-import { type SharedState, sharedState } from "../../admin/accounts/state.ts";
 
 /** Bytes of a backup once it is unpacked. */
 const maxBytes = 1024 * 1024 * 1024;
@@ -64,20 +63,28 @@ const contentsSchema = z.object({
   /** The document, as Automerge saves it. */
   document: base64,
   ceph: z.object({ access: cephAccess, records: cephRecords.nullable() }).nullable(),
-  /** The accounts, history and certificate authority of the web page. Earlier backups have none. */
-  page: (sharedState as z.ZodType<SharedState>).optional(),
+  /** The collections of the secret store, by name. */
+  secrets: z.record(z.string(), z.unknown()).default({}),
 });
 export type Contents = z.infer<typeof contentsSchema>;
 
 /** Of what is to be written: buffers become base64. */
 export async function pack(contents: Contents): Promise<Buffer> {
   const { etcd, document, ...rest } = contents;
+  // Earlier versions know only the collection `page`, and read and write it at the top level.
+  const { page, ...secrets } = contents.secrets;
   const text = JSON.stringify({
     ...rest,
+    page,
+    secrets,
     etcd: etcd.toString("base64"),
     document: document.toString("base64"),
   });
   return promisify(gzip)(text);
+}
+
+export function invalidContents(cause: unknown): MicrocephError {
+  return new MicrocephError("BACKUP_REFUSED", "the contents of the backup are invalid", { cause });
 }
 
 /** Throws BACKUP_REFUSED. */
@@ -87,9 +94,14 @@ export async function unpack(packed: Buffer): Promise<Contents> {
     const text = await promisify(gunzip)(packed, { maxOutputLength: maxBytes });
     const contents: unknown = JSON.parse(text.toString("utf8"));
     version = contentsSchema.pick({ v: true }).parse(contents).v;
-    if (version <= newestFormat) return contentsSchema.parse(contents);
+    if (version <= newestFormat) {
+      const { page, secrets, ...rest } = contentsSchema
+        .extend({ page: z.unknown().optional() })
+        .parse(contents);
+      return { ...rest, secrets: { page, ...secrets } };
+    }
   } catch (error) {
-    throw new MicrocephError("BACKUP_REFUSED", "the contents of the backup are invalid", { cause: error });
+    throw invalidContents(error);
   }
   throw new MicrocephError(
     "BACKUP_REFUSED",

@@ -12,8 +12,7 @@ import { putRecoveryRequest } from "../../../node/member/recovery.ts";
 import { voteRestored } from "../../../node/member/voter-record.ts";
 import { putDocument } from "../../../state/document/saved-document.ts";
 import { restoreSnapshot } from "../../../state/etcd/snapshot.ts";
-import { PageHost } from "../../admin/page-server/page-host.ts";
-import { unpack } from "./contents.ts";
+import { invalidContents, unpack } from "./contents.ts";
 import { putRecords } from "./give-back.ts";
 import { unseal } from "./sealed-file.ts";
 
@@ -41,6 +40,12 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   if (clusterIdOf(key.publicKey) !== key.id) {
     throw new MicrocephError("BACKUP_REFUSED", "the key in the backup does not match its cluster ID");
   }
+  let restoreSecrets: (cluster: string) => void;
+  try {
+    restoreSecrets = daemon.secrets.prepareRestore(contents.secrets);
+  } catch (error) {
+    throw invalidContents(error);
+  }
   const handle = chooseHandle(settings.name, new Set(handles));
   // Above what recoveries since the backup have reached, and hardly ever that of another restore of the same file.
   const generation = contents.generation + randomInt(leap.least, leap.most);
@@ -57,7 +62,7 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
     voteRestored(store, { handle, peer: identity.peerId, generation });
     putRecoveryRequest(store, { generation, lost: voters.filter((peer) => peer !== identity.peerId) });
     putDocument(store, key.id, document);
-    if (contents.page !== undefined) daemon.resident(PageHost).replica.restore(key.id, contents.page);
+    restoreSecrets(key.id);
     if (ceph !== null) rememberAccess(store, ceph.access as unknown as Json);
     if (ceph !== null && ceph.records !== null) putRecords(store, ceph.records);
     membership.restore({ key, name, publicNetwork });

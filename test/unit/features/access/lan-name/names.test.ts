@@ -1,9 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import { domainName, requestedName } from "../../../../../src/features/access/lan-name/contract.ts";
+import { requestedName } from "../../../../../src/features/access/lan-name/contract.ts";
 import { hostNamesValue } from "../../../../../src/features/access/s3/host-names.ts";
 import { certificateOf } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
+import { domainName } from "../../../../../src/features/cluster/host-names/names.ts";
 import { defaultLabel, lanHostName } from "../../../../../src/features/cluster/host-names/spec.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { partialMember } from "../../../../support/partial-member.ts";

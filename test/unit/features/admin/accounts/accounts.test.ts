@@ -11,6 +11,7 @@ import {
 import {
   type AccountSession,
   issueSession,
+  sessionMs,
 } from "../../../../../src/features/admin/accounts/account-sessions.ts";
 import { AttemptLimit } from "../../../../../src/features/admin/accounts/attempt-limit.ts";
 import { attemptRates } from "../../../../../src/features/admin/accounts/credential-check.ts";
@@ -18,7 +19,6 @@ import { hashPassword } from "../../../../../src/features/admin/accounts/passwor
 import { digestOf, stateLimits } from "../../../../../src/features/admin/accounts/state.ts";
 import { totpCode, totpStepMs } from "../../../../../src/features/admin/accounts/totp.ts";
 import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
-import { sessionMs } from "../../../../../src/features/admin/page-server/logins.ts";
 import { startGraceMs } from "../../../../../src/state/secret-store/replica.ts";
 import { TestCluster, type TestMember } from "./test-members.ts";
 
@@ -246,7 +246,7 @@ it("does not take a released member's answer as proof that the cluster has no ac
   await addAccount({ name: "alice", password: "chosen on the new node", role: "administrator" }, n3);
   n3.isMember = true;
   await n3.replica.reconcile();
-  expect(n3.replica.lacksAccounts("n2")).toBe(true);
+  expect(n3.replica.isUnsupportedBy("n2")).toBe(true);
   n1.isOnline = true;
   await n3.replica.reconcile();
   await signIn(n3);

@@ -4,30 +4,14 @@ import { join } from "node:path";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import type { SessionDeps } from "../../../../../src/features/admin/accounts/account-sessions.ts";
 import { Activity, type JobState } from "../../../../../src/features/admin/accounts/activity.ts";
+import { pageSecrets, stateMessage } from "../../../../../src/features/admin/accounts/collection.ts";
 import { SignIn } from "../../../../../src/features/admin/accounts/sign-in.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import type { SharedState } from "../../../../../src/features/admin/accounts/state.ts";
 import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
 import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
-import {
-  type Peer,
-  Replica,
-  type StateMessage,
-  stateMessage,
-} from "../../../../../src/state/secret-store/replica.ts";
-
-export class MemoryStore {
-  readonly #values = new Map<string, string>();
-  isFull = false;
-
-  get(key: string): unknown {
-    return JSON.parse(this.#values.get(key) ?? "null");
-  }
-
-  put(key: string, value: Json): void {
-    if (this.isFull) throw new MicrocephError("DISK_FULL", "the disk is full");
-    this.#values.set(key, JSON.stringify(value));
-  }
-}
+import type { SecretMessage, SecretPeer } from "../../../../../src/state/secret-store/collection.ts";
+import { Replica } from "../../../../../src/state/secret-store/replica.ts";
+import { MemoryStore } from "../../../../support/memory-store.ts";
 
 /** Members that exchange their state in memory, and share their clocks. */
 export class TestCluster {
@@ -65,7 +49,7 @@ export class TestMember {
   /** A released member has no route for the exchange. */
   isReleased = false;
   readonly jobs = new Map<string, JobState>();
-  replica!: Replica;
+  replica!: Replica<SharedState>;
   activity!: Activity;
   signIn!: SignIn;
 
@@ -82,10 +66,9 @@ export class TestMember {
   restart(): void {
     const { store, now, sessions } = this;
     const steadyNow = (): number => this.#cluster.uptime;
-    const replica = new Replica({
+    const replica = new Replica(pageSecrets, {
       store,
       membership: () => (this.isMember ? { cluster: "c", peers: this.#peers() } : null),
-      onChange: () => undefined,
       steadyNow,
       log: { debug: () => undefined, warn: () => undefined },
     });
@@ -99,8 +82,8 @@ export class TestMember {
     this.signIn = new SignIn({ replica, activity: this.activity, sessions, steadyNow });
   }
 
-  #peers(): Peer[] {
-    const sent = (message: StateMessage): StateMessage =>
+  #peers(): SecretPeer<SharedState>[] {
+    const sent = (message: SecretMessage<SharedState>): SecretMessage<SharedState> =>
       stateMessage.parse(JSON.parse(JSON.stringify(message)));
     return this.#cluster.members
       .filter((other) => other !== this && other.isMember)

@@ -2,7 +2,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
-import { Logins, linkMs, sessionMs } from "../../../../../src/features/admin/page-server/logins.ts";
+import { sessionMs } from "../../../../../src/features/admin/accounts/account-sessions.ts";
+import { Logins, linkMs } from "../../../../../src/features/admin/page-server/logins.ts";
 import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
 import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
 

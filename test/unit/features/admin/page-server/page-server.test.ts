@@ -16,12 +16,17 @@ import {
 } from "../../../../../src/features/admin/page-server/page-server.ts";
 import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
 import { certificateOf } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
-import { MemoryStore, TestCluster } from "../accounts/test-members.ts";
+import { MemoryStore } from "../../../../support/memory-store.ts";
+import { TestCluster } from "../accounts/test-members.ts";
 
 const store = new MemoryStore();
 const member = await new TestCluster().add("n1");
 const others = new Map(
-  ["nas.local", "127.0.0.2"].map((host) => [host, issueServerCertificate([host], null, Date.now())]),
+  await Promise.all(
+    ["nas.local", "127.0.0.2"].map(
+      async (host) => [host, await issueServerCertificate([host], null, Date.now())] as const,
+    ),
+  ),
 );
 const deps = {
   links: { accepts: (session: string) => session === "good", logOut: vi.fn() },
@@ -52,7 +57,7 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "page-server-"));
   for (const name of ["page.html", "page.js", "page.css", "other.js"])
     await writeFile(join(folder, name), name);
-  pair = certificateOf(store, () => ["127.0.0.1", "::1"], Date.now());
+  pair = await certificateOf(store, () => ["127.0.0.1", "::1"], Date.now());
   server = await servePage({ port: 0, folder }, deps);
 });
 afterAll(async () => {
@@ -60,8 +65,8 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-it("keeps its certificate", () => {
-  expect(certificateOf(store, () => [], Date.now())).toEqual(pair);
+it("keeps its certificate", async () => {
+  expect(await certificateOf(store, () => [], Date.now())).toEqual(pair);
 });
 
 it("serves its three files, which may load nothing from elsewhere", async () => {

@@ -1,27 +1,28 @@
 import { spawnSync } from "node:child_process";
-import { X509Certificate } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createHash, X509Certificate } from "node:crypto";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
 import { covers, createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
+import { renewBeforeMs } from "../../../../../src/features/cluster/certificates/expiry.ts";
 import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
 import {
   expiryWarning,
   keepCertificate,
 } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
-import {
-  renewBeforeMs,
-  ServedCertificates,
-} from "../../../../../src/features/cluster/certificates/served-certificates.ts";
+import { ServedCertificates } from "../../../../../src/features/cluster/certificates/served-certificates.ts";
+import type { Authority } from "../../../../../src/features/cluster/certificates/state.ts";
+import { isIpAddress } from "../../../../../src/ids/address.ts";
 import { TestCluster, type TestMember } from "../../admin/accounts/test-members.ts";
 
 const scope = {
   hosts: ["nas.local", "192.0.2.5", "2001:db8:0:1::5", "203.0.113.9"],
   networks: ["192.0.2.5/25", "2001:db8:0:1::/64", "198.51.100.0/24", "0.0.0.0/0"],
 };
-const authority = createAuthority(scope, null, Date.now());
+const authority = await createAuthority(scope, null, Date.now());
+const withoutAccounts = { hasAccounts: false };
 let folder = "";
 
 beforeAll(async () => {
@@ -41,22 +42,88 @@ it.each([
   ["198.51.100.1", false],
   ["203.0.113.10", false],
   ["2001:db8:0:2::5", false],
-])("OpenSSL trusts the authority's certificate for %s: %s", (host, isTrusted) => {
-  const { certificate } = issueServerCertificate([host], authority, Date.now());
+])("OpenSSL trusts the authority's certificate for %s: %s", async (host, isTrusted) => {
+  const { certificate } = await issueServerCertificate([host], authority, Date.now());
   const args = ["verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", join(folder, "ca.crt")];
   const { stdout, stderr } = spawnSync("openssl", args, { input: certificate, encoding: "utf8" });
   expect(stdout + stderr).toContain(isTrusted ? "OK" : "permitted subtree violation");
   expect(covers(authority, host)).toBe(isTrusted);
 });
 
+it("lists addresses in every notation", async () => {
+  const addresses = [
+    "::1",
+    "fd00::",
+    "FD00:0:0::0A",
+    "1:2:3:4:5:6:7:8",
+    "1:0:0:4::8",
+    "::ffff:192.0.2.1",
+    "10.0.0.1",
+  ];
+  const leaf = new X509Certificate((await issueServerCertificate(addresses, null, Date.now())).certificate);
+  expect(addresses.filter((address) => leaf.checkIP(address) === undefined)).toEqual([]);
+});
+
 it("constrains names even if the cluster has no name", async () => {
-  const nameless = createAuthority({ hosts: ["192.0.2.5"], networks: [] }, null, Date.now());
+  const nameless = await createAuthority({ hosts: ["192.0.2.5"], networks: [] }, null, Date.now());
   await writeFile(join(folder, "nameless.crt"), nameless.certificate);
-  const { certificate: input } = issueServerCertificate(["bank.example"], nameless, Date.now());
+  const { certificate: input } = await issueServerCertificate(["bank.example"], nameless, Date.now());
   const { stdout, stderr } = spawnSync("openssl", ["verify", "-CAfile", join(folder, "nameless.crt")], {
     input,
   });
   expect(`${stdout}${stderr}`).toContain("permitted subtree violation");
+});
+
+// The release 9f8c854 created this authority, with its own DER writer. Its key protects nothing.
+const released: Authority = JSON.parse(
+  await readFile(join(import.meta.dirname, "released-authority.json"), "utf8"),
+);
+
+it.each(["nas.local", "192.0.2.77", "2001:db8:0:1::77"])(
+  "signs for %s with a released authority",
+  async (host) => {
+    await writeFile(join(folder, "released.crt"), released.certificate);
+    const { certificate: input } = await issueServerCertificate([host], released, released.version);
+    const at = String(Math.floor(released.version / 1000));
+    const subject = [isIpAddress(host) ? "-verify_ip" : "-verify_hostname", host];
+    const args = [
+      "verify",
+      "-x509_strict",
+      "-attime",
+      at,
+      ...subject,
+      "-CAfile",
+      join(folder, "released.crt"),
+    ];
+    expect(spawnSync("openssl", args, { input, encoding: "utf8" }).stdout).toBe("stdin: OK\n");
+  },
+);
+
+it("encodes an authority as the release does, whose members sign with it too", async () => {
+  const { names, networks, version } = released;
+  const created = await createAuthority(
+    { hosts: [...names, "192.0.2.5", "2001:db8:0:1::5"], networks },
+    null,
+    version,
+  );
+  /** The text of a certificate with the string types of its names, without the values that follow from its random key. */
+  const described = ({ certificate, id }: Authority): string => {
+    const spki = new X509Certificate(certificate).publicKey.export({ type: "spki", format: "der" });
+    const keyId = createHash("sha256").update(spki).digest("hex").slice(0, 40).toUpperCase();
+    const args = [
+      "x509",
+      "-noout",
+      "-text",
+      "-nameopt",
+      "show_type",
+      "-certopt",
+      "no_serial,no_pubkey,no_sigdump",
+    ];
+    const { stdout } = spawnSync("openssl", args, { input: certificate, encoding: "utf8" });
+    return stdout.replaceAll(id, "ID").replaceAll(keyId.replace(/..(?!$)/g, "$&:"), "KEY");
+  };
+  expect(described(released)).toContain("CN=UTF8STRING:");
+  expect(described(created)).toBe(described(released));
 });
 
 async function twoMembers(): Promise<[TestCluster, TestMember, ServedCertificates, ServedCertificates]> {
@@ -84,12 +151,14 @@ async function twoMembers(): Promise<[TestCluster, TestMember, ServedCertificate
 
 it("changes no certificate until there is an account, and then shares the one that the browser knows", async () => {
   const [, n1, first, second] = await twoMembers();
+  for (const one of [first, second]) await one.reconcile(withoutAccounts);
   const [known, other] = [first.for("nas.local").certificate, second.for("nas.local").certificate];
-  for (const one of [first, second]) one.reconcile();
+  expect(other).not.toBe(known);
+  for (const one of [first, second]) await one.reconcile(withoutAccounts);
   expect(second.for("nas.local").certificate).toBe(other);
   await first.shareOwn();
   await addAccount({ name: "alice", password: "tall green ladder", role: "administrator" }, n1);
-  for (const one of [second, first]) one.reconcile();
+  for (const one of [second, first]) await one.reconcile({ hasAccounts: true });
   expect([first, second].map((one) => one.for("192.0.2.100").certificate)).toEqual([known, known]);
   expect(second.for("192.0.2.2").certificate).toBe(other);
 }, 30_000);
@@ -98,48 +167,48 @@ it("issues certificates from the authority, and renews them before they expire",
   const [cluster, n1, first, second] = await twoMembers();
   await n1.replica.change({ authority });
   const hosts = ["nas.local", "192.0.2.100", "192.0.2.2"];
-  const served = (): X509Certificate[] => {
-    for (const one of [first, second]) one.reconcile();
+  const served = async (): Promise<X509Certificate[]> => {
+    for (const one of [first, second]) await one.reconcile(withoutAccounts);
     return hosts.map((host) => new X509Certificate(second.for(host).certificate));
   };
-  const expiries = (): number[] => served().map(({ validTo }) => Date.parse(validTo));
+  const expiries = async (): Promise<number[]> => (await served()).map(({ validTo }) => Date.parse(validTo));
   const { publicKey } = new X509Certificate(authority.certificate);
-  expect(served().map((one) => one.verify(publicKey))).toEqual([true, true, true]);
+  expect((await served()).map((one) => one.verify(publicKey))).toEqual([true, true, true]);
   expect(first.for("nas.local").certificate).toBe(second.for("nas.local").certificate);
-  const before = expiries();
+  const before = await expiries();
   cluster.time = Math.min(...before) - renewBeforeMs - 1000;
-  expect(expiries()).toEqual(before);
+  expect(await expiries()).toEqual(before);
   cluster.time += 2000;
   cluster.uptime += 3_600_000;
-  expect(Math.min(...expiries())).toBeGreaterThan(Math.max(...before));
+  expect(Math.min(...(await expiries()))).toBeGreaterThan(Math.max(...before));
 });
 
 it("presents only the operator's certificate on a member that has one, and never shares its key", async () => {
   const [cluster, n1, first] = await twoMembers();
-  const installed = issueServerCertificate(
+  const installed = await issueServerCertificate(
     ["nas.local"],
-    createAuthority(scope, null, cluster.time),
+    await createAuthority(scope, null, cluster.time),
     cluster.time,
   );
   keepCertificate(n1.store, installed);
   await first.shareOwn();
   await n1.replica.change({ authority });
-  first.reconcile();
+  await first.reconcile(withoutAccounts);
   expect(first.for("nas.local")).toEqual(installed);
   expect(n1.replica.state.certificates.map(({ key }) => key)).not.toContain(installed.key);
 });
 
 it("warns about the expiry of the operator's certificate, and keeps it through a clock that was ahead", async () => {
   const [cluster, n1, first] = await twoMembers();
-  const installed = issueServerCertificate(["nas.local"], authority, cluster.time);
+  const installed = await issueServerCertificate(["nas.local"], authority, cluster.time);
   keepCertificate(n1.store, installed);
   const expiry = Date.parse(new X509Certificate(installed.certificate).validTo);
-  const servesInstalledAt = (days: number): boolean => {
+  const servesInstalledAt = async (days: number): Promise<boolean> => {
     cluster.time = expiry + days * 86_400_000;
-    first.reconcile();
+    await first.reconcile(withoutAccounts);
     return first.for("nas.local").key === installed.key;
   };
-  expect([servesInstalledAt(1), servesInstalledAt(-100)]).toEqual([false, true]);
+  expect([await servesInstalledAt(1), await servesInstalledAt(-100)]).toEqual([false, true]);
   expect(expiryWarning(n1.store, cluster.time)).toBeNull();
   expect(expiryWarning(n1.store, expiry - 86_400_000)).toContain("expires on");
   expect(expiryWarning(n1.store, expiry + 86_400_000)).toContain("expired on");
@@ -152,7 +221,7 @@ it("replaces the certificates that were issued while the clock was ahead", async
   for (const time of [today + 900 * 86_400_000, today]) {
     cluster.time = time;
     cluster.uptime += 3_600_000;
-    first.reconcile();
+    await first.reconcile(withoutAccounts);
   }
   for (const host of ["nas.local", "192.0.2.1"]) {
     expect(Date.parse(new X509Certificate(first.for(host).certificate).validFrom), host).toBeLessThan(today);

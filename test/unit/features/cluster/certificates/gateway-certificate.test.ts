@@ -13,8 +13,8 @@ const dayMs = 86_400_000;
 const now = Date.now();
 const hosts = ["nas.local", "192.0.2.5"];
 const scope = { hosts, networks: ["192.0.2.0/24"] };
-const authority = createAuthority(scope, null, now);
-const pair = issueGatewayCertificate([...hosts, "other.example"], authority, now);
+const authority = await createAuthority(scope, null, now);
+const pair = await issueGatewayCertificate([...hosts, "other.example"], authority, now);
 const leaf = new X509Certificate(pair.certificate);
 
 it("omits a name that the authority does not cover, for which clients would reject the whole certificate", () => {
@@ -22,9 +22,9 @@ it("omits a name that the authority does not cover, for which clients would reje
   expect(needsRenewal(leaf, [...hosts, "other.example"], authority, now)).toBe(false);
 });
 
-it("recognises its own certificates, and no others", () => {
+it("recognises its own certificates, and no others", async () => {
   expect(authorityIn(parseCertificate(pair, now).certificate)).toBe(authority.certificate);
-  const foreign = issueServerCertificate(hosts, authority, now);
+  const foreign = await issueServerCertificate(hosts, authority, now);
   expect(authorityIn(`${foreign.certificate}${authority.certificate}`)).toBeNull();
 });
 
@@ -33,13 +33,15 @@ it("renews a certificate 30 days before it expires", () => {
   expect(needsRenewal(leaf, hosts, authority, now + 791 * dayMs)).toBe(true);
 });
 
-it("renews a certificate for a new address, and for a new authority", () => {
+it("renews a certificate for a new address, and for a new authority", async () => {
   expect(needsRenewal(leaf, [...hosts, "192.0.2.200"], authority, now)).toBe(true);
-  expect(needsRenewal(leaf, hosts, createAuthority(scope, null, now), now)).toBe(true);
+  expect(needsRenewal(leaf, hosts, await createAuthority(scope, null, now), now)).toBe(true);
 });
 
-it("replaces a certificate from a clock that was ahead, and issues none with a clock that was reset", () => {
-  const early = new X509Certificate(issueGatewayCertificate(hosts, authority, now + 9 * dayMs).certificate);
+it("replaces a certificate from a clock that was ahead, and issues none with a clock that was reset", async () => {
+  const early = new X509Certificate(
+    (await issueGatewayCertificate(hosts, authority, now + 9 * dayMs)).certificate,
+  );
   expect(needsRenewal(early, hosts, authority, now)).toBe(true);
   expect(needsRenewal(leaf, hosts, authority, 0)).toBe(false);
 });

@@ -1,15 +1,24 @@
 import { vi } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { ChannelAdmin } from "../../../../../src/features/monitoring/alerts/channel-admin.ts";
-import { channelsIn, silencedUntil } from "../../../../../src/features/monitoring/alerts/channels.ts";
-import { senderState } from "../../../../../src/features/monitoring/alerts/contract.ts";
+import {
+  channelIdsIn,
+  channelsIn,
+  silencedUntil,
+} from "../../../../../src/features/monitoring/alerts/channels.ts";
+import { type SenderState, senderState } from "../../../../../src/features/monitoring/alerts/contract.ts";
 import type { Delivery } from "../../../../../src/features/monitoring/alerts/delivery.ts";
+import {
+  destinationSecrets,
+  pushDestinations,
+} from "../../../../../src/features/monitoring/alerts/destination-secrets.ts";
 import { DestinationStore } from "../../../../../src/features/monitoring/alerts/destination-store.ts";
 import { Dispatcher, tickMs } from "../../../../../src/features/monitoring/alerts/dispatcher.ts";
 import type { Message } from "../../../../../src/features/monitoring/alerts/message.ts";
 import type { Incident } from "../../../../../src/features/monitoring/incidents/contract.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import { Replica } from "../../../../../src/state/secret-store/replica.ts";
+import { MemoryStore } from "../../../../support/memory-store.ts";
 import { Random } from "../../../../support/virtual-time.ts";
 
 export function incident(id: string, changes: Partial<Incident> = {}): Incident {
@@ -34,25 +43,6 @@ export function incident(id: string, changes: Partial<Incident> = {}): Incident 
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const never = new Promise<never>(() => undefined);
-
-class MemoryStore {
-  readonly values = new Map<string, Json>();
-  isFull = false;
-
-  get<T extends Json>(key: string): T | undefined {
-    return this.values.get(key) as T | undefined;
-  }
-  put(key: string, value: Json): void {
-    if (this.isFull) throw new MicrocephError("DISK_FULL", "the disk is full");
-    this.values.set(key, structuredClone(value));
-  }
-  delete(key: string): void {
-    this.values.delete(key);
-  }
-  list(prefix: string): [string, Json][] {
-    return [...this.values].filter(([key]) => key.startsWith(prefix));
-  }
-}
 
 interface Running {
   readonly dispatcher: Dispatcher;
@@ -150,7 +140,28 @@ export class AlertWorld {
     const clock = { now: Date.now, steadyNow: Date.now };
     const log = (...fields: unknown[]): void => void this.logged.push(fields);
     const hasQuorum = (): boolean => peers().length > 0;
-    const destinations = new DestinationStore(member.store, Date.now);
+    const listed = (): string[] => channelIdsIn(this.settings);
+    const exchange = (peer: PeerId, state: SenderState): Promise<SenderState> =>
+      call(peer, (other) => senderState.parse(other.dispatcher.answer(senderState.parse(state))));
+    const replica = new Replica(destinationSecrets, {
+      ...clock,
+      store: member.store,
+      membership: () => ({
+        cluster: "home",
+        peers: peers().map(({ name }) => ({
+          id: name,
+          name,
+          isReachable: true,
+          exchange: (message) =>
+            pushDestinations(message, listed(), {
+              exchange: (state) => exchange(name as PeerId, state),
+              store: (id, value) => call(name as PeerId, (other) => other.destinations.put(id, value)),
+            }),
+        })),
+      }),
+      log: { warn: log, debug: log },
+    });
+    const destinations = new DestinationStore(replica, listed, Date.now);
     const dispatcher: Dispatcher = new Dispatcher({
       ...clock,
       store: member.store,
@@ -168,10 +179,7 @@ export class AlertWorld {
       hasQuorum,
       isRestarting: () => member.isRestarting,
       peers: () => peers().map(({ name }) => name as PeerId),
-      exchange: (peer, state) =>
-        call(peer, (other) => senderState.parse(other.dispatcher.answer(senderState.parse(state)))),
-      shareDestination: (peer, id, destination) =>
-        call(peer, (other) => other.destinations.put(id, destination)),
+      exchange,
       send: async ({ url }, message) => {
         this.onSend(member);
         if (!isRunning()) return never;

@@ -365,6 +365,19 @@ describe("a channel's URL", () => {
     expect(holders()).toEqual([]);
   });
 
+  it("does not come back with a member that was off while its channel was removed", async () => {
+    await world.pass(10);
+    world.n3.kill();
+    world.n2.admin.remove("hook");
+    await world.pass(5);
+    world.start(world.n3);
+    await world.finish(world.n3.admin.add("other", { kind: "webhook", url: "https://other.example/" }));
+    await world.pass(30);
+    expect(holders()).toEqual(["n3"]);
+    await world.pass(610);
+    expect(holders()).toEqual([]);
+  });
+
   it("is reported as missing if no member has it", async () => {
     for (const member of world.members) member.store.values.clear();
     for (const member of world.members) world.start(member);

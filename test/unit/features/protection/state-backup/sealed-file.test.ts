@@ -61,6 +61,7 @@ describe("what is in it", () => {
     key: { id: clusterId("0123456789abcdef0123456789abcdef"), publicKey: "p", privateKey: "s" },
     voters: [peerId("12D3KooWA1bCdEfGhJkLmNpQrStUvWxYz123456789ABCDEFGHJK")],
     handles: [handle("n1"), handle("n1-2")],
+    secrets: { page: { accounts: [] }, other: { id: "secret" } },
     ...{ etcd: Buffer.from([1, 2, 255]), document: Buffer.from([3]), ceph: null },
   };
 

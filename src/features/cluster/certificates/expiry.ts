@@ -1,0 +1,40 @@
+import { X509Certificate } from "node:crypto";
+import type { Authority } from "./state.ts";
+
+const dayMs = 86_400_000;
+/** The cluster renews its own certificates this long before they expire. */
+export const renewBeforeMs = 30 * dayMs;
+/** The operator is warned this long before a certificate expires. */
+export const warningMs = 14 * dayMs;
+
+/** The first and the last moment at which a certificate is valid, in epoch milliseconds. */
+export interface Validity {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** `certificate` is parsed already, or is a PEM chain that starts with the certificate. */
+export function validityOf(certificate: X509Certificate | string): Validity {
+  const { validFrom, validTo } =
+    typeof certificate === "string" ? new X509Certificate(certificate) : certificate;
+  return { from: Date.parse(validFrom), to: Date.parse(validTo) };
+}
+
+/**
+ * Null until the operator should be warned. The warning for a short-lived certificate begins in the last quarter of its
+ * life, so a new one never has it.
+ */
+export function nearExpiry(
+  { from, to }: Validity,
+  now: number,
+): { readonly hasExpired: boolean; readonly day: string } | null {
+  if (to - now > Math.min(warningMs, (to - from) / 4)) return null;
+  return { hasExpired: to <= now, day: new Date(to).toISOString().slice(0, 10) };
+}
+
+/** Whether one of the cluster's own certificates expires soon, or was issued by a clock that was ahead. */
+export function isRenewalDue({ from, to }: Validity, signer: Authority | null, now: number): boolean {
+  // A clock that shows a time before the authority's creation is the one that is wrong.
+  const isNotYetValid = signer !== null && now >= signer.version && from > now;
+  return isNotYetValid || to - now <= renewBeforeMs;
+}

@@ -1,0 +1,54 @@
+import { X509Certificate } from "node:crypto";
+import type { Call } from "../../../node/call.ts";
+import type { Feature } from "../../../node/feature.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { allHostsOf } from "../host-names/hosts.ts";
+import { covers } from "./authority.ts";
+import { Certificates } from "./certificates.ts";
+import { type AuthorityReport, certificateEndpoints } from "./contract.ts";
+import type { Authority } from "./state.ts";
+
+/** The TLS certificates of the web page and the S3 gateways. */
+export const feature: Feature<typeof certificateEndpoints> = {
+  endpoints: certificateEndpoints,
+  resident: Certificates,
+  handlers: {
+    pageAuthority: async (_, { daemon }) => {
+      const { authority } = await daemon.resident(Certificates).replica.current();
+      return { authority: authority && daemon.cluster && authorityReport(authority, daemon.cluster) };
+    },
+    createPageAuthority: async ({ recorded }, call) => {
+      const { authority } = await call.daemon.resident(Certificates).replica.current();
+      if (authority !== null) return authorityReport(authority, call.cluster);
+      return changeAuthority("createPageAuthority", recorded, call);
+    },
+    replacePageAuthority: ({ recorded }, call) => changeAuthority("replacePageAuthority", recorded, call),
+  },
+};
+
+async function changeAuthority(
+  route: "createPageAuthority" | "replacePageAuthority",
+  isRecorded: boolean,
+  call: Call,
+): Promise<AuthorityReport> {
+  await call.daemon.settled();
+  const certificates = call.daemon.resident(Certificates);
+  const authority = await certificates.ensureAuthority(call.cluster, {
+    replace: route === "replacePageAuthority",
+  });
+  if (!isRecorded) certificates.recordChange(route);
+  return authorityReport(authority, call.cluster);
+}
+
+function authorityReport(authority: Authority, member: MemberContext): AuthorityReport {
+  const { certificate, names, networks } = authority;
+  const { fingerprint256, validTo } = new X509Certificate(certificate);
+  return {
+    certificate,
+    sha256: fingerprint256,
+    expires_at: new Date(validTo).toISOString(),
+    names,
+    networks,
+    uncovered: allHostsOf(member).filter((host) => !covers(authority, host)),
+  };
+}

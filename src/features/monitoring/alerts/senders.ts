@@ -1,0 +1,35 @@
+import type { PeerId } from "../../../ids/ids.ts";
+import type { Json } from "../../../ids/json.ts";
+import { type NamedMember, presenceOf } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
+import { askMember } from "../../../node/member-job.ts";
+import { trustedMembers } from "../../../node/secret-store.ts";
+import { sendersAmong } from "./member-view.ts";
+
+const peerTimeoutMs = 3_000;
+
+export function sendersOf(member: KnowsMembers): NamedMember[] {
+  return sendersAmong(trustedMembers(member), member.voters());
+}
+
+/** The other senders that have not failed. */
+export function otherSenders(member: KnowsMembers & Pick<MemberContext, "mesh">): NamedMember[] {
+  const isOnline = (id: PeerId): boolean => presenceOf(member, id) !== "failed" || member.mesh.reaches(id);
+  return sendersOf(member).filter(({ id }) => id !== member.self && isOnline(id));
+}
+
+export function postTo(
+  member: CallsMembers,
+  peer: PeerId,
+  path: string,
+  body: object,
+  signal = AbortSignal.timeout(peerTimeoutMs),
+): Promise<Json> {
+  return askMember(
+    member,
+    peer,
+    { method: "POST", path, body: body as Json },
+    { deadlineMs: peerTimeoutMs, signal },
+  );
+}
