@@ -3,10 +3,12 @@ import { label } from "../lobby/messages.ts";
 
 /** What a running daemon reports about itself to another daemon that holds the same node key. */
 export const keyUsageSchema = z.object({
-  /** Random for each run of the daemon. It breaks ties. */
+  /** A random ID for each run of the daemon, which breaks ties. */
   run: z.string().max(64),
   name: label,
-  /** How strongly a cluster depends on the key. A node that only has a member's Ceph data counts as a member. */
+  /**
+   * How strongly a cluster depends on the key. A node also counts as a member if it merely has a member's Ceph data.
+   */
   binding: z.enum(["none", "claim", "member", "removed"]),
   /** Only a daemon in the stage `running` runs Ceph daemons and takes part in the mesh. */
   stage: z.enum(["starting", "running", "blocked"]),
@@ -33,7 +35,7 @@ export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction
     }
     case "member":
       if (own.stage !== "starting" || !isActiveMember(other)) return "continue";
-      // Version 0.1 reports no run, and no state: it may be an unused clone of this member's template.
+      // Version 0.1 reports neither a run ID nor its state, so it may be an unused clone of this member's template.
       if (other.run === "" && !own.moved) return "continue";
       return other.stage === "running" || startsFirst(other, own) ? "block" : "continue";
     case "removed":
@@ -41,12 +43,15 @@ export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction
   }
 }
 
-/** Whether the daemon runs as the member, or is about to. */
+/** Whether the daemon is running as the member, or is about to. */
 export function isActiveMember({ binding, stage }: KeyUsage): boolean {
   return binding === "member" && stage !== "blocked";
 }
 
-/** Of two members that boot together, the one on its former hardware wins, and then the one that ran last. */
+/**
+ * Picks the winner of two daemons that boot together with one member's key. The daemon whose hardware has not changed
+ * wins. If that does not decide, the daemon that ran most recently wins.
+ */
 function startsFirst(one: KeyUsage, other: KeyUsage): boolean {
   if (one.moved !== other.moved) return other.moved;
   return one.lastStart === other.lastStart ? one.run < other.run : one.lastStart > other.lastStart;

@@ -30,7 +30,7 @@ const olderDaemon: KeyUsage = {
   lastStart: 0,
 };
 
-/** Returns undefined for every other lobby request. */
+/** Parses a key probe. Returns undefined for every other lobby request. */
 export function parseKeyProbe(request: Json): KeyProbeRequest | undefined {
   return fieldsOf(request).kind === kind ? requestSchema.safeParse(request).data : undefined;
 }

@@ -1,14 +1,14 @@
 import type { Connection } from "@libp2p/interface";
 
 /**
- * Close a connection now, without a word to its streams' users but the close event. `Connection.abort` throws
- * when one of its listeners aborts again, or when the socket is gone already.
+ * Closes a connection immediately. The users of its streams get only the close event. Errors are ignored, because
+ * `Connection.abort` throws if a listener aborts the connection again, or if the socket is already closed.
  */
 export function abortConnection(connection: Connection, reason: string): void {
   if (connection.status !== "open" && connection.status !== "closing") return;
   try {
     connection.abort(new Error(reason));
   } catch {
-    // The muxer could not say goodbye: the socket is closed.
+    // The muxer could not send its goodbye, because the socket is already closed.
   }
 }

@@ -3,7 +3,7 @@ import type { MultiaddrConnection, Upgrader } from "@libp2p/interface";
 
 type SendData = (data: Iterable<Uint8Array>) => { readonly sentBytes: number; readonly canSendMore: boolean };
 
-/** An upgrader for connections of @libp2p/tcp that writes to their sockets once in a turn of the event loop. */
+/** Wraps an upgrader so that each @libp2p/tcp connection writes to its socket only once per turn of the event loop. */
 export function batchingUpgrader(upgrader: Upgrader): Upgrader {
   return new Proxy(upgrader, {
     get(target, key) {

@@ -6,9 +6,9 @@ export interface Deadline {
 }
 
 /**
- * Do `work` within a deadline. The promise settles in time also when the work ignores its signal, as a write
- * to a dead peer does.
- * @throws DEADLINE_EXCEEDED, CANCELLED when the caller's signal aborts, and what `work` throws before that
+ * Runs `work` with a deadline. The promise settles in time even if the work ignores its signal, as a write to a dead
+ * peer does.
+ * @throws DEADLINE_EXCEEDED, CANCELLED if the caller's signal aborts, or any error that `work` throws before then
  */
 export async function withDeadline<T>(
   { deadlineMs, signal }: Deadline,
@@ -18,7 +18,7 @@ export async function withDeadline<T>(
   const controller = new AbortController();
   const { promise: stopped, reject } = Promise.withResolvers<never>();
   const stop = (error: MicrocephError): void => {
-    // First, so that the caller sees this and not what the aborted work makes of it.
+    // Reject before aborting, so that the caller sees this error and not an error from the aborted work.
     reject(error);
     controller.abort(error);
   };

@@ -20,7 +20,7 @@ interface Target {
 
 export interface DialerOptions {
   readonly self: PeerId;
-  /** Longest time for one round over all addresses of a peer, milliseconds. */
+  /** The timeout for one round of attempts on all addresses of a peer, in milliseconds. */
   readonly dialMs: number;
 }
 
@@ -28,28 +28,36 @@ export interface DialerDeps {
   readonly dial: (endpoint: Endpoint, peer: PeerId, signal: AbortSignal) => Promise<Connection>;
   /** Whether there is a connection to the peer, from either side. */
   readonly isLinked: (peer: PeerId) => boolean;
-  /** The peer's host answers at every address, and nothing listens there. */
+  /**
+   * Called when the peer's host refuses the connection at every address, which means that nothing listens on the port.
+   */
   readonly onRefused: (peer: PeerId) => void;
-  /** The others have no address of this node yet, so none of them dials it. */
+  /** Whether the other members do not know this node's address yet, and therefore cannot dial it. */
   readonly isNewcomer: () => boolean;
   readonly now: () => number;
   readonly random: () => number;
   readonly log: Logger;
 }
 
-/** The next address is tried beside the ones before it after so long (RFC 8305 calls it the attempt delay). */
+/** The delay before the next address is tried in parallel with the earlier ones (the attempt delay of RFC 8305). */
 const staggerMs = 250;
-/** The higher PeerId waits so long at first: mostly the lower's dial comes in meanwhile, and one is enough. */
+/**
+ * The peer with the higher PeerId delays its first dial by this long. The other peer's dial usually arrives in the
+ * meantime, and one connection is enough.
+ */
 const higherPeerDelayMs = 250;
-/** A connection that lasted so long counts as success, and the next loss starts the back-off anew. */
+/** A connection that has lasted this long counts as a success, so its loss resets the backoff. */
 const stableAfterMs = 5000;
 
-/** A proven one that was lost sooner counts as so many failures at most: the peer is there and lets us in. */
+/**
+ * If a proven connection is lost before `stableAfterMs`, the failure count is capped at this value, because the peer is
+ * evidently running and accepts this node.
+ */
 const maxFailuresAfterShortConnection = 3;
-/** How often to look whether a connection that is not proven is gone. */
+/** The interval at which the dialer checks whether an unproven connection has closed. */
 const unprovenPollMs = 1000;
 
-/** Dials every member that is not connected, for ever. */
+/** Dials every member that is not connected, and retries indefinitely. */
 export class Dialer {
   readonly #options: DialerOptions;
   readonly #deps: DialerDeps;
@@ -73,7 +81,9 @@ export class Dialer {
     await Promise.allSettled(this.#rounds);
   }
 
-  /** Dial this peer from now on; at once when it is new or its record changed. */
+  /**
+   * Keeps this peer connected from now on. Dials immediately if the peer is new or its recorded addresses have changed.
+   */
   setTarget(peer: PeerId, recorded: readonly Endpoint[]): void {
     const known = this.#targets.get(peer);
     if (known === undefined) {
@@ -96,7 +106,7 @@ export class Dialer {
     }
   }
 
-  /** The peer was seen at these addresses just now. */
+  /** Reports addresses at which the peer was just seen, and dials them unless the peer is connected. */
   hint(peer: PeerId, endpoints: readonly Endpoint[]): void {
     const target = this.#targets.get(peer);
     if (target === undefined) return;
@@ -115,13 +125,13 @@ export class Dialer {
     return [...this.#targets.keys()];
   }
 
-  /** Whether a dial to this peer began so short a time ago that one from there is simultaneous. */
+  /** Whether a dial to this peer is in progress and began at most `withinMs` ago. */
   isDialing(peer: PeerId, withinMs: number): boolean {
     const target = this.#targets.get(peer);
     return target?.dialing !== undefined && this.#deps.now() - target.dialingSince <= withinMs;
   }
 
-  /** A connection was proven, or the last one was lost. */
+  /** Call when the first connection to the peer is proven (`up`), or when the last one is lost. */
   changed(peer: PeerId, up: boolean): void {
     const target = this.#targets.get(peer);
     if (target === undefined) return;
@@ -147,7 +157,7 @@ export class Dialer {
     if (target.upSince !== undefined) return;
     target.failures = 0;
     if (target.dialing === undefined) this.#dialSoon(target);
-    // The round that runs has the old addresses: it is given up for one with the new.
+    // The current round uses the old addresses. Abort it, so that the next round uses the new ones.
     else
       target.dialing.abort(
         new Error("the connection attempt was cancelled, because the member has newer addresses"),
@@ -160,7 +170,7 @@ export class Dialer {
     target.timer = setTimeout(() => {
       if (target.dialing !== undefined || target.upSince !== undefined) return;
       if (this.#deps.isLinked(target.peer)) {
-        // It may still come to life, or die without a word to us.
+        // The unproven connection may still deliver a heartbeat, or close without a call to `changed`.
         this.#schedule(target, unprovenPollMs);
         return;
       }
@@ -176,7 +186,7 @@ export class Dialer {
     target.dialing?.abort(new Error("no longer needed"));
   }
 
-  /** One try of all addresses; ends with a connection or with the next round scheduled. */
+  /** Tries each address of the peer once, and then schedules the next round. */
   async #round(target: Target): Promise<void> {
     const { peer } = target;
     const controller = new AbortController();
@@ -194,13 +204,13 @@ export class Dialer {
     } finally {
       clearTimeout(timer);
       target.dialing = undefined;
-      // Linked or not: when the connection does not come to life, `changed` is never called for it.
+      // Schedule a retry even after a successful dial: `changed` is not called if the connection is never proven.
       target.failures += 1;
       this.#schedule(target, redialDelayMs(target.failures, this.#deps.random()));
     }
   }
 
-  /** The first endpoint that a connection came from; the other attempts are given up. */
+  /** Returns the first endpoint that accepts a connection, and cancels the other attempts. */
   async #dialFirstReachable(
     peer: PeerId,
     endpoints: readonly Endpoint[],
@@ -222,7 +232,7 @@ export class Dialer {
   }
 }
 
-/** Whether each of several attempts was answered by a host on which nothing listens (RFC 9293, 3.10.7.1). */
+/** Whether every attempt failed because nothing listens on the port (RFC 9293, 3.10.7.1). */
 function isRefused(error: unknown): boolean {
   return (
     error instanceof AggregateError &&

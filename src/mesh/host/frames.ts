@@ -2,23 +2,24 @@ import type { Stream } from "@libp2p/interface";
 import { lpStream } from "@libp2p/utils";
 import type { Json } from "../../ids/json.ts";
 
-/** JSON in frames that begin with their length (32 bits, big-endian), both ways on one stream. */
+/** Reads and writes JSON frames on one stream. Each frame begins with its length (32 bits, big-endian). */
 export interface JsonFrames {
-  /** Rejects when the stream ends, the frame is longer than the limit, or it is no JSON. */
+  /** Rejects if the stream ends, or if the frame exceeds the limit or is not valid JSON. */
   read(signal: AbortSignal): Promise<Json>;
   /** Rejects with a RangeError, before a byte is sent, when the frame would be longer than the limit. */
   write(value: Json, signal: AbortSignal): Promise<void>;
 }
 
 const lengthBytes = 4;
-// Room for the prefix of the frame and for what follows it in the same packet.
+// Extra buffer space for a frame's length prefix, and for data that follows the frame in the same packet.
 const bufferSlackBytes = 64 * 1024;
 
 export function jsonFrames(stream: Stream, maxBytes: number): JsonFrames {
   const frames = lpStream(stream, {
     maxDataLength: maxBytes,
     maxBufferSize: maxBytes + bufferSlackBytes,
-    // Not the usual varint: its decoder goes on for as long as someone sends one without end, byte by byte.
+    // Use a fixed-size length prefix. The default varint decoder keeps reading, byte by byte, for as long as the sender
+    // continues the prefix.
     maxLengthLength: lengthBytes,
     lengthEncoder: encodeLength,
     lengthDecoder: decodeLength,
@@ -44,7 +45,7 @@ function encodeLength(length: number): Uint8Array {
   return bytes;
 }
 
-/** A RangeError asks for another byte. */
+/** Throws a RangeError while the prefix is incomplete, which makes `lpStream` read another byte. */
 function decodeLength(bytes: { readonly byteLength: number; subarray(): Uint8Array }): number {
   if (bytes.byteLength < lengthBytes)
     throw new RangeError("the frame's length prefix has not been fully received yet");

@@ -1,6 +1,6 @@
 import type { Connection, Stream, Topology } from "@libp2p/interface";
 
-/** The heartbeats for which gossip may be broken on a connection before its streams are replaced. */
+/** The number of heartbeat intervals for which gossip may be broken on a connection before its streams are replaced. */
 const firstResetTicks = 3;
 /** The wait doubles up to this number of heartbeats, so that a slow link has time to open the new streams. */
 const longestWaitTicks = 60;

@@ -15,14 +15,17 @@ import { GossipRepair } from "./gossip-repair.ts";
 import type { Libp2pComponents } from "./tcp-listener.ts";
 import { type Topic, topicName, topics } from "./topics.ts";
 
-/** Longest frame between two nodes, bytes. */
+/** The maximum size of a gossipsub frame, in bytes. */
 const maxFrameBytes = 64 * 1024;
-/** Longest message, in bytes of its JSON: a frame may carry several. */
+/** The maximum size of a message, in bytes of JSON. A frame may contain several messages. */
 export const maxGossipBytes = 16 * 1024;
 
 export type GossipListener = (from: PeerId, body: Json) => void;
 
-/** Few members get a message from its author at once; of many its neighbours do, and hand it on. */
+/**
+ * In a small cluster, the author sends a message directly to every member. In a large cluster, the author sends it to
+ * its neighbours, which forward it.
+ */
 export function gossipOptions(cluster: ClusterId): Partial<GossipsubOpts> {
   return {
     allowedTopics: topics.map((topic) => topicName(cluster, topic)),
@@ -41,7 +44,8 @@ export function gossipOptions(cluster: ClusterId): Partial<GossipsubOpts> {
     Dout: 2,
     Dscore: 4,
     scoreParams: {
-      // Members all: several may share an address (one host, a NAT), and a quick reconnect is no attack.
+      // Disable these penalties, because all peers are members. Several may share an address (one host, or NAT), and a
+      // quick reconnect is not an attack.
       IPColocationFactorWeight: 0,
       behaviourPenaltyWeight: 0,
     },
@@ -53,7 +57,7 @@ export interface GossipDeps {
   readonly log: Logger;
 }
 
-/** Hints to all members, over gossipsub. */
+/** Broadcasts hints to all members over gossipsub. */
 export class Gossip {
   readonly #cluster: ClusterId;
   readonly #deps: GossipDeps;
@@ -67,7 +71,7 @@ export class Gossip {
     this.#deps = deps;
   }
 
-  /** Goes into libp2p's `services`. */
+  /** The factory to pass in libp2p's `services` option. */
   readonly factory = (components: Libp2pComponents): GossipSub => {
     this.#pubsub = gossipsub(gossipOptions(this.#cluster))(components);
     const { protocols } = this.#pubsub;
@@ -84,7 +88,7 @@ export class Gossip {
     return this.#pubsub;
   };
 
-  /** After the host has started. */
+  /** Call after the libp2p host has started. */
   start(): void {
     const pubsub = this.#requirePubsub();
     for (const topic of topics) {
@@ -95,7 +99,7 @@ export class Gossip {
     pubsub.addEventListener("message", ({ detail }) => this.#deliver(detail));
   }
 
-  /** Messages since the start: published, delivered, and not let through. */
+  /** The numbers of messages that were published, received and dropped since startup. */
   counters(): Readonly<Record<"sent" | "heard" | "dropped", number>> {
     return { ...this.#counters };
   }
@@ -108,8 +112,8 @@ export class Gossip {
   }
 
   /**
-   * Best effort: resolves also when nobody listens.
-   * @throws RangeError for a message over the limit
+   * Delivery is best effort: the promise resolves even if no peer is subscribed.
+   * @throws RangeError if the message exceeds the size limit
    */
   async publish(topic: Topic, body: Json): Promise<void> {
     const bytes = Buffer.from(JSON.stringify(body));
@@ -136,7 +140,8 @@ export class Gossip {
 
   #validate(message: Message): TopicValidatorResult {
     const from = authorOf(message);
-    // Ignore and not reject: who relays the message of one removed a moment ago did nothing wrong.
+    // Use Ignore, because Reject penalises the forwarding peer. That peer is not at fault if the author was removed a
+    // moment ago.
     const good = from !== undefined && this.#deps.admits(from) && message.data.byteLength <= maxGossipBytes;
     if (!good) this.#counters.dropped += 1;
     return good ? TopicValidatorResult.Accept : TopicValidatorResult.Ignore;

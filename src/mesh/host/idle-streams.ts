@@ -1,26 +1,26 @@
 import type { Connection, Stream } from "@libp2p/interface";
 import type { JsonFrames } from "./frames.ts";
 
-/** A stream whose protocol is agreed, with what was read of it. */
+/** A stream whose protocol has been negotiated, together with its frame reader and that reader's buffered data. */
 export interface FramedStream {
   readonly stream: Stream;
   readonly frames: JsonFrames;
 }
 
-/** Milliseconds for which a stream waits for its next request. The other end waits longer. */
+/** How long an idle stream is kept for another request, in milliseconds. The server waits longer than this. */
 export const streamIdleTimeoutMs = 5_000;
-/** Most that wait on one connection. */
+/** The maximum number of idle streams per connection. */
 const maxIdleStreams = 2;
 
 interface IdleStream extends FramedStream {
   readonly timer: NodeJS.Timeout;
 }
 
-/** Streams between two requests: opening and closing one takes twice the packets of a request and its reply. */
+/** A pool of idle RPC streams. Opening and closing a stream takes twice as many packets as a request and its reply. */
 export class IdleStreams {
   readonly #waiting = new WeakMap<Connection, Set<IdleStream>>();
 
-  /** One that is still open at both ends, if there is any. */
+  /** Takes a stream that is still open at both ends from the pool, if there is one. */
   take(connection: Connection): FramedStream | undefined {
     const waiting = this.#waiting.get(connection) ?? new Set();
     for (const idle of waiting) {
@@ -33,7 +33,7 @@ export class IdleStreams {
     return undefined;
   }
 
-  /** Let it wait, or end it where enough do. */
+  /** Returns the stream to the pool, or resets the stream if the pool is full. */
   keep(connection: Connection, framed: FramedStream): void {
     const waiting = this.#waiting.get(connection) ?? new Set();
     if (waiting.size >= maxIdleStreams) {
@@ -49,7 +49,7 @@ export class IdleStreams {
   }
 }
 
-/** Nothing is under way on it, so a reset loses nothing, and waits for nobody. */
+/** Resets an idle stream. No request is in flight, so nothing is lost, and a reset does not wait for the peer. */
 function drop(stream: Stream): void {
   stream.abort(new Error("no more requests"));
 }

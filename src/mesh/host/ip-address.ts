@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
 
-/** An IP address as people write it, taken apart: `zone` is the interface of `fe80::1%eth0`. */
+/** A parsed IP address. `zone` is the interface name, such as `eth0` in `fe80::1%eth0`. */
 export interface IpAddress {
   readonly ip: string;
   readonly zone: string | undefined;
@@ -9,7 +9,7 @@ export interface IpAddress {
 
 const zonePattern = /^[A-Za-z0-9._@:-]{1,32}$/;
 
-/** Undefined for what is no IP address; names are not looked up. */
+/** Returns undefined if the text is not an IP address. Host names are not resolved. */
 export function parseIpAddress(text: string): IpAddress | undefined {
   const [ip = "", zone, ...rest] = text.split("%");
   if (rest.length > 0) return undefined;
@@ -18,12 +18,12 @@ export function parseIpAddress(text: string): IpAddress | undefined {
   return { ip, zone };
 }
 
-/** The multiaddr of an IP address and TCP port. libp2p loses a zone on its way to the socket, so it is left out. */
+/** The multiaddr of an IP address and TCP port. The zone is omitted, because libp2p does not pass it to the socket. */
 export function tcpMultiaddr({ ip }: IpAddress, port: number): Multiaddr {
   return multiaddr(`/${isIPv4(ip) ? "ip4" : "ip6"}/${ip}/tcp/${port}`);
 }
 
-/** IP and port at the beginning of a multiaddr; an IPv4 address mapped into IPv6 comes out as IPv4. */
+/** Extracts the first IP address and TCP port of a multiaddr. An IPv4-mapped IPv6 address is returned as IPv4. */
 export function endpointOf(address: Multiaddr): { ip: string; port: number } | undefined {
   let ip: string | undefined;
   let port: number | undefined;

@@ -9,8 +9,8 @@ const silent: Logger = Object.assign(() => undefined, {
 });
 
 /**
- * libp2p's option `logger`. Its own one prints only with DEBUG set, yet makes several loggers for each stream, and
- * each of them asks the kernel whether standard error is a terminal.
+ * Returns a silent `logger` option for libp2p, unless DEBUG is set. The default logger also prints only with DEBUG, but
+ * it creates several loggers per stream, and each asks the kernel whether standard error is a terminal.
  */
 export function libp2pLogger(): { readonly logger?: ComponentLogger } {
   return process.env.DEBUG ? {} : { logger: { forComponent: () => silent } };

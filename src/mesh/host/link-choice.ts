@@ -1,20 +1,21 @@
-/** What the choice between connections to one peer rests on. */
+/** The properties by which `chooseLink` picks one of several connections to a peer. */
 export interface LinkFacts {
   readonly id: string;
-  /** Whether the one of the two with the lower PeerId dialled it. */
+  /** Whether the peer with the lower PeerId opened the connection. */
   readonly dialedByLower: boolean;
-  /** Milliseconds, monotonic. */
+  /** The monotonic time at which the connection was opened, in milliseconds. */
   readonly openedAt: number;
-  /** Whether the other end has been heard on it. */
+  /** Whether a heartbeat of the peer has arrived on the connection. */
   readonly proven: boolean;
 }
 
-/** Dials so close together are taken for simultaneous, milliseconds. */
+/** Two dials within this many milliseconds count as simultaneous. */
 export const simultaneousMs = 3000;
 
 /**
- * Which of several connections to one peer to keep. Of simultaneous dials the lower PeerId's, so that both
- * ends choose the same; else the newest, because a peer dials again only when it has lost the older one.
+ * Chooses which of several connections to one peer to keep. Among simultaneous dials, the dial of the lower PeerId
+ * wins, so that both ends make the same choice. Otherwise the newest wins, because a peer dials again only after it has
+ * lost the older connection.
  */
 export function chooseLink<T extends LinkFacts>(links: readonly T[]): T | undefined {
   const proven = links.filter((link) => link.proven);

@@ -9,8 +9,9 @@ export const heartbeatProtocol = `/microceph/pulse/${meshProtocol}`;
 const rememberMs = 90_000;
 
 /**
- * Which members are too old to connect. Each format has its own name for the heartbeat protocol, so the negotiation of
- * that protocol yields the newest format that both ends support, before either end uses the connection.
+ * Tracks which members run a version that is too old to connect. Each format has its own name for the heartbeat
+ * protocol, so the negotiation of that protocol yields the newest format that both ends support, before either end uses
+ * the connection.
  */
 export class LinkFormats {
   /** The formats by protocol name, newest first. */
@@ -40,7 +41,7 @@ export class LinkFormats {
     return [...this.#formats.keys()];
   }
 
-  /** Returns whether the requirement was raised. It is never lowered. */
+  /** Raises the required format, and returns whether it changed. The requirement is never lowered. */
   require(format: number): boolean {
     if (format <= this.#required) return false;
     this.#required = format;
@@ -51,7 +52,8 @@ export class LinkFormats {
   accepts(peer: PeerId, protocol: string): boolean {
     const format = this.#formats.get(protocol) ?? initialFormat;
     const isAccepted = format >= this.#required;
-    // If the common format is this node's newest, then this node is the outdated one.
+    // If the negotiated format is the newest that this node supports, then this node is the outdated one, and not the
+    // peer.
     if (!isAccepted && format < this.#newest) this.#refusedAt.set(peer, this.#now());
     else this.#refusedAt.delete(peer);
     return isAccepted;

@@ -1,25 +1,29 @@
-/** Silence that is let pass on a good link, in pulses; one is sent each second. */
+/** The number of missed heartbeats that a healthy link tolerates. A heartbeat is sent every second. */
 const minSilentTicks = 3;
-/** The most, for a link that has been slow before: a loaded host, a long transfer on a thin line. */
+/**
+ * The upper limit of that tolerance, for a link that has been slow before, for example on a loaded host or during a
+ * long transfer on a slow network.
+ */
 const maxSilentTicks = 6;
 const decay = 0.1;
 
 /**
- * Whether a connection still lives, counted in our own pulses and not in time: after this process was stopped
- * or the machine slept, one tick passes before what came meanwhile is read, and nothing is cut wrongly.
+ * Detects a dead connection. Silence is counted in local heartbeat ticks instead of elapsed time. After this process
+ * was paused or the machine slept, only one tick passes before the buffered heartbeats are read, so a healthy
+ * connection is not closed.
  */
 export class LinkHealth {
   #silentTicks = 0;
-  /** Longest recent silence that ended well. */
+  /** The longest recent silence, in ticks, after which the peer's heartbeats resumed. */
   #longestRecentSilence = 0;
 
-  /** A pulse of the other end came. */
+  /** Call when a heartbeat arrives from the peer. */
   recordHeartbeat(): void {
     this.#longestRecentSilence = Math.max(this.#silentTicks, this.#longestRecentSilence - decay);
     this.#silentTicks = 0;
   }
 
-  /** One pulse interval went by here. Returns whether the link is to be given up. */
+  /** Call once per heartbeat interval. Returns whether the link should be closed. */
   tick(): boolean {
     this.#silentTicks += 1;
     return (

@@ -13,15 +13,14 @@ interface Link extends LinkFacts {
   readonly health: LinkHealth;
   proven: boolean;
   heartbeatStream: Stream | undefined;
-  /** Another one is kept; this one closes as soon as what runs on it has had a moment to end. */
+  /** Another connection to the peer was chosen. This one is closed after a grace period for its open streams. */
   retired: boolean;
-  /** It is being cut: its pulse ends then, which must not cut it a second time. */
+  /** The connection is being aborted. That closes the heartbeat stream, whose listener must not abort it again. */
   cut: boolean;
 }
 
 export interface LinksOptions {
   readonly self: PeerId;
-  /** Time between pulses, milliseconds. */
   readonly heartbeatIntervalMs: number;
 }
 
@@ -30,22 +29,23 @@ export interface LinksDeps {
   readonly log: Logger;
   readonly admits: (peer: PeerId) => boolean;
   readonly formats: LinkFormats;
-  /** The first connection to a peer is proven, or the last one is gone. */
+  /** Called when the first connection to a peer is proven (`up`), and when the last proven connection closes. */
   readonly onChange: (peer: PeerId, up: boolean) => void;
-  /** A pulse of the peer came. */
+  /** Called for each heartbeat that arrives from a peer. */
   readonly onHeartbeat: (peer: PeerId) => void;
-  /** Each pulse interval, with the connections that are in use. */
+  /** Called once per heartbeat interval, with the connections that are in use. */
   readonly onTick: (links: { peer: PeerId; connection: Connection }[]) => void;
 }
 
 const heartbeat = Uint8Array.of(1);
-/** Ticks until a connection must have been proven. */
+/** The timeout for opening the heartbeat stream of a new connection, in heartbeat intervals. */
 const provingTicks = 5;
 const retireMs = 1000;
 
 /**
- * The connections to members. One counts only when the other end has been heard on it: a dial also "succeeds"
- * when the other side's gater cuts it a moment later. A pulse each way each second notices a dead one.
+ * Tracks the connections to members. A connection is used only once it is proven, which means that a heartbeat of the
+ * peer has arrived on it: a dial also succeeds if the peer's connection gater closes the connection a moment later.
+ * Both ends send a heartbeat every second to detect a dead connection.
  */
 export class Links {
   readonly #options: LinksOptions;
@@ -96,7 +96,9 @@ export class Links {
     return this.#linksTo(peer).length;
   }
 
-  /** Whether we dialled this peer just now with success, so that its own dial at the same time is one too many. */
+  /**
+   * Whether this node has just dialled the peer successfully, which makes a simultaneous dial by the peer redundant.
+   */
   justDialed(peer: PeerId): boolean {
     const since = this.#deps.now() - simultaneousMs;
     return this.#linksTo(peer).some(
@@ -105,28 +107,28 @@ export class Links {
     );
   }
 
-  /** Cut all connections to a peer, now. */
+  /** Aborts all connections to a peer immediately. */
   cut(peer: PeerId, reason: string): void {
     for (const link of this.#linksTo(peer)) abortLink(link, reason);
   }
 
-  /** Cut those to a peer that this node dialled; one that the other side wants stays. */
+  /** Aborts the connections that this node dialled. Inbound connections are kept, because the peer still needs them. */
   release(peer: PeerId, reason: string): void {
     for (const link of this.#linksTo(peer))
       if (link.connection.direction === "outbound") abortLink(link, reason);
   }
 
-  /** Cuts the connections to members that lack the required format. */
+  /** Aborts the connections to members that lack the required format. */
   cutOutdated(): void {
     for (const link of [...this.#links.values()])
       if (link.heartbeatStream) this.#checkFormat(link, link.heartbeatStream);
   }
 
-  /** A connection was opened, by either side. */
+  /** Call for each new connection, inbound or outbound. */
   opened(connection: Connection): void {
     const peer = peerId(connection.remotePeer.toString());
     if (!this.#deps.admits(peer)) {
-      // The gater let it pass: it was removed while the handshake ran.
+      // The connection gater accepted the peer, but the peer was removed during the handshake.
       this.#deps.log.info({ peer }, "Closed a connection from a peer that is not a member");
       abortConnection(connection, "not a member");
       return;
@@ -150,7 +152,7 @@ export class Links {
     else if (dialedBySelf) void this.#openHeartbeatStream(link);
   }
 
-  /** Handler of the pulse protocol: the dialling side opens the stream. */
+  /** Handles an incoming heartbeat stream. The side that dialled the connection opens that stream. */
   accept(stream: Stream, connection: Connection): void {
     const link = this.#links.get(connection.id);
     if (link === undefined || link.heartbeatStream !== undefined) stream.abort(new Error("unexpected pulse"));
@@ -170,7 +172,7 @@ export class Links {
     }
   }
 
-  /** Returns false after cutting a connection whose ends do not both support the required format. */
+  /** Aborts the connection and returns false, unless both ends support the required format. */
   #checkFormat(link: Link, { protocol }: Stream): boolean {
     const { formats, log } = this.#deps;
     const wasKnown = formats.isOutdated(link.peer);
@@ -203,7 +205,7 @@ export class Links {
       this.#up.add(link.peer);
       this.#deps.onChange(link.peer, true);
     }
-    // One of the two decides, so they cannot close one each.
+    // Only the peer with the lower PeerId closes duplicates. Otherwise each peer could close a different one.
     if (this.#options.self < link.peer) this.#retireOthers(link.peer);
   }
 
@@ -234,7 +236,7 @@ export class Links {
       try {
         link.heartbeatStream?.send(heartbeat);
       } catch {
-        // Its close event follows.
+        // The stream is closing, and its close event will abort the link.
       }
       if (link.health.tick()) {
         this.#deps.log.debug(

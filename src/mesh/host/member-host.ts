@@ -13,11 +13,11 @@ export interface MemberHostOptions {
   readonly privateKey: PrivateKey;
   readonly listener: TcpListener;
   readonly gossip: Gossip;
-  /** Whether to end a connection at its Noise handshake, when the other end's PeerId is proved. */
+  /** Whether to reject a connection. Called during the Noise handshake, once the remote PeerId is proved. */
   readonly refuses: (remote: { toString(): string }, inbound: boolean) => boolean;
 }
 
-/** The libp2p host of a member, not started: its parts and their limits. */
+/** Creates a member's libp2p host with its components and limits, but does not start it. */
 export async function createMemberHost({
   privateKey,
   listener,
@@ -36,13 +36,13 @@ export async function createMemberHost({
         maxInboundStreams: 2048,
         maxOutboundStreams: 2048,
         streamOptions: {
-          // A paused reader may be sent a whole window more: it has to fit its buffer, or the stream is reset.
+          // A paused reader may still receive a whole window. That must fit in its buffer, or the stream is reset.
           maxStreamWindowSize: 1024 * 1024,
           maxReadBufferLength: 8 * 1024 * 1024,
         },
       }),
     ],
-    // The pulse does this, with regard to our own delays.
+    // Our heartbeats replace libp2p's monitor, because they allow for delays in this process.
     connectionMonitor: { enabled: false },
     connectionManager: {
       maxConnections: 1000,

@@ -28,10 +28,10 @@ export interface MeshHostOptions {
   readonly identity: NodeIdentity;
   /** IP addresses to listen on, or `0.0.0.0` and `::`. */
   readonly listen: readonly string[];
-  /** 0 for a free one, see `port`. */
+  /** With 0, the system picks a free port, which `MeshHost.port` then returns. */
   readonly port: number;
   readonly cluster: ClusterId;
-  /** Time between pulses on each connection, milliseconds; one that is silent for 3 to 4 of them is cut. */
+  /** The interval between heartbeats on each connection. A connection is closed after 3 to 4 silent intervals. */
   readonly heartbeatIntervalMs?: number;
   /** The newest format that this host offers. Default: the newest that this version supports. */
   readonly format?: number;
@@ -39,24 +39,24 @@ export interface MeshHostOptions {
 
 export interface MeshHostDeps {
   readonly log: Logger;
-  /** Whether the others have no address of this node yet; default no. */
+  /** Whether the other members do not know this node's address yet. Default: false. */
   readonly isNewcomer?: () => boolean;
-  /** Milliseconds; only differences count. */
+  /** A monotonic clock in milliseconds. */
   readonly now?: () => number;
   readonly random?: () => number;
-  /** Whether this member says that its relayed requests name the memory that they are for. */
+  /** Whether the member has announced that its relayed requests include the ID of the target's replay cache. */
   readonly sendsCacheId?: (peer: PeerId) => boolean;
 }
 
 export type ConnectionListener = (peer: PeerId, up: boolean) => void;
 
-/** A round over all addresses of a peer, milliseconds. */
+/** The timeout for one round of attempts on all addresses of a peer. */
 const dialMs = 4000;
-/** A dial so recent wins over one that comes in from the same peer, milliseconds. */
+/** If this node began to dial a peer within this time, that dial wins over an inbound dial from the same peer. */
 const simultaneousDialMs = 1000;
 const streamLimits = { maxInboundStreams: 512, maxOutboundStreams: 512 };
 
-/** The door for members: connections, requests, hints and tunnels between them. See README.md. */
+/** The libp2p host for traffic between members: connections, requests, gossip and tunnels. See ../README.md. */
 export class MeshHost {
   readonly self: PeerId;
   readonly #options: MeshHostOptions;
@@ -69,7 +69,7 @@ export class MeshHost {
   readonly #gossip: Gossip;
   readonly #tunnels: Tunnels;
   readonly #listeners = new Set<ConnectionListener>();
-  /** Members whose connection was lost, until there is another one or nothing listens there. */
+  /** Members whose connection was lost. A member is removed from the set when it reconnects or refuses a dial. */
   readonly #lost = new Set<PeerId>();
   readonly #exitListeners = new Set<(peer: PeerId) => void>();
   readonly #heartbeatListeners = new Set<(peer: PeerId) => void>();
@@ -170,24 +170,29 @@ export class MeshHost {
     this.#links.stop();
   }
 
-  /** The port that it listens on. */
+  /** The port that this host listens on. */
   get port(): number {
     return this.#listener.port;
   }
 
-  /** All members; this node itself may be among them. Who is no longer named is cut before this returns. */
+  /**
+   * Sets the full list of members, which may include this node. Connections to all other peers are closed before this
+   * returns.
+   */
   setMembers(members: ReadonlyMap<PeerId, MemberContact>): void {
     this.#roster.setMembers(members);
     this.#apply();
   }
 
-  /** Refuse this peer from now on, whatever `setMembers` says: it was removed, and a removed key never returns. */
+  /**
+   * Refuses this peer permanently, even if `setMembers` lists it. The key of a removed member is never accepted again.
+   */
   deny(peer: PeerId): void {
     this.#roster.deny(peer);
     this.#apply();
   }
 
-  /** Refuses members that lack this format from now on. Their connections are cut before this returns. */
+  /** Refuses members that lack this format from now on. Their connections are closed before this returns. */
   requireFormat(format: number): void {
     if (this.#formats.require(format)) this.#links.cutOutdated();
   }
@@ -198,9 +203,10 @@ export class MeshHost {
   }
 
   /**
-   * Who is linked to whom, after `setMembers`: without it every pair is. Links that this node dialled and that are
-   * no longer needed are cut; those that others want stay.
-   * `isUp` is asked for each request that others carry: whether to count on a member for that.
+   * Sets which members have direct links. Call after `setMembers`. Without an overlay, every pair is linked. Outbound
+   * links that are no longer needed are closed, and inbound links are kept.
+   *
+   * `isUp` is called for each relayed request, and returns whether a member can be used as a relay.
    */
   setOverlay(overlay: Overlay, isUp: (peer: PeerId) => boolean): void {
     this.#overlay = overlay.full ? undefined : overlay;
@@ -208,12 +214,12 @@ export class MeshHost {
     this.#apply();
   }
 
-  /** Members with a connection on which both sides have been heard. */
+  /** The members with a proven connection, on which heartbeats have arrived. */
   connected(): PeerId[] {
     return this.#links.peers();
   }
 
-  /** Figures of requests and gossip since the start. */
+  /** The counters of requests, relayed requests and gossip since startup. */
   counters(): {
     readonly rpc: ReturnType<Rpc["counters"]>;
     readonly relay: ReturnType<Relay["counters"]>;
@@ -227,35 +233,39 @@ export class MeshHost {
     return this.#links.count(peer);
   }
 
-  /** @returns stops listening */
+  /** @returns a function that removes the listener */
   onConnection(listener: ConnectionListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   /**
-   * Called when a connection was lost and a dial is refused because nothing listens there: the daemon of that
-   * member has ended. Once for each connection; a host that is away refuses nothing. @returns stops listening
+   * Calls the listener when a member's daemon has exited: its connection was lost, and its host then refused a dial.
+   * The listener is called once per lost connection. It is not called for an unreachable host, which refuses nothing.
+   * @returns a function that removes the listener
    */
   onDaemonExit(listener: (peer: PeerId) => void): () => void {
     this.#exitListeners.add(listener);
     return () => this.#exitListeners.delete(listener);
   }
 
-  /** Called for each pulse of a connected member, about once a second. @returns stops listening */
+  /**
+   * Calls the listener for each heartbeat of a connected member, about once a second.
+   * @returns a function that removes the listener
+   */
   onHeartbeat(listener: (peer: PeerId) => void): () => void {
     this.#heartbeatListeners.add(listener);
     return () => this.#heartbeatListeners.delete(listener);
   }
 
-  /** The peer was seen at these addresses: dial at once if it is a member that is not connected. */
+  /** Reports addresses at which a peer was seen. If the peer is a disconnected member, it is dialled immediately. */
   dialHint(peer: PeerId, addresses: readonly string[], port: number): void {
     this.#dialer.hint(peer, endpointsOf({ addresses, port }));
   }
 
   /**
-   * Ask a member, over its link or, of many members, carried by others.
-   * @throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED, or the error of the other side's handler
+   * Sends a request to a member over the direct link or, in a large cluster, through relays.
+   * @throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED, or the error of the remote handler
    */
   request(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
     if (this.#links.connectionTo(peer) === undefined && this.#relay.reaches(peer)) {
@@ -264,7 +274,9 @@ export class MeshHost {
     return this.#rpc.request(peer, method, body, options);
   }
 
-  /** Whether a request would reach a member now: it has a link, or is there and others carry it. */
+  /**
+   * Whether a request would reach the member now, either over a direct link or, if the member is up, through relays.
+   */
   reaches(peer: PeerId): boolean {
     if (this.#links.connectionTo(peer) !== undefined) return true;
     return this.#overlay !== undefined && this.#isUp(peer) && this.#relay.reaches(peer);
@@ -274,33 +286,36 @@ export class MeshHost {
     this.#rpc.handle(method, handler);
   }
 
-  /** Tell all members, as a hint: it may be lost. At most 16 KiB of JSON. */
+  /** Broadcasts at most 16 KiB of JSON to all members. The message is only a hint, because it may be lost. */
   publish(topic: Topic, body: Json): Promise<void> {
     return this.#gossip.publish(topic, body);
   }
 
-  /** `from` signed the message, whoever relayed it. @returns stops listening */
+  /**
+   * The listener's `from` is the member that signed the message, not the member that forwarded it.
+   * @returns a function that removes the listener
+   */
   subscribe(topic: Topic, listener: GossipListener): () => void {
     return this.#gossip.subscribe(topic, listener);
   }
 
-  /** @returns stops offering */
+  /** @returns a function that withdraws the service */
   offerTunnel(service: string, open: TunnelOpener): () => void {
     return this.#tunnels.offer(service, open);
   }
 
   /**
-   * A byte stream to a service that the peer offers.
+   * Opens a byte stream to a service that the peer offers.
    * @throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED
    */
   openTunnel(peer: PeerId, service: string, signal?: AbortSignal): Promise<Duplex> {
     return this.#tunnels.open(peer, service, signal);
   }
 
-  /** Make dialer and connections fit the members. */
+  /** Reconciles the dialer's targets and the open connections with the roster and the overlay. */
   #apply(): void {
     const linked = this.#overlay?.linked(this.self);
-    // One that the overlay does not know yet is a neighbour until it does.
+    // A member that the overlay does not include yet gets a direct link in the meantime.
     const wants = (peer: PeerId): boolean =>
       linked === undefined || linked.has(peer) || !this.#overlay?.members.has(peer);
     for (const peer of this.#dialer.targets()) {
@@ -343,7 +358,10 @@ export class MeshHost {
     }
   }
 
-  /** At the Noise handshake, before any of our protocols: strangers, and the second of two simultaneous dials. */
+  /**
+   * Runs during the Noise handshake, before any of our protocols. Refuses non-members, and the redundant one of two
+   * simultaneous dials.
+   */
   #refuses(remote: { toString(): string }, inbound: boolean): boolean {
     const peer = remote.toString();
     if (!isPeerId(peer) || !this.#roster.admits(peer)) return true;

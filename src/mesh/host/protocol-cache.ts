@@ -1,12 +1,12 @@
 import type { Peer, PeerId, PeerStore } from "@libp2p/interface";
 
 /**
- * For each new stream libp2p notes its protocol in the peer store, which takes a lock, decodes the peer's record and
- * sets timers. For our own protocols, which nobody looks up there, once for each connection is enough.
+ * For each new stream, libp2p records the protocol in the peer store, which takes a lock, decodes the peer's record and
+ * sets timers. Nothing reads our own protocols from that store, so this patch records them only once per connection.
  */
 export function recordProtocolsOnce(store: Pick<PeerStore, "merge">): void {
   const merge = store.merge.bind(store);
-  // Each connection has a PeerId object of its own.
+  // Each connection has its own PeerId object, so this cache is per connection.
   const recorded = new WeakMap<PeerId, Peer>();
   store.merge = async (id, data, options) => {
     const known = recorded.get(id);

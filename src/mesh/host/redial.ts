@@ -2,8 +2,8 @@ const initialDelayMs = 200;
 const maxDelayMs = 30_000;
 
 /**
- * Time until the next dial after `failures` in a row: doubling from 0.2 s to 30 s, for ever, each shortened at
- * random by up to a half, so that nodes that lost each other together don't dial in step.
+ * The delay before the next dial after `failures` consecutive failures. It doubles from 0.2 s up to 30 s. Each delay is
+ * shortened at random by up to a half, so that nodes that were disconnected together do not redial at the same time.
  */
 export function redialDelayMs(failures: number, random: number): number {
   const full = Math.min(maxDelayMs, initialDelayMs * 2 ** Math.min(failures, 16));
@@ -16,10 +16,12 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** Addresses of a member that are tried in one round. */
+/** The maximum number of a member's addresses that are tried in one round. */
 export const maxEndpoints = 12;
 
-/** Endpoints in the order to try: the one that worked last, fresh hints, what is on record; none twice. */
+/**
+ * Orders the endpoints for dialling, without duplicates: the last one that worked, then hints, then recorded addresses.
+ */
 export function endpointsToTry(
   lastGood: Endpoint | undefined,
   hinted: readonly Endpoint[],

@@ -10,23 +10,26 @@ import type { Deadline } from "./deadline.ts";
 import { cacheIdOf, nonceFor, ReplayCache, unknownCacheId } from "./replay-cache.ts";
 import type { RpcHandler } from "./rpc.ts";
 
-/** The method by which a member hands on a request that is not for itself. */
+/** The RPC method by which a member passes on a request that is addressed to another member. */
 export const relayMethod = "mesh.relay";
 const requestDomain = "microceph relayed request 1";
 const replyDomain = "microceph relayed reply 1";
 
 export interface RelayLimits {
-  /** Requests that are carried for others at the same time: each may be as large as a frame. */
+  /** The maximum number of requests that this node forwards concurrently. Each may be as large as a frame. */
   readonly carried: number;
-  /** Of these, for the same neighbour. */
+  /** The maximum number of concurrently forwarded requests from one neighbour. */
   readonly carriedPerPeer: number;
-  /** Requests that are remembered under one id, so that none is carried out a second time. */
+  /** The number of nonces that the replay cache stores under one ID. */
   readonly remembered: number;
-  /** Ways that are tried, one after the other. */
+  /** The maximum number of routes that are tried, one after the other. */
   readonly routes: number;
 }
 
-/** How often a target may have started anew while it is asked. */
+/**
+ * The maximum number of attempts per request. A request is sent again if the target's cache ID has changed, as after a
+ * restart.
+ */
 const maxAttempts = 3;
 const defaultLimits: RelayLimits = { carried: 64, carriedPerPeer: 16, remembered: 16_384, routes: 3 };
 
@@ -36,21 +39,24 @@ const signature = z.string().max(128);
 const requestSchema = z.looseObject({
   author: peer,
   target: peer,
-  /** Members that still have to carry it, in order. */
+  /** The relays that have yet to forward the request, in order. */
   via: z.array(peer).max(maxRelays - 1),
   method: z.string().min(1).max(128),
   body: json,
   nonce: z.uuid(),
   deadlineMs: z.number().positive().max(600_000),
-  /** By the author, base64, over everything but the way and the time. */
+  /**
+   * The author's signature in base64. It covers the author, target, method, body and nonce, but not the route or the
+   * deadline.
+   */
   signature,
 });
 const replySchema = z.looseObject({
   reply: json,
-  /** By the target, base64, over the reply and the nonce of the request. */
+  /** The target's signature in base64. It covers the reply and the request's nonce. */
   signature,
 });
-/** Signed by a target as its reply: the request is for a memory that it does not have, and was not begun. */
+/** The target's signed reply to a request with an unknown cache ID. The request was not executed. */
 const expiredCacheSchema = z.looseObject({
   error: z.looseObject({ data: z.looseObject({ relayMemory: z.string().regex(/^[0-9a-f]{12}$/) }) }),
 });
@@ -59,30 +65,30 @@ type SignedFields = Pick<Request, "author" | "target" | "method" | "body" | "non
 
 export interface RelayDeps {
   readonly identity: NodeIdentity;
-  /** Ask a member that is connected. */
+  /** Sends a request to a directly connected member. */
   readonly ask: (peer: PeerId, method: string, body: Json, deadline: Deadline) => Promise<Json>;
-  /** Answer a request as if it had come from its author over a link of its own; errors are part of the reply. */
+  /** Handles a request as if its author had sent it directly. Errors are encoded in the reply. */
   readonly serve: (author: PeerId, method: string, body: Json, deadline: Deadline) => Promise<Json>;
-  /** What is in such a reply; throws the error that is. */
+  /** Returns the body of a reply from `serve`, or throws the error that the reply contains. */
   readonly open: (reply: Json) => Json;
   readonly admits: (peer: PeerId) => boolean;
-  /** Whether requests of this member name the memory that they are for; it runs an earlier version when they do not. */
+  /** Whether this member's requests include the ID of the target's replay cache. Those of an earlier version do not. */
   readonly sendsCacheId: (author: PeerId) => boolean;
   readonly isConnected: (peer: PeerId) => boolean;
-  /** Ways to a member without a link, best first: the members that carry a request, in order. */
+  /** The routes to a member without a direct link, best first. Each route lists its relays in order. */
   readonly routes: (target: PeerId, most: number) => PeerId[][];
 }
 
 /**
- * Requests to members without a link of their own, carried by one or two others. The author signs what is asked
- * and the target what it answers, so whoever carries them can neither change them nor speak in another's name; it
- * can read them, being a member. The way is named in full and gets shorter, so a request cannot go in circles.
+ * Sends requests through one or two other members when there is no direct link. The author signs the request and the
+ * target signs the reply, so a relay can neither alter them nor impersonate another member. A relay is a member, and
+ * may read them. The request lists its whole route, which each hop shortens, so a request cannot loop.
  */
 export class Relay {
   readonly #deps: RelayDeps;
   readonly #limits: RelayLimits;
   readonly #replayCache: ReplayCache;
-  /** The memory of each target that was asked. */
+  /** The last known replay cache ID of each target. */
   readonly #targetCacheIds = new Map<PeerId, string>();
   readonly #forwarding = new Map<PeerId, number>();
   readonly #counters = { carried: 0, refused: 0 };
@@ -93,32 +99,32 @@ export class Relay {
     this.#replayCache = new ReplayCache(this.#limits.remembered);
   }
 
-  /** Requests that were carried for others, and those that were refused, since the start. */
+  /** The numbers of requests that this node has forwarded and refused since startup. */
   counters(): Readonly<Record<"carried" | "refused", number>> {
     return { ...this.#counters };
   }
 
-  /** Whether there is a way to a member that has no link. */
+  /** Whether there is a route through relays to the member. */
   reaches(target: PeerId): boolean {
     return this.#deps.routes(target, 1).length > 0;
   }
 
   /**
-   * Throws as a direct request does. Another way is tried when one says that it carried nothing to the target.
-   * Should that be a lie, the target knows the request by its nonce, and does not carry it out twice.
+   * Throws the same errors as a direct request. The next route is tried only if a relay reports that it did not forward
+   * the request. If that report is false, the target recognises the nonce and does not execute the request twice.
    */
   async request(target: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
     const endsAt = performance.now() + deadline.deadlineMs;
     for (let tries = 1; ; tries += 1) {
       const reply = await this.#send(target, method, body, { ...deadline, endsAt });
       const cacheId = expiredCacheSchema.safeParse(reply).data?.error.data.relayMemory;
-      // It has started anew, or was never asked by this node.
+      // The reply has a cache ID if the target has restarted, or if this is this node's first request to it.
       if (cacheId === undefined || tries === maxAttempts) return this.#deps.open(reply);
       this.#targetCacheIds.set(target, cacheId);
     }
   }
 
-  /** The target's own reply. */
+  /** Sends the request, and returns the target's reply after verifying its signature. */
   async #send(
     target: PeerId,
     method: string,
@@ -245,7 +251,7 @@ async function isSigned(by: PeerId, bytes: () => Uint8Array, signature: string):
   try {
     return await publicKey.verify(bytes(), Buffer.from(signature, "base64"));
   } catch {
-    // Too deep to be written again, or no signature at all.
+    // The data is nested too deeply to be serialised again, or the signature is malformed.
     return false;
   }
 }
@@ -262,7 +268,10 @@ function unreachable(message: string, data: Record<string, unknown>): MicrocephE
   return new MicrocephError("PEER_UNREACHABLE", message, { data });
 }
 
-/** What a relay says for itself, unsigned: it can tell that it did not get through, and nothing else. */
+/**
+ * Converts a relay's error. Such an error is unsigned, so it is trusted only to mean that the request did not get
+ * through.
+ */
 function toRelayError(error: unknown, { target, method }: SignedFields): unknown {
   const transportErrors = ["PEER_UNREACHABLE", "DEADLINE_EXCEEDED", "CANCELLED"] as const;
   if (!isMicrocephError(error) || transportErrors.some((code) => error.code === code)) return error;
@@ -272,7 +281,7 @@ function toRelayError(error: unknown, { target, method }: SignedFields): unknown
   });
 }
 
-/** Not even begun: another way may be tried. */
+/** The error for a request that was not forwarded at all, so that the author may try another route. */
 function notForwarded(why: string): MicrocephError {
   return unreachable(`a request could not be relayed: ${why}`, { carried: false });
 }

@@ -1,17 +1,17 @@
 import { randomBytes, randomUUID } from "node:crypto";
 
-/** Of no member: a request that is made for it is told the right one. */
+/** A cache ID that no member has. The target answers a request with this ID by reporting its real cache ID. */
 export const unknownCacheId = "000000000000";
 
 /**
- * A nonce for one request to a member: a UUID of version 8 (RFC 9562, section 5.8) that begins with the id of that
- * member's memory. Members of the release before take any UUID.
+ * Creates the nonce for one relayed request: a version 8 UUID (RFC 9562, section 5.8) that begins with the ID of the
+ * target's replay cache. Members of the previous release accept any UUID.
  */
 export function nonceFor(cacheId: string): string {
   return `${cacheId.slice(0, 8)}-${cacheId.slice(8)}-8${randomUUID().slice(15)}`;
 }
 
-/** The memory that a nonce is for; null in requests of the release before, which are for any. */
+/** The cache ID in a nonce. Returns null for a nonce from the previous release, which is valid for any cache. */
 export function cacheIdOf(nonce: string): string | null {
   return nonce[14] === "8" ? nonce.slice(0, 8) + nonce.slice(9, 13) : null;
 }
@@ -22,26 +22,28 @@ interface Generation {
 }
 
 /**
- * Which requests have come: each counts once, for ever. What is remembered has an id, made anew at each start and
- * whenever so many have come, and requests name it: one that was kept by somebody until it is forgotten is for a memory
- * that is gone. Needs no clock.
+ * Remembers the nonces of relayed requests, so that each request is executed at most once. The cache gets a new random
+ * ID at startup and whenever it is full, and each request includes that ID. A request that is replayed after its nonce
+ * was forgotten therefore has an expired ID. No clock is needed.
  */
 export class ReplayCache {
   readonly #capacity: number;
   #current: Generation = newGeneration();
-  /** Its requests may still be on their way. */
+  /** The previous generation is kept, because requests with its ID may still be in flight. */
   #previous: Generation | null = null;
 
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
 
-  /** What requests are to name. */
+  /** The ID that new requests must include. */
   get id(): string {
     return this.#current.id;
   }
 
-  /** Whether a request came before, or is for a memory that is gone; `new` is remembered. */
+  /**
+   * Returns `known` for a duplicate and `gone` for an expired cache ID. Otherwise records the nonce and returns `new`.
+   */
   take(nonce: string): "new" | "known" | "gone" {
     const generations = this.#previous === null ? [this.#current] : [this.#current, this.#previous];
     const cacheId = cacheIdOf(nonce);

@@ -1,13 +1,13 @@
 import type { PeerId } from "../../ids/ids.ts";
 
-/** Where a member can be dialled; `port` null or no addresses: it has to dial us. */
+/** Where a member can be dialled. If `port` is null or there are no addresses, the member has to dial this node. */
 export interface MemberContact {
   readonly peer: PeerId;
   readonly addresses: readonly string[];
   readonly port: number | null;
 }
 
-/** Whom the mesh lets in: what the gater, the dialer and gossip go by. */
+/** The peers that the mesh accepts. The connection gater, the dialer and gossip all use this list. */
 export class Roster {
   readonly #self: PeerId;
   readonly #members = new Map<PeerId, MemberContact>();
@@ -17,7 +17,7 @@ export class Roster {
     this.#self = self;
   }
 
-  /** All members; this node itself may be among them. */
+  /** Sets the full list of members, which may include this node. */
   setMembers(members: ReadonlyMap<PeerId, MemberContact>): void {
     this.#members.clear();
     for (const [peer, contact] of members) {
@@ -25,7 +25,9 @@ export class Roster {
     }
   }
 
-  /** Never again, whatever `setMembers` says: it was removed, and a removed key does not return. */
+  /**
+   * Refuses the peer permanently, even if `setMembers` lists it. The key of a removed member is never accepted again.
+   */
   deny(peer: PeerId): void {
     this.#denied.add(peer);
   }
@@ -34,7 +36,7 @@ export class Roster {
     return !this.#denied.has(peer) && this.#members.has(peer);
   }
 
-  /** All that are let in. */
+  /** The contact details of all accepted peers. */
   contacts(): MemberContact[] {
     return [...this.#members.values()].filter(({ peer }) => this.admits(peer));
   }

@@ -11,19 +11,20 @@ import { type JsonFrames, jsonFrames } from "./frames.ts";
 import { type FramedStream, IdleStreams, streamIdleTimeoutMs } from "./idle-streams.ts";
 
 export const rpcProtocol = `/microceph/rpc/${meshProtocol}`;
-/** Longest request or reply, in bytes of its JSON. */
+/** The maximum size of a request or reply, in bytes of JSON. */
 export const maxRpcFrameBytes = 4 * 1024 * 1024;
-/** Time for a request to arrive whole; a member with a slow link gets 4 MiB through at 3 Mbit/s. */
+/** The timeout for receiving a whole request. It allows for 4 MiB at about 3 Mbit/s. */
 const receiveTimeoutMs = 10_000;
 const maxHandlingMs = 600_000;
 
-/** Answers one request of a member. The signal aborts when the asker gives up or this host stops. */
+/** Handles one request from a member. The signal aborts when the caller gives up or this host stops. */
 export type RpcHandler = (from: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
 
 export interface RequestOptions extends Deadline {
   /**
-   * It does no harm when it arrives after its asker has given up, as a question does. Then it may go over the stream of
-   * an earlier one. Any other is sent only once the member has taken up a new stream, and so has answered just now.
+   * Set this if the request is harmless when it arrives after the caller has given up, as a query is. Such a request
+   * may reuse an idle stream. Any other request is sent only after the member has accepted a new stream, which shows
+   * that the member is responsive.
    */
   readonly mayArriveLate?: boolean;
 }
@@ -33,7 +34,7 @@ const requestSchema = z.looseObject({
   method: z.string().min(1).max(128),
   deadlineMs: z.number().positive(),
   body: z.custom<Json>((value) => value !== undefined),
-  /** The asker would send more requests over this stream. A reply with the same word says that they are read. */
+  /** The caller wants to reuse this stream. The server agrees by setting `keep` in its reply. */
   keep: z.boolean().optional(),
 });
 type Request = z.infer<typeof requestSchema>;
@@ -54,7 +55,7 @@ export interface RpcDeps {
   readonly log: Logger;
 }
 
-/** Ask one member: one request at a time on a stream. */
+/** Sends requests to members and serves their requests. A stream carries one request at a time. */
 export class Rpc {
   readonly #deps: RpcDeps;
   readonly #handlers = new Map<string, RpcHandler>();
@@ -72,7 +73,7 @@ export class Rpc {
     await Promise.allSettled(this.#serving);
   }
 
-  /** Requests made and answered since the start, and those of them that ended in an error. */
+  /** The numbers of requests sent (`asked`) and served since startup, and how many of each failed. */
   counters(): Readonly<Record<"asked" | "askedFailed" | "served" | "servedFailed", number>> {
     return { ...this.#counters };
   }
@@ -83,8 +84,8 @@ export class Rpc {
   }
 
   /**
-   * @throws PEER_UNREACHABLE (not connected, or the connection was lost: the request may have been carried
-   * out), DEADLINE_EXCEEDED, CANCELLED, or the error that the other side's handler threw
+   * @throws PEER_UNREACHABLE (not connected, or the connection was lost, so the request may have been executed),
+   *   DEADLINE_EXCEEDED, CANCELLED, or the error that the remote handler threw
    */
   async request(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
     this.#counters.asked += 1;
@@ -125,13 +126,13 @@ export class Rpc {
     }
   }
 
-  /** The reply, or its error, to a request that another member carried here, as if its author had a link. */
+  /** Handles a relayed request as if its author had sent it directly. Errors are encoded in the reply. */
   serveFor(author: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
     this.#counters.served += 1;
     return this.#answer(author, method, body, deadline);
   }
 
-  /** Handler of the protocol. */
+  /** Handles an incoming RPC stream. */
   accept(stream: Stream, connection: Connection): void {
     const from = peerId(connection.remotePeer.toString());
     const work = this.#serve(stream, from).catch((error: unknown) => {
@@ -158,7 +159,7 @@ export class Rpc {
         try {
           next = await readRequest(frames, { deadlineMs: streamIdleTimeoutMs + receiveTimeoutMs, signal });
         } catch (error) {
-          // Its asker resets a stream that it no longer needs.
+          // The caller resets a stream that it no longer needs, so this is not an error.
           if (stream.status !== "open") return;
           throw error;
         }
@@ -219,14 +220,14 @@ function readRequest(frames: JsonFrames, deadline: Deadline): Promise<Request> {
   return withDeadline(deadline, "request", async (signal) => requestSchema.parse(await frames.read(signal)));
 }
 
-/** What is in a reply; throws the error that is. */
+/** Returns the body of a reply, or throws the error that the reply contains. */
 export function unwrapReply(value: unknown): Json {
   const reply = replySchema.parse(value);
   if ("error" in reply) throw remoteError(reply.error as z.infer<typeof errorSchema>);
   return reply.body as Json;
 }
 
-/** Code, message and data travel; causes and stacks stay. */
+/** Encodes an error's code, message and data. Its cause and stack are not sent. */
 function errorFrame(error: unknown): Reply {
   const code: ErrorCode = isMicrocephError(error) ? error.code : "INTERNAL";
   const message = messageOf(error).slice(0, 4096);
@@ -245,7 +246,7 @@ function jsonOrNothing(data: unknown): Json | undefined {
 
 function remoteError(error: z.infer<typeof errorSchema>): MicrocephError {
   const known = Object.hasOwn(errorCodes, error.code);
-  // A code of a later version: its meaning is not known here, its message is for people.
+  // An unknown code comes from a later version. Report it as INTERNAL, and keep its message for the user.
   const code = known ? (error.code as ErrorCode) : "INTERNAL";
   const data = { ...error.data, ...(known ? {} : { code: error.code }) };
   return new MicrocephError(code, error.message, { data });

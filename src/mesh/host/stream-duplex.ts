@@ -5,9 +5,8 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 const highWaterMark = 64 * 1024;
 
 /**
- * A libp2p stream as a Node Duplex: back-pressure and half-close both ways. `destroy()` resets the stream, so
- * that the other end fails too; a reset from there, or the loss of the connection, destroys this end with an
- * error.
+ * Wraps a libp2p stream as a Node Duplex, with back-pressure and half-close in both directions. `destroy()` resets the
+ * stream, so that the other end fails too. A remote reset or a lost connection destroys this end with an error.
  */
 export class StreamDuplex extends Duplex {
   readonly #stream: Stream;
@@ -34,7 +33,7 @@ export class StreamDuplex extends Duplex {
     };
     stream.addEventListener("drain", drained);
     stream.addEventListener("idle", drained);
-    // Last: it makes the stream deliver what has come already.
+    // Add this listener last, because adding it makes the stream deliver its buffered data.
     stream.addEventListener("message", ({ data }) => this.#onData(data));
     if (stream.status !== "open") {
       this.#onClose(new Error(`the stream is ${stream.status}`));
@@ -58,7 +57,7 @@ export class StreamDuplex extends Duplex {
     this.#stream.pause();
   }
 
-  /** Comes when the connection is lost, too: only after the other end's FIN is it the end of the data. */
+  /** The `end` event also fires when the connection is lost. It marks the end of the data only after the peer's FIN. */
   #onEnd(): void {
     if (this.#remoteClosed && !this.readableEnded && !this.destroyed) this.push(null);
   }
@@ -73,13 +72,14 @@ export class StreamDuplex extends Duplex {
   override _read(): void {
     this.#wantsPause = false;
     if (this.#stream.readStatus !== "paused") return;
-    // resume() delivers what was kept and only then tells the muxer to go on: a pause() in between would be
-    // forgotten, and the buffer would grow until the stream is reset. So it waits until resume() is through.
+    // resume() first delivers the buffered data, and then tells the muxer to continue. A pause() in between would be
+    // lost, and the buffer would grow until the stream is reset. Any pause is therefore deferred until resume()
+    // returns.
     this.#resuming = true;
     try {
       this.#stream.resume();
     } catch {
-      // The connection went away; what was kept has been delivered.
+      // The connection was lost. The buffered data has already been delivered.
     } finally {
       this.#resuming = false;
     }
@@ -97,7 +97,9 @@ export class StreamDuplex extends Duplex {
     this.#continueWriting();
   }
 
-  /** The next write waits until all of the last one is with the muxer, so at most one chunk is queued here. */
+  /**
+   * Accepts the next write only when the muxer has taken all of the previous one, so at most one chunk is queued here.
+   */
   #continueWriting(): void {
     if (this.#stream.writableNeedsDrain || this.#stream.writeBufferLength > 0) return;
     const callback = this.#waiting;

@@ -9,28 +9,29 @@ import type { PeerId } from "../../ids/ids.ts";
 import { batchingUpgrader } from "./batched-writes.ts";
 import { endpointOf, parseIpAddress, tcpMultiaddr } from "./ip-address.ts";
 
-/** What libp2p hands to the factories of its parts. */
+/** The argument that libp2p passes to the factories of its transports and services. */
 export type Libp2pComponents = Parameters<NonNullable<Libp2pOptions["transports"]>[number]>[0];
 type TcpTransport = ReturnType<ReturnType<typeof tcp>> & Transport;
 
 export interface TcpListenerOptions {
-  /** Most inbound sockets at a time; further ones are closed at once. */
+  /** The maximum number of inbound sockets. Additional sockets are closed immediately. */
   readonly maxConnections: number;
-  /** A socket on which nothing moved for so long is closed, milliseconds. */
+  /** A socket is closed after this many milliseconds without traffic. */
   readonly idleMs: number;
 }
 
 /**
- * libp2p's TCP transport, driven directly: every dial makes a connection of its own (the connection manager
- * would share one between callers, and the first to finish would close it under the other), a busy port comes
- * out as a coded error with its address, and IPv6 link-local peers work both ways, which plain libp2p can't.
+ * Listens and dials with libp2p's TCP transport directly, for three reasons. Every dial gets its own connection,
+ * whereas the connection manager shares one between callers, and the first caller to finish closes it for all. A port
+ * in use causes a coded error with the address. IPv6 link-local peers work in both directions, which libp2p alone does
+ * not support.
  */
 export class TcpListener {
   readonly #options: TcpListenerOptions;
   #components: Libp2pComponents | undefined;
   #transport: TcpTransport | undefined;
   readonly #listeners: Listener[] = [];
-  /** Zone of inbound link-local sockets, by `ip port`. */
+  /** The zones of inbound link-local sockets, keyed by `ip port`. */
   readonly #zones = new Map<string, string>();
   #port = 0;
 
@@ -38,7 +39,7 @@ export class TcpListener {
     this.#options = options;
   }
 
-  /** Goes into libp2p's `transports`. */
+  /** The factory to pass in libp2p's `transports` option. */
   readonly factory = (components: Libp2pComponents): Transport => {
     this.#components = components;
     const make = tcp({
@@ -56,13 +57,14 @@ export class TcpListener {
     return this.#components;
   }
 
-  /** The port that it listens on; 0 before `listen`. */
+  /** The listening port, or 0 before `listen` is called. */
   get port(): number {
     return this.#port;
   }
 
   /**
-   * Listen on every address, all on one port (0: a free one). A host without IPv6 may name `::`.
+   * Listens on the same port at every address. Port 0 picks a free port. On a host without IPv6, `::` is skipped if an
+   * earlier address works.
    * @throws PORT_IN_USE, ADDRESS_UNAVAILABLE
    */
   async listen(addresses: readonly string[], port: number): Promise<void> {
@@ -83,7 +85,8 @@ export class TcpListener {
     if (address === undefined) throw new TypeError("not an IP address");
     const upgrader = batchingUpgrader(this.components.upgrader);
     const listener = this.#requireTransport().createListener({ upgrader });
-    // @libp2p/tcp refuses sockets whose remote address has a zone; the server is a private field of its listener.
+    // @libp2p/tcp refuses sockets whose remote address has a zone, so strip the zone first. The server is a private
+    // field of the library's listener.
     const server: unknown = Reflect.get(listener, "server");
     if (server instanceof Server) server.prependListener("connection", (socket) => this.#stripZone(socket));
     await listener.listen(tcpMultiaddr(address, this.#port));
@@ -107,7 +110,7 @@ export class TcpListener {
     Object.defineProperty(socket, "remoteAddress", { value: ip });
   }
 
-  /** IP address of the other end, with its zone where it has one. */
+  /** The remote IP address, including its zone if it has one. */
   addressOf(connection: Pick<Connection, "remoteAddr">): string {
     const endpoint = endpointOf(connection.remoteAddr);
     if (endpoint === undefined) return "";
@@ -115,7 +118,9 @@ export class TcpListener {
     return zone === undefined ? endpoint.ip : `${endpoint.ip}%${zone}`;
   }
 
-  /** A new connection, encrypted and multiplexed; with `expect`, only to the holder of that key. */
+  /**
+   * Opens a new encrypted, multiplexed connection. With `expect`, the dial fails unless the peer proves that PeerId.
+   */
   async dial(
     address: string,
     port: number,
@@ -127,9 +132,10 @@ export class TcpListener {
     const plain = tcpMultiaddr(parsed, port);
     const target = expect === undefined ? plain : plain.encapsulate(`/p2p/${peerIdFromString(expect)}`);
     const upgrader = batchingUpgrader(this.components.upgrader);
-    // The transport gives its options to net.connect after the multiaddr's, so the zone can be handed in here.
+    // The transport passes its options to net.connect, where they override the multiaddr. That lets us add the zone.
     const host = parsed.zone === undefined ? {} : { host: `${parsed.ip}%${parsed.zone}` };
-    // Node keeps the signal of a connect for the life of the socket: the caller's must not cut it later.
+    // Node keeps the signal of a connect for the life of the socket. Use a separate signal, so that aborting the
+    // caller's signal later does not close the connection.
     const connecting = new AbortController();
     const abort = (): void => connecting.abort(signal.reason);
     signal.addEventListener("abort", abort, { once: true });
@@ -141,7 +147,7 @@ export class TcpListener {
     }
   }
 
-  /** Stop listening; inbound sockets are closed. */
+  /** Stops listening, and closes the inbound sockets. */
   async close(): Promise<void> {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()));
   }

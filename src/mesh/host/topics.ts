@@ -1,6 +1,9 @@
 import type { ClusterId } from "../../ids/ids.ts";
 
-/** What is gossiped: hints only, each with a pull behind it, as a message may be lost. */
+/**
+ * The gossip topics. Messages are only hints and may be lost, so the data behind each topic is also pulled. The names
+ * are part of the wire format: `seats` concerns the voter and monitor roles, and `sightings` carries discovered nodes.
+ */
 export const topics = ["heads", "journal", "events", "seats", "sightings", "presence"] as const;
 export type Topic = (typeof topics)[number];
 

@@ -28,7 +28,10 @@ export interface TunnelDeps {
   readonly log: Logger;
 }
 
-/** Raw byte streams between members, each to a named service: after a small frame each way they are the caller's. */
+/**
+ * Raw byte streams between members, each to a named service. After one small header in each direction, the stream
+ * belongs to the caller.
+ */
 export class Tunnels {
   readonly #deps: TunnelDeps;
   readonly #services = new Map<string, TunnelOpener>();
@@ -45,7 +48,7 @@ export class Tunnels {
     for (const tunnel of this.#open) tunnel.destroy();
   }
 
-  /** @returns stops offering; tunnels that are open stay */
+  /** @returns a function that withdraws the service, but leaves open tunnels running */
   offer(service: string, open: TunnelOpener): () => void {
     if (this.#services.has(service)) throw new TypeError(`the tunnel service ${service} is offered already`);
     this.#services.set(service, open);
@@ -54,7 +57,7 @@ export class Tunnels {
     };
   }
 
-  /** @throws PEER_UNREACHABLE (also when the service is not offered there), DEADLINE_EXCEEDED, CANCELLED */
+  /** @throws PEER_UNREACHABLE (also if the peer does not offer the service), DEADLINE_EXCEEDED, CANCELLED */
   async open(peer: PeerId, service: string, signal?: AbortSignal): Promise<Duplex> {
     const what = `tunnel ${service} to ${peer}`;
     const connection = this.#deps.connectionTo(peer);
@@ -82,7 +85,7 @@ export class Tunnels {
     }
   }
 
-  /** Handler of the protocol. */
+  /** Handles an incoming tunnel stream. */
   accept(stream: Stream, connection: Connection): void {
     const from = peerId(connection.remotePeer.toString());
     const duplex = this.#adopt(stream);
@@ -122,13 +125,13 @@ export class Tunnels {
     const duplex = new StreamDuplex(stream);
     this.#open.add(duplex);
     duplex.once("close", () => this.#open.delete(duplex));
-    // Whoever uses it sees the error through its own listener; without one yet it must not end the process.
+    // The tunnel's user gets errors through its own listener. Until that is added, an error must not crash the process.
     duplex.on("error", () => undefined);
     return duplex;
   }
 }
 
-/** Copy both ways; an end on one side is an end on the other, a failure is a failure. */
+/** Copies data in both directions. The end of one stream ends the other, and a failure of one destroys the other. */
 function joinDuplexes(a: Duplex, b: Duplex): void {
   const propagateFailure = (one: Duplex, other: Duplex): void => {
     one.on("error", () => undefined);
@@ -143,7 +146,7 @@ function joinDuplexes(a: Duplex, b: Duplex): void {
     b.destroy();
     return;
   }
-  // The reply goes out before anything of b's: pipe() reads b in a later tick.
+  // pipe() first reads `b` in a later tick, so the caller's reply header is sent before any of b's data.
   a.pipe(b);
   b.pipe(a);
 }
@@ -169,7 +172,7 @@ async function readHeader(duplex: Duplex): Promise<unknown> {
   return JSON.parse((await readExactly(duplex, length)).toString("utf8"));
 }
 
-/** Exactly so many bytes; what follows stays in the stream. */
+/** Reads exactly `count` bytes, and leaves the rest in the stream. */
 async function readExactly(duplex: Duplex, count: number): Promise<Buffer> {
   return new Promise<Buffer>((resolve, reject) => {
     const done = (settle: () => void): void => {

@@ -2,16 +2,16 @@ import type { StreamMuxerFactory } from "@libp2p/interface";
 import { type YamuxMuxerInit, yamux } from "@libp2p/yamux";
 import { StreamState, type YamuxStream } from "@libp2p/yamux/stream";
 
-/** What @libp2p/yamux keeps of the window of a stream, in bytes. */
+/** The private fields in which @libp2p/yamux tracks a stream's receive window, in bytes. */
 interface Window {
   readonly recvWindow: number;
   readonly recvWindowCapacity: number;
 }
 
 /**
- * yamux that gives a sender room again when half of its window is used, as the other implementations do
- * (hashicorp/yamux, spec.md: "Flow Control" leaves the moment open). @libp2p/yamux answers each frame of data with an
- * update, which doubles the packets of small messages (docs/design/mesh.md).
+ * Patches yamux to send a window update only when half of the window is used, as other implementations do. The
+ * specification allows this (hashicorp/yamux, spec.md, "Flow Control"). Unpatched, @libp2p/yamux answers every data
+ * frame with an update, which doubles the packets for small messages (docs/design/mesh.md).
  */
 export function yamuxWithFewerUpdates(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
   const make = yamux(init);
@@ -35,7 +35,7 @@ function deferWindowUpdates(stream: YamuxStream): YamuxStream {
   const update = stream.sendWindowUpdate.bind(stream);
   stream.sendWindowUpdate = () => {
     const { recvWindow, recvWindowCapacity } = stream as unknown as Window;
-    // Before it is established an update also opens the stream, or takes it up.
+    // Until the stream is established, always send the update, because it also opens or accepts the stream.
     if (stream.state === StreamState.Established && recvWindowCapacity > recvWindow / 2) return;
     update();
   };

@@ -10,7 +10,10 @@ import {
   verifyWithClusterKey,
 } from "./cluster-key.ts";
 
-/** What a certificate says of its holder; `decision` is the number of the admitting decision in `generation`. */
+/**
+ * The member that a certificate or tombstone is about. `generation` and `decision` form the number of the journal
+ * decision that admitted or removed it.
+ */
 export interface MemberFields {
   readonly peer: PeerId;
   readonly handle: Handle;
@@ -23,30 +26,34 @@ interface SignedByCluster extends MemberFields {
   readonly cluster: ClusterId;
   /** Base64 of the raw Ed25519 public key whose hash is `cluster`. */
   readonly clusterKey: string;
-  /** Base64; covers every other field, also ones that this version does not know. */
+  /** The signature in base64. It covers every other field, including fields that this version does not know. */
   readonly signature: string;
 }
 
 /**
- * Proof, to nodes that have no journal, that the cluster admitted this peer. To members only the journal proves that,
- * so one that has ended shuts nobody out.
+ * Proves to nodes without a journal that the cluster admitted this peer. Members rely on the journal instead, so an
+ * expired certificate does not lock a member out of the mesh.
  */
 export interface MemberCertificate extends SignedByCluster {
-  /** End, in milliseconds since the epoch; certificates of the release before have none. */
+  /** The expiry time in epoch milliseconds. Certificates from the previous release do not expire. */
   readonly until?: number;
   /**
-   * By the key that took the place of the cluster's first one, over all but this and `signature`: who signed has not
-   * been removed. Members of the release before go by `signature` alone.
+   * A second signature, made with the successor of the cluster's first key, over all fields except `seal` and
+   * `signature`. A removed voter knows the first key but not its successor, so the seal shows that the signer was not
+   * removed. Members of the previous release check only `signature`.
    */
   readonly seal?: { readonly key: string; readonly signature: string };
-  /** The key of the seal seals the journal, too: a copy that is begun with this in hand must go back from such a record. */
+  /**
+   * The seal's key also seals the journal. A node that fills an empty copy of the journal with this certificate accepts
+   * only records that lead up to a record sealed with that key.
+   */
   readonly sealsJournal?: true;
 }
 
-/** Milliseconds for which a certificate is good; members renew it when half of that is left. */
+/** How long a certificate is valid. A member renews its certificate when half of this time is left. */
 export const certificateLifetimeMs = 7 * 86_400_000;
 
-/** Proof that the cluster removed this peer; later than any certificate with a lower (generation, decision). */
+/** Proof that the cluster removed this peer. It overrides every certificate with a lower (generation, decision). */
 export interface Tombstone extends SignedByCluster {
   readonly tombstone: true;
 }
@@ -54,7 +61,7 @@ export interface Tombstone extends SignedByCluster {
 const certificateDomain = "member-certificate";
 const sealDomain = "member-certificate-seal";
 const tombstoneDomain = "tombstone";
-/** Longest certificate or tombstone, as canonical JSON in bytes; one has about 400. */
+/** The maximum size of a certificate or tombstone, in bytes of canonical JSON. The usual size is about 400. */
 export const maxCertificateBytes = 2048;
 
 const count = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
@@ -76,7 +83,7 @@ const certificateSchema = z.looseObject({
 });
 const tombstoneSchema = z.looseObject({ ...fields, tombstone: z.literal(true) });
 
-/** `until`: its end, in milliseconds since the epoch. */
+/** Signs a certificate that expires at `member.until` (epoch milliseconds), or never if that is absent. */
 export function signCertificate(
   member: MemberFields & Pick<MemberCertificate, "until" | "sealsJournal">,
   key: ClusterKey,
@@ -99,7 +106,10 @@ function sealOf(statement: object, successor: KeyPair): { key: string; signature
   };
 }
 
-/** The key whose holder made a verified certificate: the cluster's first, or what took its place. */
+/**
+ * The public key that issued a verified certificate: the seal's key if there is a seal, or else the cluster's first
+ * key.
+ */
 export function signerOf({ clusterKey, seal }: MemberCertificate): string {
   return seal?.key ?? clusterKey;
 }
@@ -109,27 +119,29 @@ export function signTombstone(member: MemberFields, key: ClusterKey): Tombstone 
   return { ...body, signature: signWithClusterKey(key, tombstoneDomain, canonicalJson(body)) };
 }
 
-/** What `verifyCertificate` may be asked to check besides the signature. */
+/** Optional checks that `verifyCertificate` makes in addition to the signature. */
 export interface Expected {
   readonly cluster?: ClusterId;
   readonly peer?: PeerId;
-  /** Milliseconds since the epoch at which it must be good still: for who has no journal to go by. */
+  /**
+   * The certificate must be unexpired at this time (epoch milliseconds). Used by nodes that have no journal to consult.
+   */
   readonly at?: number;
 }
 
 /**
- * The certificate in `value`, or undefined unless its shape, size, key, cluster id and signature fit. It says
- * who was admitted, not who shows it: compare `peer` with the identity that the connection proved.
+ * Returns the certificate, or undefined if its shape, size, key, cluster ID or signature is invalid. A certificate
+ * proves who was admitted, but not who presents it: compare `peer` with the PeerId that the connection proved.
  */
 export function verifyCertificate(value: unknown, expected: Expected = {}): MemberCertificate | undefined {
   const parsed = certificateSchema.safeParse(value);
   if (!parsed.success || !isSigned(parsed.data, certificateDomain, expected)) return undefined;
-  // A field that is there is not `undefined`: the text was JSON.
+  // The cast is safe: the value came from JSON, so an optional field is either absent or defined.
   const certificate = parsed.data as MemberCertificate;
   return hasExpired(certificate, expected.at) || !isSealValid(certificate) ? undefined : certificate;
 }
 
-/** Never without a time to compare with, nor where it has no end. */
+/** Returns false if no time is given, or if the certificate has no expiry time. */
 export function hasExpired({ until }: Pick<MemberCertificate, "until">, at: number | undefined): boolean {
   return until !== undefined && at !== undefined && until <= at;
 }
@@ -139,7 +151,7 @@ function isSealValid({ seal, signature: _, ...statement }: MemberCertificate): b
   return verifyWithClusterKey(seal.key, sealDomain, canonicalJson(statement), seal.signature);
 }
 
-/** The tombstone in `value`, under the same checks. */
+/** Returns the tombstone, or undefined if it fails the same checks as in `verifyCertificate`. */
 export function verifyTombstone(value: unknown, expected: Expected = {}): Tombstone | undefined {
   const parsed = tombstoneSchema.safeParse(value);
   if (!parsed.success || !isSigned(parsed.data, tombstoneDomain, expected)) return undefined;
@@ -163,7 +175,7 @@ function isSigned(value: Unverified, domain: string, expected: Expected): boolea
     if (Buffer.byteLength(text) > maxCertificateBytes) return false;
     return verifyWithClusterKey(value.clusterKey, domain, text, signature);
   } catch {
-    // An unknown field that JSON has no form for, or nested too deep.
+    // An unknown field cannot be serialised as JSON, or is nested too deeply.
     return false;
   }
 }

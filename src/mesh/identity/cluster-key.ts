@@ -15,14 +15,18 @@ export interface KeyPair {
   readonly privateKey: string;
 }
 
-/** A cluster's key, made at founding. It names the cluster for ever, and signs its journal. */
+/**
+ * The key that is generated when a cluster is created. It determines the cluster's permanent ID, and signs the journal.
+ */
 export interface ClusterKey extends KeyPair {
   readonly id: ClusterId;
-  /** What took its place since somebody who has had it was removed: it proves membership, and seals the journal. */
+  /**
+   * The key that replaced this one after a member who knew it was removed. It seals certificates and journal records.
+   */
   readonly successor?: KeyPair;
 }
 
-// RFC 8410: the fixed DER that stands before a raw Ed25519 key in PKCS #8 and SPKI.
+// The fixed DER prefixes of a raw Ed25519 key in PKCS #8 and SPKI (RFC 8410).
 const pkcs8Prefix = Buffer.from("302e020100300506032b657004220420", "hex");
 const spkiPrefix = Buffer.from("302a300506032b6570032100", "hex");
 const domainPattern = /^[a-z][a-z0-9.-]{0,63}$/;
@@ -39,7 +43,7 @@ export function generateClusterKey(): ClusterKey {
   return { id: clusterIdOf(raw), publicKey: raw, privateKey: seed.toString("base64") };
 }
 
-/** The Ed25519 key with this seed of 32 bytes, both halves in base64. */
+/** Derives an Ed25519 key pair from a 32-byte seed. */
 export function keyPairFrom(seed: Uint8Array): KeyPair {
   const privateKey = Buffer.from(seed).toString("base64");
   return { publicKey: rawPublicKey(createPublicKey(privateKeyObject(privateKey))), privateKey };
@@ -51,7 +55,10 @@ export function isKeyPair({ publicKey, privateKey }: KeyPair): boolean {
   return seed !== undefined && keyPairFrom(seed).publicKey === publicKey;
 }
 
-/** Lower-case hex of the first 16 bytes of SHA-256 over the raw public key. Throws when it is no key. */
+/**
+ * The cluster ID: the first 16 bytes of the raw public key's SHA-256, in lower-case hex. Throws if the key is
+ * malformed.
+ */
 export function clusterIdOf(publicKey: string): ClusterId {
   const raw = rawBytes(publicKey, 32);
   if (raw === undefined) throw new TypeError("not a base64 Ed25519 public key");
@@ -59,9 +66,9 @@ export function clusterIdOf(publicKey: string): ClusterId {
 }
 
 /**
- * Sign with the cluster's key. The domain (`journal-record`, `member-certificate` …) is part of what is
- * signed, so that a signature made for one purpose proves nothing for another.
- * @returns base64 of the 64 bytes
+ * Signs data with the cluster's key. The domain (such as `journal-record` or `member-certificate`) is signed too, so
+ * that a signature made for one purpose is invalid for any other.
+ * @returns the 64-byte signature in base64
  */
 export function signWithClusterKey(
   key: Pick<ClusterKey, "privateKey">,
@@ -84,7 +91,7 @@ export function verifyWithClusterKey(
   return verify(null, signedBytes(domain, data), publicKeyObject(key), proof);
 }
 
-/** The bytes of canonical base64 of exactly this length: a second spelling of the same bytes is refused. */
+/** Decodes base64 of exactly `length` bytes. Returns undefined for any non-canonical encoding of the same bytes. */
 function rawBytes(text: string, length: number): Buffer | undefined {
   const raw = Buffer.from(text, "base64");
   return raw.length === length && raw.toString("base64") === text ? raw : undefined;
@@ -92,7 +99,7 @@ function rawBytes(text: string, length: number): Buffer | undefined {
 
 function signedBytes(domain: string, data: string | Uint8Array): Buffer {
   if (!domainPattern.test(domain)) throw new TypeError(`not a signature domain: ${domain}`);
-  // A domain holds no NUL, so the border between it and the data is unambiguous.
+  // A domain contains no NUL, so the boundary between the domain and the data is unambiguous.
   return Buffer.concat([Buffer.from(`microceph\0${domain}\0`), Buffer.from(data)]);
 }
 

@@ -6,8 +6,8 @@ const wordCount = 4;
 const bitsPerWord = 10;
 
 /**
- * Four words, joined by hyphens, that both sides of a claim show so that a person can compare them: 40 bits of
- * SHA-256 over the cluster's raw public key and the node's PeerId.
+ * Four hyphenated words that the member and the joining node both display, so that a person can compare them. They
+ * encode 40 bits of the SHA-256 of the cluster's raw public key and the node's PeerId.
  */
 export function fingerprintWords(clusterPublicKey: string, peer: PeerId): string {
   const digest = createHash("sha256")

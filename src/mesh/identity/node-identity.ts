@@ -9,13 +9,16 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory } from "../../files/atomic-file.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
 
-/** Who this node is: an Ed25519 key made at its first start. */
+/** This node's identity: an Ed25519 key that is generated at its first start. */
 export interface NodeIdentity {
   readonly peerId: PeerId;
   readonly privateKey: PrivateKey;
 }
 
-/** File of the node's key in its state directory: base64 of libp2p's protobuf form, mode 0600. */
+/**
+ * The name of the node's key file in the state directory. It holds libp2p's protobuf encoding in base64, with mode
+ * 0600.
+ */
 export const nodeKeyFile = "node.key";
 const ownerOnly = 0o600;
 
@@ -24,9 +27,9 @@ export async function generateIdentity(): Promise<NodeIdentity> {
 }
 
 /**
- * The identity kept in `stateDir`, made durably when there is none; two racing starts get the same one.
- * @throws STATE_CORRUPT when the file holds no Ed25519 key: never replaced by itself, as the node would
- * come back as a stranger to its own cluster.
+ * Loads the identity from `stateDir`, or creates and durably stores one. Two concurrent starts get the same identity.
+ * @throws STATE_CORRUPT if the file does not contain an Ed25519 key. The key is never replaced automatically, because
+ *   the node's cluster would no longer recognise it.
  */
 export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdentity> {
   const path = join(stateDir, nodeKeyFile);
@@ -48,7 +51,7 @@ export function discardIdentity(stateDir: string): void {
   unlinkSync(join(stateDir, nodeKeyFile));
 }
 
-/** Create a whole file or none, and never replace one: a link to a synced temporary file. */
+/** Creates the file atomically by hard-linking a synced temporary file. Returns false if the file already exists. */
 async function createFile(directory: string, path: string, text: string): Promise<boolean> {
   const temporary = `${path}.${randomBytes(6).toString("hex")}.tmp`;
   try {

@@ -3,10 +3,13 @@ import { type MemberCertificate, signerOf } from "./certificate.ts";
 import { type KeyPair, signWithClusterKey, verifyWithClusterKey } from "./cluster-key.ts";
 
 const domain = "cluster-key-succession";
-/** Longest line in a message of the lobby; who was away for more replacements is a stranger. */
+/**
+ * The maximum number of key replacements in a lobby message. A member that was offline for more replacements than this
+ * can no longer verify the current key.
+ */
 export const maxSuccession = 12;
 
-/** One key that proved membership took the place of another: both public, with a signature by the former. */
+/** One replacement of the key that proves membership: the new public key, signed with the previous key (`before`). */
 export const keyStepSchema = z.object({
   key: z.string().length(44),
   before: z.string().length(44),
@@ -19,8 +22,8 @@ export function signKeyStep(before: KeyPair, key: string): KeyStep {
 }
 
 /**
- * The key that a verified certificate was made by, and those from which a line of signatures leads to it: who takes one
- * of them for the key in use has only been away while it was replaced. `steps`: the oldest first.
+ * The key that issued a verified certificate, and every earlier key from which a chain of signatures leads to it. A
+ * member that considers one of these keys current has merely missed its replacement. `steps` is ordered oldest first.
  */
 export function keyChainOf(certificate: MemberCertificate, steps: readonly KeyStep[]): ReadonlySet<string> {
   let last = signerOf(certificate);

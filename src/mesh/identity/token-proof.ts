@@ -4,7 +4,7 @@ import { keyPairFrom, signWithClusterKey, verifyWithClusterKey } from "./cluster
 
 const domain = "join-token";
 
-/** What a proof is worth: for one node, at one member of one cluster. */
+/** A proof is valid only for one joining node, one member and one cluster. */
 export interface TokenProofScope {
   readonly cluster: ClusterId;
   readonly joiner: PeerId;
@@ -12,29 +12,29 @@ export interface TokenProofScope {
 }
 
 /**
- * A token's secret is the seed of an Ed25519 key. Members keep the public half, which lets them check a proof and make
- * none: with a shared key, as an HMAC has, everyone who has ever had the document could join by an open token.
+ * A token's secret determines an Ed25519 key. Members store only the public key, so they can verify a proof but cannot
+ * forge one. With a shared key, as in an HMAC, anyone who ever had the document could join with an unused token.
  */
 function keyOf(secret: string): ReturnType<typeof keyPairFrom> {
   return keyPairFrom(createHash("sha256").update(`microceph\0join-token-key\0${secret}`).digest());
 }
 
-/** SHA-256 of a secret in hexadecimal: what members remember of it. */
+/** The SHA-256 of a token's secret in hex. Members store this hash instead of the secret. */
 export function hashOfToken(secret: string): string {
   return createHash("sha256").update(secret).digest("hex");
 }
 
-/** Under which members keep a token. */
+/** The ID under which members store a token. */
 export function tokenIdOf(secret: string): string {
   return hashOfToken(secret).slice(0, 16);
 }
 
-/** Base64 of the raw public key that proofs with this secret are checked by. */
+/** The raw public key, in base64, that verifies proofs made with this secret. */
 export function tokenPublicKey(secret: string): string {
   return keyOf(secret).publicKey;
 }
 
-/** Prove to a member that this node has the token, without showing it. Base64. */
+/** Returns a signature in base64 that proves possession of the token without revealing the secret. */
 export function proveToken(secret: string, scope: TokenProofScope): string {
   return signWithClusterKey(keyOf(secret), domain, textOf(scope));
 }

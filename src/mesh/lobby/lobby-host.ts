@@ -18,23 +18,26 @@ import { type Rate, RateLimiter, rateKey } from "./rate-limit.ts";
 export const lobbyProtocol = `/microceph/lobby/${meshProtocol}`;
 const maxFrameBytes = 4096;
 
-/** Answers one request. The peer is proved by the connection, the address is where it came from. */
+/** Handles one request. The connection's handshake has proved `from.peer`, and `from.address` is the source address. */
 export type LobbyHandler = (from: { peer: PeerId; address: string }, request: Json) => Promise<Json>;
 
 export interface LobbyLimits {
-  /** Per remote address (IPv6: per /64), counting connections and requests. */
+  /** The rate limit per remote address (per /64 for IPv6). Connections and requests both count. */
   readonly perAddress: Rate;
-  /** From everyone together. One connection costs 6 to 10 ms of CPU: 40 a second are under half a core. */
+  /**
+   * The rate limit for all addresses together. A connection costs 6 to 10 ms of CPU time, so 40 per second use less
+   * than half a core.
+   */
   readonly total: Rate;
-  /** Most inbound connections at a time. */
+  /** The maximum number of concurrent inbound connections. */
   readonly maxConnections: number;
-  /** Longest time for one request, its handler included, milliseconds. */
+  /** The timeout for one request, including its handler. */
   readonly requestMs: number;
-  /** An inbound connection is closed after so long, used or not, milliseconds. */
+  /** An inbound connection is closed after this time, even if it is in use. */
   readonly connectionMs: number;
 }
 
-/** 32 nodes that greet each other every two seconds stay well below these. */
+/** These limits are well above the load of 32 nodes that send each other a hello every two seconds. */
 export const defaultLobbyLimits: LobbyLimits = {
   perAddress: { burst: 40, perSecond: 8 },
   total: { burst: 200, perSecond: 80 },
@@ -46,7 +49,7 @@ export const defaultLobbyLimits: LobbyLimits = {
 export interface LobbyHostOptions {
   readonly identity: NodeIdentity;
   readonly listen: readonly string[];
-  /** 0 for a free one, see `port`. */
+  /** With 0, the system picks a free port, which `LobbyHost.port` then returns. */
   readonly port: number;
   readonly limits?: Partial<LobbyLimits>;
 }
@@ -54,18 +57,20 @@ export interface LobbyHostOptions {
 export interface LobbyHostDeps {
   readonly handler: LobbyHandler;
   readonly log: Logger;
-  /** Milliseconds, monotonic. */
+  /** A monotonic clock in milliseconds. */
   readonly clock?: () => number;
 }
 
 export interface LobbyTarget {
-  /** IPv4 or IPv6; link-local with `%interface`. */
+  /** An IPv4 or IPv6 address. A link-local address includes `%interface`. */
   readonly address: string;
   readonly port: number;
   readonly expect?: PeerId;
 }
 
-/** The door for strangers: one request and one reply, small and soon. See README.md. */
+/**
+ * The libp2p host that is open to non-members. Each request and reply is limited in size and time. See ../README.md.
+ */
 export class LobbyHost {
   readonly #options: LobbyHostOptions;
   readonly #limits: LobbyLimits;
@@ -102,7 +107,7 @@ export class LobbyHost {
       streamMuxers: [yamux({ enableKeepAlive: false, maxInboundStreams: 4 })],
       connectionMonitor: { enabled: false },
       connectionManager: {
-        // The limits are ours: these only must not come before them.
+        // This class enforces its own limits, so set libp2p's limits high enough that they never apply first.
         maxConnections: 10_000,
         inboundConnectionThreshold: 10_000,
         maxIncomingPendingConnections: 32,
@@ -136,7 +141,7 @@ export class LobbyHost {
     await Promise.allSettled(this.#busy);
   }
 
-  /** The port that it listens on. */
+  /** The port that the lobby listens on. */
   get port(): number {
     return this.#listener.port;
   }
@@ -146,9 +151,9 @@ export class LobbyHost {
   }
 
   /**
-   * One request to whoever answers at an address, over a connection of its own.
-   * @throws PEER_UNREACHABLE (also when another than `expect` answers), DEADLINE_EXCEEDED, CANCELLED;
-   * RangeError for a request that is too large
+   * Sends one request to the lobby at an address, over a new connection.
+   * @throws PEER_UNREACHABLE (also if a peer other than `expect` answers), DEADLINE_EXCEEDED, CANCELLED, or RangeError
+   *   if the request is too large
    */
   async ask(
     target: LobbyTarget,
@@ -165,7 +170,7 @@ export class LobbyHost {
       return await withDeadline({ deadlineMs: options.deadlineMs, signal }, what, async (within) => {
         connection = await this.#listener.dial(address, port, undefined, within);
         if (within.aborted) {
-          // The caller has its answer already, so nobody else will hang up.
+          // The call has already failed, so the `finally` block below will not close this connection.
           this.#track(closeConnection(connection));
           throw within.reason;
         }
@@ -241,7 +246,7 @@ export class LobbyHost {
     }
   }
 
-  /** Nobody keeps a connection: it is for a question or two. */
+  /** Closes an inbound connection after `connectionMs`. A client needs it for only one or two requests. */
   #limitLifetime(connection: Connection): void {
     if (connection.direction !== "inbound") return;
     this.#count("connections");

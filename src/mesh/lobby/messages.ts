@@ -4,13 +4,13 @@ import { isClusterId, isEntryId, isPeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { keyStepSchema, maxSuccession } from "../identity/succession.ts";
 
-/** Version that every lobby message carries. Unknown fields are left aside, unknown kinds counted and refused. */
+/** The version in every lobby message. Unknown fields are ignored. Unknown kinds of request are counted and refused. */
 export const lobbyVersion = 1;
-/** Longest request or reply, in bytes of its JSON. */
+/** The maximum size of a request or reply, in bytes of JSON. */
 export const maxLobbyFrameBytes = 4096;
-/** Longest list of PeerIds in a message: 24 × 55 bytes leave room for the rest of a frame. */
+/** The maximum number of PeerIds in a message. 24 × 55 bytes leave enough space for the rest of a frame. */
 export const maxSeenPeers = 24;
-/** Longest lists of clusters, foundings, networks and contacts in a message. */
+/** The maximum lengths of the other lists in a message. */
 export const maxListedClusters = 4;
 export const maxListedFoundings = 8;
 export const maxListedNetworks = 8;
@@ -28,61 +28,70 @@ const base64 = z
   .string()
   .max(128)
   .regex(/^[A-Za-z0-9+/]+=*$/);
-// Names are shown on terminals: what could steer one is taken out here, at the edge.
+// A name from another node. Names are printed on terminals, so control characters are removed when a message is parsed.
 export const label = z
   .string()
   .max(64)
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what has to go
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the purpose is to remove them
   .transform((text) => text.replace(/[\u0000-\u001f\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g, ""));
-/** A certificate or tombstone: its own room parses and verifies it. */
+/** A certificate or tombstone, which `identity/certificate.ts` parses and verifies. */
 const signed = z.record(z.string(), z.unknown());
 
-/** Number of a decision: generation first, then the journal's own sequence number. */
+/** The number of a decision, ordered first by generation and then by the journal's sequence number (`revision`). */
 export const decisionNumberSchema = z.object({ generation: count, revision: count });
 export interface DecisionNumber {
   readonly generation: number;
   readonly revision: number;
 }
 
-/** A founding that a node knows of. `firm`: founded, or some acceptor has confirmed, so it may be founded. */
+/**
+ * An attempt to create a cluster (a "founding") that a node knows of. `firm` means that the cluster may already exist,
+ * because the founder has committed or a claimed node has confirmed.
+ */
 const founding = z.object({ cluster, founder: peer.nullable(), firm: z.boolean() });
 
-/** What a node sees: the grounds on which a founder decides whether it has a majority. */
+/** A node's view of the network. A founder uses these views to decide whether it has a majority. */
 const lobbyViewFields = {
-  /** Nodes without a cluster that answered it, at most 24 of them; `seesCount` is the full number. */
+  /** Up to 24 nodes without a cluster that have answered this node. `seesCount` is their full number. */
   sees: z.array(peer).max(maxSeenPeers),
   seesCount: count,
-  /** Clusters that a member proved to it in the last 30 s. */
+  /** The clusters for which a member has presented a certificate to this node in the last 30 s. */
   clusters: z.array(cluster).max(maxListedClusters),
-  /** Foundings other than the one it takes part in. */
+  /** The attempts to create a cluster that this node sees, except the attempt that it takes part in. */
   foundings: z.array(founding).max(maxListedFoundings),
-  /** Subnets (CIDR) of its interfaces. */
+  /** The subnets (CIDR) of this node's interfaces. */
   networks: z.array(z.string().max(64)).max(maxListedNetworks),
 };
 const lobbyViewSchema = z.object(lobbyViewFields);
 export type LobbyView = z.infer<typeof lobbyViewSchema>;
 
-/** Reply to `hello`: who answers. Only `id` is proved by the connection, and a cluster only by `certificate`. */
+/**
+ * The reply to `hello`, in which a node describes itself. The connection proves only `id`, and only `certificate`
+ * proves membership of a cluster.
+ */
 export const helloReplySchema = z.object({
   v: version,
   id: peer,
   name: label,
   version: label,
-  /** The newest format of the journal that it reads. */
+  /** The newest format that the node supports. */
   format: count.optional(),
   state: z.enum(["fresh", "claimed", "member", "removed"]),
   window: z.object({ open: z.boolean(), until: z.string().max(40).nullable() }),
   disks: z.object({ count, bytes: count }),
-  /** Whether it would found a cluster now: not while its window is shut or after a failed attempt. */
+  /**
+   * Whether the node is willing to create a cluster now. False while its join window is closed, and after a failed
+   * attempt.
+   */
   mayFound: z.boolean(),
-  /** The cluster that it founds; `founded` once that is final. */
+  /** The cluster that the node is creating. `founded` becomes true when the node has committed to it. */
   founding: cluster.nullable(),
   founded: z.boolean(),
-  /** The claim it has accepted. `founder` is null for a claim by a member. */
+  /** The claim that the node has accepted. `founder` is null if the claim came from a member. */
   claim: z
     .looseObject({ cluster, founder: peer.nullable(), confirmed: z.boolean(), entry: entry.nullable() })
     .nullable(),
-  /** The cluster that its operator wants it in. */
+  /** The cluster that an operator has chosen for the node with `mesh join`. */
   joining: cluster.nullable(),
   ...lobbyViewFields,
   cluster: z.object({ id: cluster, name: label }).nullable(),
@@ -99,10 +108,15 @@ const contactSchema = z.object({
 /** Where a member can be dialled in the mesh. */
 export type Contact = z.infer<typeof contactSchema>;
 
-/** `port`: the asker's own lobby, so that the one asked can greet back where multicast works one way only. */
+/**
+ * `port` is the sender's lobby port. It lets the receiver send a hello back if multicast works in only one direction.
+ */
 const hello = z.object({ v: version, kind: z.literal("hello"), port: port.optional() });
 
-/** A provisional founder's claim; `signature` is the new cluster's over cluster, founder and claimed node. */
+/**
+ * A claim by a node that is creating a cluster. The new cluster's key signs the cluster ID, the founder and the claimed
+ * node.
+ */
 const founderClaim = z.object({
   v: version,
   kind: z.literal("claim"),
@@ -112,7 +126,10 @@ const founderClaim = z.object({
   name: label,
   signature: base64,
 });
-/** A member's claim for the admission reserved by `entry`; `number` is that of its opening record. */
+/**
+ * A claim by a member. `entry` is the journal entry that reserves the admission, and `number` identifies its first
+ * record.
+ */
 const memberClaim = z.object({
   v: version,
   kind: z.literal("claim"),
@@ -123,7 +140,10 @@ const memberClaim = z.object({
   number: decisionNumberSchema,
 });
 const confirm = z.object({ v: version, kind: z.literal("confirm"), cluster });
-/** From the founder, or from a member with its certificate; spares claims with a later number than `upTo`. */
+/**
+ * Withdraws a claim. The founder sends it, or a member with its certificate. A claim with a later number than `upTo` is
+ * kept.
+ */
 const release = z.object({
   v: version,
   kind: z.literal("release"),
@@ -138,7 +158,7 @@ const admit = z.object({
   clusterName: label,
   contacts: z.array(contactSchema).max(maxContacts),
 });
-/** How the cluster's first key came to the one in use; the release before knows of none. */
+/** The chain of replacements from the cluster's first key to its current key. The previous release does not send it. */
 const succession = z.array(keyStepSchema).max(maxSuccession).optional();
 const introduce = z.object({
   v: version,
@@ -147,7 +167,7 @@ const introduce = z.object({
   meshPort: port.nullable(),
   succession,
 });
-/** A fresh node has a join token, and shows the member that it has it; `id`: under which members keep it. */
+/** A fresh node proves to a member that it has a join token. `id` is the ID under which members store the token. */
 const tokenProof = z.object({
   v: version,
   kind: z.literal("token-proof"),
@@ -155,14 +175,19 @@ const tokenProof = z.object({
   id: z.string().regex(/^[0-9a-f]{16}$/),
   proof: base64,
 });
-/** As nodes of the release before do it, and all with tokens that were made by it: the secret itself is shown. */
+/**
+ * A fresh node presents the token's secret itself. Nodes of the previous release do this, and so does any node whose
+ * token was created by that release.
+ */
 const token = z.object({
   v: version,
   kind: z.literal("token"),
   cluster,
   secret: z.string().regex(/^[A-Za-z0-9_-]{22,64}$/),
 });
-/** `number`: that of the claim's reservation, so that a member whose copy is older does not deny it. */
+/**
+ * `number` identifies the claim's reservation, so that a member whose journal copy is older does not deny the claim.
+ */
 const claimStatus = z.object({
   v: version,
   kind: z.literal("claim-status"),
@@ -205,7 +230,7 @@ export type LobbyRequest =
   | TokenRequest
   | ClaimStatusRequest;
 
-/** Why a node refuses what it is asked; stable codes. */
+/** The stable codes with which a node refuses a request. */
 export const refusalCodes = [
   "not-fresh",
   "window-closed",
@@ -222,13 +247,15 @@ export const refusalCodes = [
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
 
-/** How long a node goes on listening, where it knows. A hint: one that makes no sense is left aside. */
+/**
+ * With the refusal `listening`, the time for which the node will keep listening, if known. An invalid value is ignored.
+ */
 export const retryInMs = z.number().positive().max(3_000).optional().catch(undefined);
 const refusal = z.object({ v: version, refused: z.enum(refusalCodes), retryInMs });
 export type Refusal = z.infer<typeof refusal>;
 const failure = z.object({ error: z.string().max(64) });
 
-/** Reply to `claim` and `confirm` when the node has it on disk. */
+/** The reply to `claim` and `confirm`, sent once the node has stored the claim on disk. */
 const accepted = z.object({ v: version, ok: z.literal(true), ...lobbyViewFields });
 export type Accepted = z.infer<typeof accepted>;
 export const claimReplySchema = z.union([accepted, refusal, failure]);
@@ -247,8 +274,12 @@ const tombstoneReply = z.object({ v: version, tombstone: signed });
 export const introduceReplySchema = z.union([introduced, tombstoneReply, refusal, failure]);
 
 /**
- * founding: I am its provisional founder. reserved: the journal has it open, or will. admitted: here is the
- * certificate. behind: my copy of the journal is too old to tell. unknown: that claim will come to nothing.
+ * The reply to `claim-status`.
+ * - `founding`: the responder is still creating the cluster.
+ * - `reserved`: the journal has an open entry for the admission, or will get one.
+ * - `admitted`: the reply includes the certificate.
+ * - `behind`: the responder's copy of the journal is too old to answer.
+ * - `unknown`: the claim can never succeed.
  */
 const claimStatusReply = z.discriminatedUnion("status", [
   z.object({ v: version, status: z.enum(["founding", "reserved", "behind", "unknown"]) }),
@@ -267,7 +298,7 @@ export type ParsedRequest =
   | { readonly ok: true; readonly request: LobbyRequest }
   | { readonly ok: false; readonly error: "unknown-kind" | "bad-version" | "bad-request" | "too-large" };
 
-/** Parse one request from outside. */
+/** Parses and validates one untrusted request. */
 export function parseLobbyRequest(value: unknown): ParsedRequest {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     return { ok: false, error: "bad-request" };
@@ -282,7 +313,7 @@ export function parseLobbyRequest(value: unknown): ParsedRequest {
   return parsed.success ? { ok: true, request: parsed.data } : { ok: false, error: "bad-request" };
 }
 
-/** Size of a message on the wire without its length prefix. */
+/** The size of a message on the wire, without its length prefix. */
 export function frameBytes(value: Json): number {
   return Buffer.byteLength(JSON.stringify(value));
 }

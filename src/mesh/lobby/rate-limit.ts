@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
 
-/** A token bucket: `burst` at once, then `perSecond` in the long run. */
+/** The parameters of a token bucket: its capacity (`burst`) and its refill rate. */
 export interface Rate {
   readonly burst: number;
   readonly perSecond: number;
@@ -8,13 +8,13 @@ export interface Rate {
 
 interface Bucket {
   tokens: number;
-  /** Milliseconds, monotonic. */
+  /** The time of the last refill, in monotonic milliseconds. */
   at: number;
 }
 
 /**
- * Token buckets per address and one over all. Memory is bounded: beyond `maxKeys` addresses the one that asked
- * longest ago is forgotten, which gives it a full bucket again; the bucket over all still holds.
+ * One token bucket per address, and one shared bucket. Memory is bounded: above `maxKeys` addresses, the least recently
+ * used address is forgotten. That gives it a full bucket again, but the shared bucket still limits it.
  */
 export class RateLimiter {
   readonly #perKey: Rate;
@@ -31,7 +31,9 @@ export class RateLimiter {
     this.#all = { tokens: options.total.burst, at: 0 };
   }
 
-  /** Whether this one may pass. One that is refused costs the others nothing. */
+  /**
+   * Takes a token, and returns whether the request is allowed. A refused request takes nothing from the shared bucket.
+   */
   take(key: string, now: number): boolean {
     const bucket = this.#buckets.get(key) ?? { tokens: this.#perKey.burst, at: now };
     this.#buckets.delete(key);
@@ -55,7 +57,10 @@ function refill(bucket: Bucket, rate: Rate, now: number): void {
   bucket.at = now;
 }
 
-/** What counts as one asker: an IPv4 address, a link-local IPv6 address, or the /64 of another IPv6 address. */
+/**
+ * The key by which a client is rate-limited: its IPv4 address, its link-local IPv6 address, or the /64 of any other
+ * IPv6 address.
+ */
 export function rateKey(address: string): string {
   const [ip = ""] = address.split("%");
   if (!isIPv6(ip) || ip.toLowerCase().startsWith("fe80:")) return ip;

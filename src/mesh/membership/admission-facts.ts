@@ -4,7 +4,10 @@ import type { NeighbourReport } from "./neighbour-report.ts";
 
 export type AdmissionMode = "auto" | "approve" | "closed";
 
-/** One member's report and when it arrived (or was made, for the own one), on the holder's clock. */
+/**
+ * One member's report of its neighbours. `at` is the time on the leader's clock at which the report arrived, or at
+ * which the leader made its own report.
+ */
 export interface ReceivedReport {
   readonly at: number;
   readonly neighbours: readonly NeighbourReport[];
@@ -16,14 +19,14 @@ export interface Reservation {
   readonly peer: PeerId;
   readonly name: string;
   readonly handle: Handle;
-  /** Number of its opening record: what the claim carries. */
+  /** The number of the entry's first record, which the claim includes. */
   readonly openedNumber: DecisionNumber;
   readonly openedAt: number;
 }
 
 /**
- * What came of delivering a claim: the lease holder remembers it while it holds the lease. `later`: the node is
- * still finding out who is there, and takes no claim before it has: in so many milliseconds, if it says so.
+ * The result of delivering a claim, which the leader remembers while it holds the lease. `later` means that the node is
+ * still discovering its neighbours and accepts no claim yet. `inMs` is the remaining time, if the node reported it.
  */
 export type ClaimOutcome =
   | { readonly outcome: "accepted" }
@@ -31,56 +34,59 @@ export type ClaimOutcome =
   | { readonly outcome: "refused"; readonly code: string }
   | { readonly outcome: "unreachable"; readonly detail: string };
 
-/** An operator's word about a node, or a join token's. */
+/** The approval or denial of a node by an operator, or its approval by a join token. */
 export interface Verdict {
   readonly verdict: "approve" | "deny";
   /** Epoch ms. */
   readonly at: number;
-  /** Id of the token: the admission binds it to this node. */
+  /** The ID of the join token. The admission binds the token to this node. */
   readonly token?: string;
 }
 
 export interface AdmissionFacts {
-  /** The time of day: for what operators said until when. */
+  /** The wall-clock time, which is compared with the times of approvals and of the admission mode. */
   readonly now: number;
-  /** Milliseconds on a clock that nobody sets: for what was heard and refused. Its zero is of no matter. */
+  /**
+   * A monotonic time in milliseconds, which is compared with the times of reports and refusals. Its origin is
+   * arbitrary.
+   */
   readonly steadyNow: number;
-  /** The lease holder, where the plan runs. */
+  /** The leader, which runs the planner. */
   readonly self: PeerId;
   readonly cluster: { readonly id: ClusterId; readonly name: string; readonly publicKey: string };
-  /** Reports by the members that are alive, the own one included. */
+  /** The reports of the members that are alive, including the leader's own report. */
   readonly reports: ReadonlyMap<PeerId, ReceivedReport>;
   readonly journal: {
-    /** `entry`, `openedNumber`: of the admission. */
+    /** `entry` and `openedNumber` identify the journal entry that admitted the member. */
     readonly members: ReadonlyMap<
       PeerId,
       { readonly handle: Handle; readonly entry: EntryId; readonly openedNumber: DecisionNumber }
     >;
     readonly reservations: readonly Reservation[];
     readonly tombstones: ReadonlySet<PeerId>;
-    /** Every handle ever given, those of removed members included. */
+    /** Every handle that was ever assigned, including the handles of removed members. */
     readonly handlesEverGiven: ReadonlySet<string>;
-    /** Confirmed acceptors of the founding, which need no further policy. */
+    /** The nodes that confirmed the creation of the cluster. They are admitted regardless of the admission mode. */
     readonly founders: ReadonlySet<PeerId>;
     /** The format that a node must read to join. Default: the format that every version reads. */
     readonly format?: number;
   };
   readonly admission: { readonly mode: AdmissionMode /** Epoch ms. */; readonly until: number | null };
-  /** Where there are several of one node, deny is here. */
+  /** If a node has both an approval and a denial, this map holds the denial. */
   readonly verdicts: ReadonlyMap<PeerId, Verdict>;
   readonly outcomes: ReadonlyMap<EntryId, ClaimOutcome>;
-  /** When (on the steady clock) a node last refused a claim of ours, and why. */
+  /** Each node's last refusal of a claim of this cluster: its code, and its time on the `steadyNow` clock. */
   readonly refusals: ReadonlyMap<PeerId, { readonly code: string; readonly at: number }>;
 }
 
-/** One thing to do now. `via`: the member that sees the node and carries it out. */
+/** One action of the admission plan. `via` is the member that can reach the node and delivers the message. */
 export type AdmissionStep =
   | {
       readonly do: "reserve";
       readonly peer: PeerId;
       readonly name: string;
       readonly handle: Handle;
-      /** Id of the join token that speaks for it. */
+      /** The ID of the join token that approved the node. */
       readonly token?: string;
     }
   | {
@@ -95,7 +101,10 @@ export type AdmissionStep =
       readonly entry: EntryId;
       readonly peer: PeerId;
       readonly handle: Handle;
-      /** It was last seen as fresh: nobody waits to see it claimed before it gets its certificate. */
+      /**
+       * Set if the node's last report still shows it as fresh. This member then delivers the certificate immediately,
+       * without waiting for a report that shows the node as claimed.
+       */
       readonly admitVia?: PeerId;
     }
   | {
@@ -105,7 +114,7 @@ export type AdmissionStep =
       readonly reason: string;
     }
   | { readonly do: "admit"; readonly peer: PeerId; readonly via: PeerId }
-  /** Set free a node that holds a claim of ours which comes to nothing. */
+  /** Releases a node from a claim of this cluster that can never succeed. */
   | { readonly do: "release"; readonly peer: PeerId; readonly via: PeerId };
 
 /** A node seen in the lobby that is not a member: a row of `mesh status`. */
@@ -119,7 +128,7 @@ export interface PendingNode {
   /** RFC 3339. */
   readonly firstSeen: string;
   readonly stage: "waiting" | "reserved" | "claimed" | "denied";
-  /** Why it is where it is. */
+  /** Why the node is in this stage. */
   readonly reason: string;
 }
 

@@ -13,13 +13,13 @@ import type {
 import { chooseHandle } from "./handle-choice.ts";
 import { mergeReports, type SeenNode } from "./merge-reports.ts";
 
-/** An approval is an operator's word about a node in sight: it does not last for ever. */
+/** An approval expires after this time, because it is meant for a node that is on the network now. */
 export const approvalLifetimeMs = 24 * 3_600_000;
-/** Pause before a node that refused is claimed again. */
+/** The delay before a node that refused a claim is claimed again. */
 export const refusalBackoffMs = 60_000;
-/** A reserved node that no member has seen for so long loses its reservation. */
+/** A reservation is abandoned if no member sees the node and the reservation is this old. */
 export const unseenMs = 600_000;
-/** Admissions under way at once, so that a rack that boots does not flood the journal. */
+/** The maximum number of concurrent admissions, so that a rack of booting nodes does not flood the journal. */
 export const maxReservations = 8;
 
 const routineWaits = {
@@ -32,12 +32,15 @@ const routineWaits = {
 const tooOld =
   "the node's version is too old for the format or the services of this cluster: upgrade MicroCeph Mesh on that node";
 
-/** What keeps a node waiting apart from its join window and the admission mode; undefined if nothing does. */
+/**
+ * The reason why a node is waiting, or undefined for a routine reason: its join window, the admission mode or the
+ * queue.
+ */
 export function obstacleOf({ stage, reason }: Pick<PendingNode, "stage" | "reason">): string | undefined {
   return stage === "waiting" && !Object.values<string>(routineWaits).includes(reason) ? reason : undefined;
 }
 
-/** The mode now: an `auto` that has run out is `approve`. */
+/** The admission mode at this time. When a period of `auto` has ended, the mode is `approve`. */
 export function effectiveMode(
   admission: { readonly mode: AdmissionMode; readonly until: number | null },
   now: number,
@@ -46,7 +49,10 @@ export function effectiveMode(
   return admission.mode === "auto" && over ? "approve" : admission.mode;
 }
 
-/** What the lease holder does next about nodes in sight, and what `mesh status` shows of them. Pure. */
+/**
+ * Plans the leader's next steps for the discovered nodes, and lists those nodes for `mesh status`. This function is
+ * pure.
+ */
 export function planAdmission(facts: AdmissionFacts): AdmissionPlan {
   const seen = mergeReports(facts);
   const draft: Draft = {
@@ -104,7 +110,7 @@ function planReservation(
   addPending(draft, facts, node, "reserved", "is being claimed");
 }
 
-/** Why a reservation comes to nothing; undefined while it may still lead to an admission. */
+/** Why the reservation must be abandoned, or undefined while it may still lead to an admission. */
 function reasonToAbandon(
   facts: AdmissionFacts,
   { entry, peer, openedAt }: Reservation,
@@ -119,8 +125,8 @@ function reasonToAbandon(
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }
-  // What a node was seen as may be older than the reservation: only what can no longer change counts here,
-  // for the rest the node's own answer to the claim.
+  // The node's report may be older than the reservation, so only permanent states count here. For anything else, the
+  // node's own reply to the claim decides.
   if (node.report.state === "removed") return "the node was removed from a cluster and must be reset";
   const { proven } = node.report;
   return proven !== null && proven.id !== facts.cluster.id
@@ -139,7 +145,7 @@ function planMember(
     draft.steps.push({ do: "admit", peer, via });
     return;
   }
-  // Its operator released it in the moment of admission: the same claim leads it back.
+  // An operator released the node just as it was admitted. Delivering the same claim again lets it complete the join.
   if (report.state === "fresh" && report.windowOpen && wouldAcceptOurClaim(node, facts)) {
     draft.steps.push({ do: "claim", peer, via, entry: member.entry, number: member.openedNumber });
     return;
@@ -181,7 +187,7 @@ function planNonMember(draft: Draft, facts: AdmissionFacts, node: SeenNode): voi
   addPending(draft, facts, node, "reserved", "is being claimed");
 }
 
-/** Why a node in sight is not claimed now; undefined when it is. */
+/** Why a discovered node cannot be claimed now, or undefined if it can. */
 function reasonNotToClaim(
   draft: Draft,
   facts: AdmissionFacts,
@@ -218,14 +224,17 @@ function reasonNotToClaim(
   return undefined;
 }
 
-/** Members claim with good certificates only: one that counts as ended there is good by another clock. */
+/**
+ * Members send claims only with unexpired certificates, so `bad-proof` suggests that the node's clock differs from
+ * theirs.
+ */
 function refusalText(code: string): string {
   return code === "bad-proof"
     ? `${code}; check that the node's clock matches the clocks of the members`
     : code;
 }
 
-/** Its operator has run `mesh join` since. */
+/** Whether a report from after the refusal shows that an operator has since run `mesh join` on the node. */
 function isRefusalObsolete(
   { report, heardAt }: SeenNode,
   { cluster }: AdmissionFacts,
@@ -247,12 +256,11 @@ function isAllowed(facts: AdmissionFacts, peer: PeerId): boolean {
   return verdict?.verdict === "approve" && facts.now - verdict.at < approvalLifetimeMs;
 }
 
-/** It holds a claim of this cluster. */
 function holdsOurClaim({ report }: SeenNode, { cluster }: AdmissionFacts): boolean {
   return report.state === "claimed" && report.claim?.cluster === cluster.id;
 }
 
-/** A fresh node that would accept a claim of this cluster. */
+/** Whether a fresh node would accept a claim of this cluster: it has chosen this cluster, or sees no other. */
 function wouldAcceptOurClaim({ report }: SeenNode, { cluster }: AdmissionFacts): boolean {
   if (report.joining !== null) return report.joining === cluster.id;
   return report.clusters.every((id) => id === cluster.id);

@@ -6,7 +6,7 @@ import type { LobbyClient } from "./context.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** Ask a node in its lobby. Throws PEER_UNREACHABLE for one that is not in sight. */
+/** Sends a request to a neighbour's lobby. Throws PEER_UNREACHABLE if the node has not been discovered. */
 export async function askNeighbour(
   lobby: LobbyClient,
   peer: PeerId,

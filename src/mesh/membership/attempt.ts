@@ -3,24 +3,27 @@ import type { LobbyView } from "../lobby/messages.ts";
 import type { SeenFounding } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** One node that a provisional founder has asked. */
+/** A node to which the founder has sent a claim. */
 export interface Participant {
   readonly peer: PeerId;
   readonly status: "asked" | "accepted" | "confirmed" | "refused";
-  /** Askings of the present round that failed or were refused. */
+  /** The number of requests in the current round that failed or were refused. */
   readonly failures: number;
   readonly lastAskedAt: number;
-  /** An asking is on its way. */
+  /** A request to the node is in flight. */
   readonly inFlight: boolean;
-  /** All that its answers in this attempt saw; null before the first. */
+  /** The merged views from all of the node's replies in this attempt, or null before its first reply. */
   readonly lobbyView: LobbyView | null;
 }
 
-/** An attempt to found: the founder's memory of it. What must survive a crash is with the acceptors. */
+/**
+ * The founder's in-memory state of an attempt to create a cluster. Whatever must survive a crash is stored by the nodes
+ * that accepted a claim.
+ */
 export interface Attempt {
   readonly cluster: ClusterId;
   readonly startedAt: number;
-  /** Since when the acceptors are being asked to confirm; null in the first round. */
+  /** When the second round (confirmation) began, or null during the first round (claims). */
   readonly confirmingSince: number | null;
   readonly participants: ReadonlyMap<PeerId, Participant>;
 }
@@ -28,12 +31,12 @@ export interface Attempt {
 export interface AttemptFacts {
   readonly self: PeerId;
   readonly now: number;
-  /** Until then the founder has not listened long enough in this run to ask or decide anything. */
+  /** Until this time, the founder has not listened long enough since its start to send requests or decide anything. */
   readonly listensUntil: number;
   readonly expect: number;
   /** The founder's own view. */
   readonly lobbyView: LobbyView;
-  /** Eligible or already accepted nodes on the chosen subnet; null: no subnet is common to enough. */
+  /** The nodes on the chosen subnet that are eligible or have accepted a claim. Empty if no subnet could be chosen. */
   readonly reachable: readonly PeerId[];
 }
 
@@ -41,14 +44,14 @@ export type AttemptStep =
   | { readonly step: "claim"; readonly peers: readonly PeerId[]; readonly wakeAt: number }
   | { readonly step: "confirm"; readonly peers: readonly PeerId[]; readonly wakeAt: number }
   | { readonly step: "commit"; readonly acceptors: readonly PeerId[] }
-  /** Give the claims back. `rest`: it failed, so another may try first. */
+  /** Give up and release the claims. `backOff` means that the attempt failed, so another node should try next. */
   | { readonly step: "yield"; readonly backOff: boolean; readonly reason: string };
 
 export function newAttempt(cluster: ClusterId, now: number): Attempt {
   return { cluster, startedAt: now, confirmingSince: null, participants: new Map() };
 }
 
-/** What a provisional founder does next. */
+/** Decides the next step of a node that is creating a cluster. */
 export function nextStep(attempt: Attempt, facts: AttemptFacts): AttemptStep {
   const obstacle = findObstacle(attempt, facts);
   if (obstacle !== undefined) return { step: "yield", backOff: false, reason: obstacle };
@@ -82,7 +85,7 @@ export function nextStep(attempt: Attempt, facts: AttemptFacts): AttemptStep {
     return { step: "commit", acceptors: peersOf(confirmed) };
   }
   if (!isSupported(attempt, holding, facts)) {
-    // Some released themselves meanwhile: they can be claimed again.
+    // Some nodes have released themselves in the meantime, and can be claimed again.
     return {
       step: "claim",
       peers: peersDue(attempt, facts.reachable, "accepted", facts),
@@ -96,7 +99,9 @@ export function nextStep(attempt: Attempt, facts: AttemptFacts): AttemptStep {
   };
 }
 
-/** A cluster, or a founding that goes before this one, seen by the founder or by an acceptor. */
+/**
+ * Describes an existing cluster, or another attempt that takes precedence, if the founder or a participant sees one.
+ */
 function findObstacle(attempt: Attempt, { self, lobbyView }: AttemptFacts): string | undefined {
   const views = [lobbyView, ...[...attempt.participants.values()].flatMap((one) => one.lobbyView ?? [])];
   for (const { clusters, foundings } of views) {
@@ -112,7 +117,9 @@ export function takesPrecedence(founding: SeenFounding, self: PeerId): boolean {
   return founding.firm || (founding.founder !== null && founding.founder < self);
 }
 
-/** Enough nodes, and a majority of all fresh nodes that they and the founder see. */
+/**
+ * Whether the supporters are at least `expect` nodes, and a majority of all fresh nodes that they and the founder see.
+ */
 function isSupported(attempt: Attempt, holding: readonly Participant[], facts: AttemptFacts): boolean {
   const { support, total } = countSupport(attempt, holding, facts);
   return support >= facts.expect && 2 * support > total;
@@ -125,12 +132,13 @@ function countSupport(
 ): { support: number; total: number } {
   const all = new Set<PeerId>([self, ...lobbyView.sees, ...peersOf(holding)]);
   let largestView = lobbyView.seesCount;
-  // Also what released acceptors saw counts: a node does not vanish because nobody here sees it any more.
+  // The views of participants that have released their claim count too. A node may still exist although no current
+  // supporter sees it.
   for (const one of attempt.participants.values()) {
     for (const peer of one.lobbyView?.sees ?? []) all.add(peer);
     largestView = Math.max(largestView, one.lobbyView?.seesCount ?? 0);
   }
-  // A list of peers is cut at its limit, so the longest view counts with its number, and its viewer.
+  // Lists of peers are truncated, so the total is at least the largest reported count plus the node that reported it.
   return { support: holding.length + 1, total: Math.max(all.size, largestView + 1) };
 }
 
@@ -173,7 +181,7 @@ function peersOf(participants: readonly Participant[]): PeerId[] {
   return participants.map(({ peer }) => peer).sort();
 }
 
-/** The acceptors are many enough: the second round begins, with a clean count of failures. */
+/** Starts the confirmation round once enough nodes have accepted, and resets the failure counts. */
 export function withConfirming(attempt: Attempt, now: number): Attempt {
   if (attempt.confirmingSince !== null) return attempt;
   const participants = [...attempt.participants].map(
@@ -182,12 +190,12 @@ export function withConfirming(attempt: Attempt, now: number): Attempt {
   return { ...attempt, confirmingSince: now, participants: new Map(participants) };
 }
 
-/** An asking begins. */
+/** Records that a request to the peer was sent. */
 export function withRequestSent(attempt: Attempt, peer: PeerId, now: number): Attempt {
   return change(attempt, peer, { inFlight: true, lastAskedAt: now });
 }
 
-/** An asking ends. `answer` null: nothing came back, which says nothing of what the node holds. */
+/** Records the result of a request. `answer` is null if no reply arrived, which leaves the node's status unchanged. */
 export function withAnswer(
   attempt: Attempt,
   peer: PeerId,
@@ -207,7 +215,9 @@ export function withAnswer(
   return change(attempt, peer, { inFlight: false, status: answer.status, failures, lobbyView });
 }
 
-/** The newer sight, with the nodes of the older one: a restarted acceptor has seen nobody yet. */
+/**
+ * Returns the newer view plus the nodes of the older one, because a participant that has restarted sees no nodes yet.
+ */
 function mergeViews(older: LobbyView | null, newer: LobbyView): LobbyView {
   if (older === null) return newer;
   return {

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 
-/** One address of an own network interface. */
+/** One address of a local network interface. */
 export interface InterfaceFact {
   /** Interface name, such as eth0. */
   readonly name: string;
@@ -9,11 +9,13 @@ export interface InterfaceFact {
   readonly cidr: string;
   /** Whether the default route leaves through this interface. */
   readonly defaultRoute: boolean;
-  /** Nothing but containers or virtual machines of this host is behind it: a bridge of Docker, libvirt, LXD. */
+  /**
+   * The interface leads only to this host's containers or virtual machines, as a bridge of Docker, libvirt or LXD does.
+   */
   readonly hostOnly?: boolean;
-  /** A deprecated or a privacy address of IPv6: a daemon that binds it loses it within days. */
+  /** A deprecated or temporary (privacy) IPv6 address. A daemon that binds to it loses it within days. */
   readonly expiring?: boolean;
-  /** The operator has named it as the node's address. */
+  /** The operator has configured this address as the node's address. */
   readonly chosen?: boolean;
   /** A routable address on the loopback interface. */
   readonly loopback?: boolean;
@@ -22,7 +24,10 @@ export interface InterfaceFact {
   readonly tunnel?: boolean;
   /** The kernel reaches this address's subnet through another interface, which has a lower route metric. */
   readonly standby?: boolean;
-  /** Ceph uses this address, and the host is expected to get it back when the outage ends. */
+  /**
+   * Set if Ceph uses this address and it is currently unavailable. The host is expected to get it back when the outage
+   * ends.
+   */
   readonly outage?: "no-carrier" | "no-address";
   /** The host did not have this subnet while it was in the public network, so the LAN may have been renumbered. */
   readonly newLan?: boolean;
@@ -37,7 +42,7 @@ export interface Subnet {
 }
 
 function bytesOf(address: string): { family: 4 | 6; bytes: number[] } | undefined {
-  // With a zone (RFC 4007), as the system writes it, and nothing else after the address.
+  // isIP accepts an IPv6 address with a zone (RFC 4007), and rejects any other text after the address.
   const family = isIP(address);
   if (family === 4) return { family, bytes: address.split(".").map(Number) };
   if (family !== 6) return undefined;
@@ -61,7 +66,7 @@ function textOf(family: 4 | 6, bytes: readonly number[]): string {
   const words = Array.from({ length: 8 }, (_, i) =>
     (((bytes[2 * i] ?? 0) << 8) | (bytes[2 * i + 1] ?? 0)).toString(16),
   );
-  // RFC 5952: the longest run of two or more zero words is shortened, the first of equals.
+  // RFC 5952: shorten the longest run of two or more zero words. In a tie, shorten the first run.
   let best = { start: -1, length: 1 };
   for (let start = 0; start < 8; start += 1) {
     let length = 0;
@@ -72,7 +77,7 @@ function textOf(family: 4 | 6, bytes: readonly number[]): string {
   return `${words.slice(0, best.start).join(":")}::${words.slice(best.start + best.length).join(":")}`;
 }
 
-/** The subnet of an address with prefix length; undefined when it is none. */
+/** The subnet of an address in CIDR notation, or undefined if the text is not valid CIDR. */
 export function subnetOf(cidr: string): Subnet | undefined {
   const [address = "", length = "", ...rest] = cidr.split("/");
   const parsed = bytesOf(address);
@@ -90,13 +95,13 @@ const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatM
   (cidr) => subnetOf(cidr) ?? [],
 );
 
-/** Loopback and link-local networks cannot carry a cluster. */
+/** Returns false for loopback and link-local subnets, which a cluster cannot use. */
 export function canCarryCluster({ family, bytes }: Subnet): boolean {
   const address = textOf(family, bytes);
   return !unusable.some((subnet) => subnetContains(subnet, address));
 }
 
-/** Whether no second host fits into a subnet, as with the address of a service or a VPN. */
+/** Whether the subnet has only one address (/32 or /128), as is common for service and VPN addresses. */
 export function isOneAddress({ prefix, bytes }: Subnet): boolean {
   return prefix === bytes.length * 8;
 }
@@ -110,7 +115,7 @@ export function subnetContains(subnet: Subnet, address: string): boolean {
   return subnetOf(`${address}/${subnet.prefix}`)?.text === subnet.text;
 }
 
-/** Order of subnets: IPv4 first, then by address, then the wider one. */
+/** Orders subnets by family (IPv4 first), then by address, and then by prefix length (widest first). */
 export function compareSubnets(a: Subnet, b: Subnet): number {
   if (a.family !== b.family) return a.family - b.family;
   for (let i = 0; i < a.bytes.length; i += 1) {

@@ -9,23 +9,26 @@ import { protocolTimes } from "./settings.ts";
 export interface ClaimFacts {
   readonly self: PeerId;
   readonly now: number;
-  /** Epoch milliseconds of the start of this run. */
+  /** When this daemon started, in epoch milliseconds. */
   readonly startedAt: number;
-  /** Since when it has a link on which others are, in epoch milliseconds; null while nobody was sighted. */
+  /** Since when this node has been able to discover other nodes, in epoch milliseconds. Null until it discovers one. */
   readonly discoveringSince: number | null;
-  /** Sighted lobbies that have neither answered nor failed yet. */
+  /** The number of discovered lobbies that have neither answered nor failed yet. */
   readonly untried: number;
   readonly quietMs: number;
   readonly lifecycle: Lifecycle;
   readonly windowOpen: boolean;
   readonly joining: ClusterId | null;
-  /** Clusters proven in the last 30 s. */
+  /** The clusters for which a member has presented a certificate in the last 30 s. */
   readonly clusters: readonly ClusterId[];
-  /** Foundings seen, other than that of the claim. */
+  /** The attempts to create a cluster that this node sees, except the attempt that the claim belongs to. */
   readonly foundings: readonly SeenFounding[];
 }
 
-/** `hold`: put this on disk, then say yes. `repeat`: it is there already, say yes again. */
+/**
+ * `hold` means: store the claim on disk, and then accept it. `repeat` means: the claim is already stored, so accept it
+ * again.
+ */
 export type ClaimDecision =
   | { readonly answer: "hold"; readonly claim: HeldClaim }
   | { readonly answer: "repeat" }
@@ -36,7 +39,10 @@ export type ClaimDecision =
       readonly retryInMs?: number;
     };
 
-/** Whether to accept a claim: a node holds one, and only when it cannot be the wrong one. */
+/**
+ * Decides whether to accept a claim. A node holds at most one claim, and refuses if it might be joining the wrong
+ * cluster.
+ */
 export function decideClaim(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   const { lifecycle } = facts;
   switch (lifecycle.state) {
@@ -64,7 +70,8 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
         ? { answer: "repeat" }
         : refuse("not-fresh", "another node is creating the same cluster");
     }
-    // The cluster exists by now and has reserved an admission: hold that, or its successor.
+    // The cluster now exists and has reserved an admission. That claim replaces a founder's claim or an earlier
+    // reservation.
     if (held.by === "founder" || isLater(claim, held)) return { answer: "hold", claim };
     return { answer: "repeat" };
   }
@@ -75,7 +82,8 @@ function decideWhileFounding(facts: ClaimFacts, own: ClusterId, claim: HeldClaim
   if (claim.by === "member") return decideWhileFresh(facts, claim);
   if (claim.cluster === own)
     return refuse("not-fresh", "the node is itself creating the cluster that it was invited to join");
-  // Two provisional founders: the higher PeerId yields, by the same write that accepts the claim.
+  // Both nodes are creating a cluster. The higher PeerId gives up its attempt, in the same write that accepts the
+  // claim.
   return claim.founder < facts.self
     ? decideWhileFresh(facts, claim)
     : refuse(
@@ -99,7 +107,8 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
     if (others.length > 0) {
       return refuse("two-clusters", "the node sees more than one cluster, and no operator has chosen one");
     }
-    // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
+    // This node may not have discovered a second cluster yet. Wait, so that a cluster does not win merely by claiming
+    // first.
     const remainingMs =
       (facts.discoveringSince ?? facts.startedAt) + protocolTimes.minDiscoveryMs - facts.now;
     if (remainingMs <= 0 && facts.untried === 0) return { answer: "hold", claim };
@@ -111,7 +120,7 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   }
   if (facts.clusters.length > 0)
     return refuse("other-cluster", "the node has discovered an existing cluster");
-  // Its view is the ground of the majority, so it listens before it lends its weight.
+  // The founder computes its majority from this node's view, so the node must listen for a while before it accepts.
   if (facts.now - facts.startedAt < facts.quietMs)
     return refuse("listening", "the node has only just started");
   const other = facts.foundings.find(
@@ -135,7 +144,7 @@ function refuse(code: RefusalCode, reason: string): Extract<ClaimDecision, { ans
   return { answer: "refuse", code, reason };
 }
 
-/** Whether a founder's claim that is not confirmed has outlived its founder's silence. */
+/** Whether an unconfirmed claim has expired because its founder has been silent for too long. */
 export function hasClaimTimedOut(claim: HeldClaim, heardAt: number, now: number): boolean {
   return claim.by === "founder" && !claim.confirmed && now - heardAt >= protocolTimes.founderSilenceMs;
 }

@@ -9,7 +9,7 @@ import { type FounderClaimRequest, lobbyVersion } from "../lobby/messages.ts";
 
 const domain = "founder-claim";
 
-/** A provisional founder's claim of one node. */
+/** Builds the signed claim that a founder sends to one node. */
 export function founderClaim(
   key: ClusterKey,
   name: string,
@@ -27,7 +27,7 @@ export function founderClaim(
   };
 }
 
-/** Whether the holder of the cluster's key made this claim, for this founder and this node. */
+/** Whether the claim was signed with the new cluster's key, for this founder and this node. */
 export function isFounderClaimProved(
   request: FounderClaimRequest,
   founder: PeerId,

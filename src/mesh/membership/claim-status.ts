@@ -4,16 +4,16 @@ import type { ClaimStatusRequest, DecisionNumber } from "../lobby/messages.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { clusterOf } from "./lifecycle.ts";
 
-/** What a member's copy of the journal says of one node. */
+/** What a member's copy of the journal records about one node. */
 export interface JournalStatus {
-  /** Last number in the copy, or null when it is empty. */
+  /** The number of the last record in the copy, or null if the copy is empty. */
   readonly head: DecisionNumber | null;
-  /** Of a node that is admitted and not removed since. */
+  /** The node's certificate, if it was admitted and has not been removed since. */
   readonly certificate: MemberCertificate | null;
   readonly tombstone: Tombstone | null;
-  /** Its latest `member.admit` entry. */
+  /** The state of the node's latest `member.admit` entry. */
   readonly admission: "open" | "done" | "abandoned" | null;
-  /** An operator's standing denial. */
+  /** Whether an operator's denial of the node is in effect. */
   readonly denied: boolean;
 }
 
@@ -22,8 +22,8 @@ export type ClaimStatus =
   | { readonly status: "admitted"; readonly certificate: MemberCertificate };
 
 /**
- * What a node answers to a claimed one that asks after its claim. `unknown` sets the asker free, so it is
- * said only of a claim that comes to nothing for certain.
+ * Answers a claimed node that asks for the status of its claim. The reply `unknown` releases that node, so it is given
+ * only if the claim can never succeed.
  */
 export function claimStatus(
   lifecycle: Lifecycle,
@@ -31,7 +31,7 @@ export function claimStatus(
   requester: PeerId,
   { cluster, number }: Pick<ClaimStatusRequest, "cluster" | "number">,
 ): ClaimStatus {
-  // A founder that gave up has forgotten the cluster's key, so it can no longer be founded.
+  // A founder that gave up has deleted the cluster's key, so that cluster can never be created.
   if (clusterOf(lifecycle) !== cluster) return { status: "unknown" };
   switch (lifecycle.state) {
     case "founding":
@@ -55,7 +55,8 @@ function statusFromJournal(known: JournalStatus, number: DecisionNumber | null):
   if (number !== null) {
     return { status: isBefore(known.head, number) ? "behind" : "unknown" };
   }
-  // A founder's claim has no number: the cluster reserves it on its own, unless it has decided otherwise.
+  // A founder's claim has no number. The cluster will reserve the admission, unless it has abandoned it or denied the
+  // node.
   return { status: known.admission === "abandoned" || known.denied ? "unknown" : "reserved" };
 }
 

@@ -9,13 +9,16 @@ import type { HeldClaim } from "./lifecycle.ts";
 import { provenClusters } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** Members asked after one claim at a time. */
+/** The number of members that are polled for the claim's status at a time. */
 const maxConcurrentPolls = 2;
 
-/** A claimed node: waits to be admitted, asks after its claim, and frees itself when it comes to nothing. */
+/**
+ * The role of a claimed node. It waits to be admitted, polls the status of its claim, and becomes fresh if the claim
+ * fails.
+ */
 export class ClaimedRole implements Role {
   readonly #context: Context;
-  /** When the claimer was last heard of. */
+  /** When this node last heard from the founder or the cluster that claimed it. */
   #heardAt: number;
   #askedAt = 0;
   #asking = 0;
@@ -27,12 +30,12 @@ export class ClaimedRole implements Role {
     this.#heardAt = context.startedAt;
   }
 
-  /** A request or an answer of the claimer arrived. */
+  /** Call when a request or reply arrives from the founder or the cluster that claimed this node. */
   heard(): void {
     this.#heardAt = this.#context.clock.now();
   }
 
-  /** A new claim is held. */
+  /** Call when this node has accepted a new claim. */
   begin(): void {
     this.heard();
     this.#askedAt = this.#context.clock.now();
@@ -78,7 +81,7 @@ export class ClaimedRole implements Role {
     );
   }
 
-  /** The founder, and members that have proved the cluster: two of them, in turn. */
+  /** Picks two peers in rotation, from the founder and the members that have presented a certificate of the cluster. */
   #peersToPoll(claim: HeldClaim): PeerId[] {
     const { clock, neighbours, neighbour } = this.#context;
     const proven = provenClusters(neighbours(), clock.now()).find(({ id }) => id === claim.cluster);
@@ -116,7 +119,7 @@ export class ClaimedRole implements Role {
 
   #answered(asked: HeldClaim, peer: PeerId, reply: ClaimStatusReply): void {
     const state = this.#context.record.current;
-    // The claim may have been taken further, or replaced, while the question was on its way.
+    // The claim may have been confirmed, completed or replaced while the request was in flight.
     if (state.state !== "claimed" || state.claim !== asked) return;
     if (asked.by === "member" || peer === asked.founder) this.heard();
     this.#lastAnswer = reply.status;

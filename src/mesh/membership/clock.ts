@@ -1,12 +1,12 @@
-/** Time as the membership room uses it: a simulator hands in its own. */
+/** The clock of the membership code. The simulator injects its own. */
 export interface Clock {
-  /** Milliseconds since the epoch that never jump with the wall clock. */
+  /** Epoch milliseconds that do not jump when the wall clock is set. */
   now(): number;
-  /** Run once after so many milliseconds; the returned function cancels it. */
+  /** Runs the callback once after the delay, and returns a function that cancels it. */
   after(milliseconds: number, run: () => void): () => void;
 }
 
-/** The process's monotonic clock, read as an epoch time: setting the wall clock moves no deadline. */
+/** The process's monotonic clock, expressed as an epoch time. Setting the wall clock does not move any deadline. */
 export const monotonicClock: Clock = {
   now: () => performance.timeOrigin + performance.now(),
   after: (milliseconds, run) => {

@@ -13,7 +13,10 @@ import type { Neighbour } from "./neighbours.ts";
 import type { MembershipSettings } from "./settings.ts";
 import type { ClaimWindow } from "./window.ts";
 
-/** The lobby's asking side: dial, check the Noise identity when `expect` is given, one request, one reply. */
+/**
+ * The client side of the lobby. `ask` dials, checks the PeerId if `expect` is given, sends one request and returns the
+ * reply.
+ */
 export interface LobbyClient {
   ask(
     target: { readonly address: string; readonly port: number; readonly expect?: PeerId },
@@ -22,7 +25,7 @@ export interface LobbyClient {
   ): Promise<{ readonly peer: PeerId; readonly reply: Json }>;
 }
 
-/** A lobby that mDNS announces: a hint where to knock. */
+/** A lobby that is announced by mDNS. The announcement is only a hint where to connect. */
 export interface DiscoveredLobby {
   readonly instance: string;
   readonly port: number;
@@ -30,68 +33,82 @@ export interface DiscoveredLobby {
   readonly txt: Readonly<Record<string, string>>;
 }
 
-/** What this room needs of discovery. */
+/** The part of discovery that membership uses. */
 export interface LobbyDiscovery {
   discovered(): readonly DiscoveredLobby[];
   on(event: "seen" | "changed" | "lost", listener: (lobby: DiscoveredLobby) => void): () => void;
 }
 
-/** Who knocks: the PeerId is proved by the connection. */
+/** The sender of a lobby request. The connection's handshake has proved its PeerId. */
 export interface LobbyCaller {
   readonly peer: PeerId;
   /** IP address. */
   readonly address: string;
 }
 
-/** How a fellow member can be reached in the mesh. */
+/** Another node that has presented a certificate of this cluster, and its address in the mesh. */
 export interface IntroducedMember {
   readonly certificate: MemberCertificate;
   readonly address: string;
   readonly meshPort: number | null;
-  /** How it says that the cluster's keys followed each other. */
+  /** The chain of replacements of the cluster's key, as that node reports it. */
   readonly succession: readonly KeyStep[];
 }
 
-/** What a node has to show of a join token. */
+/** What a node presents of a join token: the secret itself, or a proof that it has the secret. */
 export type PresentedToken = { readonly secret: string } | { readonly id: string; readonly proof: string };
 
-/** What a running member answers from in the lobby. */
+/** The state of a running member that the lobby needs to answer requests. */
 export interface MemberView {
   readonly clusterName: string;
   readonly meshPort: number | null;
-  /** What its copy of the journal, and the document's denials, say of a node. */
+  /** What the journal's copy records about a node, and whether the document has a denial for it. */
   journalStatus(peer: PeerId): JournalStatus;
-  /** How the cluster's keys followed each other, by its copy of the journal. */
+  /** The chain of replacements of the cluster's key, according to this member's copy of the journal. */
   succession(): readonly KeyStep[];
   /** Members to dial first, best first. */
   contacts(): readonly Contact[];
-  /** Someone knocks with a valid certificate of this cluster and no tombstone: the journal may have news of it. */
+  /**
+   * Called when a node without a tombstone presents a valid certificate of this cluster. This member's copy of the
+   * journal may lack that node's admission.
+   */
   introduced(member: IntroducedMember): void;
-  /** Whether this node takes it for a member: a certificate alone proves that to nobody who has the journal. */
+  /**
+   * Whether this node considers the peer a member. For a node that has the journal, a certificate alone does not prove
+   * that.
+   */
   isMember(peer: PeerId): boolean;
-  /** A node proves, or shows, that it has a join token: whether it may join by it; "closed": not by any, now. */
+  /**
+   * Checks a join token that a node presents, and returns whether the node may join with it. Returns "closed" if the
+   * cluster currently admits no nodes.
+   */
   honourToken(peer: PeerId, presented: PresentedToken): boolean | "closed";
-  /** Whether the mesh holds a connection with that member now. */
+  /** Whether the mesh currently has a connection to that member. */
   connected(peer: PeerId): boolean;
 }
 
-/** What happened to this node. Each is called again at start for the state that it is in. */
+/**
+ * Callbacks for changes of this node's lifecycle state. At startup, the callback of the stored state is called again.
+ */
 export interface MembershipHooks {
-  /** The commit point is passed: start etcd, journal the admissions, then call `admitted` for this node itself. */
+  /**
+   * This node has committed to creating the cluster. The hook must start etcd, write the admissions to the journal, and
+   * then call `admitted` for this node.
+   */
   onFounded(founded: Founded): void | Promise<void>;
   onMember(certificate: MemberCertificate, contacts: readonly Contact[]): void | Promise<void>;
-  /** A claim, or a provisional founding, came to nothing: fresh again. */
+  /** A claim or an attempt to create a cluster has failed, and the node is fresh again. */
   onReleased(reason: string): void | Promise<void>;
   onRemoved(removed: Removed): void | Promise<void>;
-  /** Someone has answered in its lobby with a certificate of this cluster. */
+  /** Another node has answered an introduction with a certificate of this cluster. */
   onMemberIntroduced(member: IntroducedMember): void;
-  /** State, cluster or name as announced has changed. */
+  /** The state, cluster or name in this node's mDNS announcement may have changed. */
   onAnnouncement(): void;
-  /** A lobby has answered: who is in sight, or what it says of itself, may have changed. */
+  /** A hello has been answered or has failed, so the neighbours or their details may have changed. */
   onNeighbours?(): void;
 }
 
-/** What the roles of a node share: facts, the durable record and a way to ask. */
+/** What the roles of a node share: the current facts, the stored lifecycle state, and the lobby client. */
 export interface Context {
   readonly self: PeerId;
   readonly startedAt: number;
@@ -103,29 +120,32 @@ export interface Context {
   readonly record: LifecycleRecord;
   neighbours(): readonly Neighbour[];
   neighbour(peer: PeerId): Neighbour | undefined;
-  /** Sighted lobbies that have neither answered nor failed yet. */
+  /** The number of discovered lobbies that have neither answered nor failed yet. */
   untried(): number;
-  /** Since when (epoch milliseconds) this node has a link on which others are; null while nobody was sighted. */
+  /** Since when this node has been able to discover other nodes, in epoch milliseconds. Null until it discovers one. */
   discoveringSince(): number | null;
   interfaces(): readonly InterfaceFact[];
   window(): ClaimWindow;
   lobbyView(): LobbyView;
   memberView(): MemberView | null;
   hooks(): MembershipHooks;
-  /** Put the next state on disk, then act on it. */
+  /** Stores the next lifecycle state on disk, and then acts on it. */
   become(next: Lifecycle, why: string): void;
-  /** Ask a neighbour where it last answered. Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED or CANCELLED. */
+  /**
+   * Sends a request to the address at which a neighbour last answered. Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED or
+   * CANCELLED.
+   */
   ask(peer: PeerId, request: LobbyRequest): Promise<Json>;
-  /** Something that roles decide on has changed: let the present one step. */
+  /** Runs the current role's `step`. Call this when one of its inputs has changed. */
   wake(): void;
-  /** Run in the background; `stop` waits for it. Failures are logged. */
+  /** Runs a task in the background, and logs its failure. `Membership.stop` waits for it. */
   background(what: string, run: () => Promise<void>): void;
 }
 
 /** What a node does while it is in one state. */
 export interface Role {
-  /** Act on the facts of this moment; the answer is when to be called again without an event, or null. */
+  /** Acts on the current facts. Returns the time at which to run again if no event occurs, or null for no timer. */
   step(): number | null;
-  /** What the node waits for, in words for its operator; null when for nothing. */
+  /** A sentence for the operator that says what the node is waiting for, or null if it is not waiting. */
   waitingFor(): string | null;
 }

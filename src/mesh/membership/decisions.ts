@@ -3,15 +3,15 @@ import { decideClaim } from "./claim-decision.ts";
 import { electFounder } from "./election.ts";
 
 /**
- * The pure decisions that formation rests on. They are handed in, so that the simulation can weaken one and must
- * find the violation that it prevents (two clusters on one LAN).
+ * The pure functions that decide how a cluster forms. They are injected, so that the simulation can weaken one and
+ * check that it then finds the violation (two clusters on one LAN).
  */
 export interface FormationDecisions {
-  /** Whether a fresh node founds. */
+  /** Decides whether a fresh node starts to create a cluster. */
   readonly electFounder: typeof electFounder;
-  /** What a provisional founder does next. */
+  /** Decides the next step of a node that is creating a cluster. */
   readonly nextStep: typeof nextStep;
-  /** Whether a node takes a claim. */
+  /** Decides whether a node accepts a claim. */
   readonly decideClaim: typeof decideClaim;
 }
 

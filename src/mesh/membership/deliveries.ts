@@ -13,12 +13,12 @@ import type { ClaimOutcome } from "./admission-facts.ts";
 import type { Context } from "./context.ts";
 import { admissionMessage } from "./lobby-responder.ts";
 
-/** What came of handing something to a node in the lobby. */
+/** The result of delivering a message to a node's lobby. */
 export type DeliveryOutcome = ClaimOutcome;
 
 /**
- * What a member brings to nodes in its lobby for the lease holder: itself, or asked by rpc. All of it can be
- * repeated without harm.
+ * Delivers claims, certificates and releases to other nodes' lobbies on behalf of the leader, which is either this
+ * member or calls it by RPC. Every delivery is idempotent.
  */
 export class Deliveries {
   readonly #context: Context;
@@ -27,7 +27,7 @@ export class Deliveries {
     this.#context = context;
   }
 
-  /** Deliver the claim of a reservation. `accepted`: the node has it on disk. */
+  /** Delivers the claim for a reservation. `accepted` means that the node has stored the claim on disk. */
   async claim(
     peer: PeerId,
     reservation: { readonly entry: EntryId; readonly number: DecisionNumber },
@@ -49,7 +49,7 @@ export class Deliveries {
     );
   }
 
-  /** Deliver the certificate of an admission. */
+  /** Delivers an admitted node's certificate to it. */
   async admit(
     peer: PeerId,
     admitted: {
@@ -59,7 +59,7 @@ export class Deliveries {
     },
   ): Promise<ClaimOutcome> {
     const { certificate, clusterName, contacts } = admitted;
-    // The sender's own check: a certificate goes to the node that it names, and to no other.
+    // A certificate is sent only to the node that it names.
     if (certificate.peer !== peer) return { outcome: "refused", code: "bad-proof" };
     const request = admissionMessage(
       "request",
@@ -70,7 +70,7 @@ export class Deliveries {
     return this.#deliver(peer, request, plainReplySchema);
   }
 
-  /** Set a node free that holds a claim of this cluster up to that reservation. */
+  /** Releases a node from a claim of this cluster, unless the claim's reservation is later than `upTo`. */
   async release(peer: PeerId, upTo: DecisionNumber | null): Promise<ClaimOutcome> {
     const state = this.#context.record.current;
     if (state.state !== "member") return notAMember;
@@ -106,7 +106,7 @@ export class Deliveries {
   }
 }
 
-// The node itself has said nothing: its reservation must not be abandoned for that.
+// Reported as `unreachable`, because the target node has not refused, so its reservation must not be abandoned.
 const notAMember: ClaimOutcome = { outcome: "unreachable", detail: "this node is not a member yet" };
 const certificateExpired: ClaimOutcome = {
   outcome: "unreachable",

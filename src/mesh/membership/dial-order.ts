@@ -2,8 +2,8 @@ import { isIP } from "node:net";
 import { type InterfaceFact, subnetContains, subnetOf } from "./cidr.ts";
 
 /**
- * The addresses of one node as they are dialled: IPv4, then IPv6, then link-local ones, and of each kind those in a
- * subnet of this host first. One that this host has, too, leads back here and comes last.
+ * Orders a node's addresses for dialling: IPv4, then IPv6, then link-local. Within each group, addresses in one of this
+ * host's subnets come first. An address that this host also has would reach this host, so it comes last of all.
  */
 export function dialOrder(addresses: readonly string[], own: readonly InterfaceFact[]): string[] {
   const subnets = own.flatMap(({ cidr, hostOnly }) => (hostOnly ? [] : (subnetOf(cidr) ?? [])));

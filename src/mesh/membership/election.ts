@@ -5,23 +5,23 @@ import { isEligible, isSeen, type Neighbour, type ProvenCluster, type SeenFoundi
 import { choosePublicNetwork, ownNetworks, type ReachedNode } from "./public-network.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** What a fresh node knows when it asks itself whether to found a cluster. */
+/** The inputs with which a fresh node decides whether to create a cluster. */
 export interface ElectionFacts {
   readonly self: PeerId;
   readonly now: number;
   readonly expect: number;
   readonly quietMs: number;
   readonly windowOpen: boolean;
-  /** Epoch milliseconds until which it founds nothing after a failed attempt. */
+  /** After a failed attempt, the node creates no cluster until this time (epoch milliseconds). */
   readonly backoffUntil: number;
   readonly joining: ClusterId | null;
   readonly neighbours: readonly Neighbour[];
   readonly clusters: readonly ProvenCluster[];
   readonly foundings: readonly SeenFounding[];
-  /** Sighted lobbies that have neither answered nor failed to answer yet. */
+  /** The number of discovered lobbies that have neither answered nor failed yet. */
   readonly untried: number;
   readonly interfaces: readonly InterfaceFact[];
-  /** Since when the set of fresh nodes is what it is. */
+  /** When the set of fresh nodes last changed. */
   readonly quietSince: number;
 }
 
@@ -29,15 +29,16 @@ export type Election =
   | { readonly verdict: "found"; readonly network: string; readonly nodes: readonly PeerId[] }
   | {
       readonly verdict: "wait";
-      /** What an operator is told. */
+      /** The explanation for the operator. */
       readonly reason: string;
-      /** When time alone may change the verdict; null: only an event does. */
+      /** The time at which the verdict may change without any event, or null if only an event can change it. */
       readonly wakeAt: number | null;
     };
 
 /**
- * Whether this fresh node founds now: lowest PeerId of the fresh nodes that have answered, at least `expect`
- * of them on one subnet, the set unchanged for the quiet time, and no cluster or other founding in sight.
+ * Decides whether this fresh node starts to create a cluster now. It must have the lowest PeerId of the fresh nodes
+ * that have answered, at least `expect` of those nodes must share a subnet, their set must be unchanged for `quietMs`,
+ * and no cluster or other attempt may be visible.
  */
 export function electFounder(facts: ElectionFacts): Election {
   const { self, now, expect } = facts;
@@ -96,7 +97,8 @@ export function electFounder(facts: ElectionFacts): Election {
   }
   if (facts.untried > 0)
     return wait(`${counted(facts.untried, "discovered node has", "discovered nodes have")} not answered yet`);
-  // A lower one that does not found (it may see too few) must not hold up the others for ever.
+  // A node with a lower PeerId may never act, for example because it sees too few nodes. Wait only `fallbackMs` for
+  // each.
   const turn = facts.quietSince + facts.quietMs + before.length * protocolTimes.fallbackMs;
   if (now < turn) {
     const what =
@@ -110,7 +112,7 @@ export function toReachedNode({ peer, address, hello }: Neighbour): ReachedNode 
   return { peer, address, networks: hello.networks };
 }
 
-/** Most subnets of a node that an operator is told. */
+/** The maximum number of subnets per node in a message to the operator. */
 const maxSubnetsShown = 3;
 
 function describeSubnets(networks: readonly string[]): string {
@@ -126,11 +128,11 @@ function wait(reason: string, wakeAt: number | null = null): Election {
   return { verdict: "wait", reason, wakeAt };
 }
 
-/** Since when the set of fresh nodes has been quiet. */
+/** Tracks how long the set of fresh nodes has been unchanged. */
 export interface QuietPeriod {
   readonly since: number;
   readonly present: ReadonlySet<PeerId>;
-  /** When each node was last among them. */
+  /** When each node was last in the set. */
   readonly known: ReadonlyMap<PeerId, number>;
 }
 
@@ -139,8 +141,9 @@ export function quietFrom(now: number): QuietPeriod {
 }
 
 /**
- * Fold a new set in. A newcomer starts the quiet time again, and so does the loss of a lower PeerId, whose
- * part another takes over; one that only flaps does not.
+ * Updates the quiet period with the current set of fresh nodes. A new node restarts the period. So does the loss of a
+ * node with a lower PeerId, because another node must take over as founder. A node that returns within `flapMs` does
+ * not.
  */
 export function trackQuiet(
   quiet: QuietPeriod,

@@ -16,14 +16,17 @@ import type { Founding } from "./lifecycle.ts";
 import { isEligible, isSeen } from "./neighbours.ts";
 import { choosePublicNetwork, type NetworkChoice } from "./public-network.ts";
 
-/** A provisional founder: claims the fresh nodes, has them confirm, and commits. */
+/** The role of a node that is creating a cluster. It claims the fresh nodes, asks them to confirm, and commits. */
 export class FounderRole implements Role {
   readonly #context: Context;
   readonly #onGiveUp: (failed: boolean) => void;
   #attempt: Attempt | null = null;
   #lastStep: AttemptStep | null = null;
 
-  /** `onRest`: the attempt came to nothing; `failed`: by itself, not for another founding. */
+  /**
+   * `onGiveUp` is called when an attempt ends without a cluster. `failed` is false if it yielded to another cluster or
+   * attempt.
+   */
   constructor(context: Context, onGiveUp: (failed: boolean) => void) {
     this.#context = context;
     this.#onGiveUp = onGiveUp;
@@ -68,7 +71,10 @@ export class FounderRole implements Role {
     return `creating a cluster: ${agreed + 1} of ${asked.length + 1} nodes agreed, waiting for the others ${phase}`;
   }
 
-  /** Fresh again, on disk first; then the claims are given back. What is lost is asked for by the claimed. */
+  /**
+   * Stores the state `fresh`, and only then releases the claims. If a release is lost, the claimed node finds out by
+   * polling.
+   */
   giveUp(reason: string, failed: boolean): void {
     const state = this.#context.record.current;
     if (state.state !== "founding") return;
@@ -77,7 +83,7 @@ export class FounderRole implements Role {
     this.releaseAll(state.key.id);
   }
 
-  /** Tell everyone that was asked in the present attempt that it comes to nothing. */
+  /** Sends a release to every node that was claimed in the current attempt. */
   releaseAll(cluster: ClusterId): void {
     const attempt = this.#attempt;
     this.#attempt = null;
@@ -102,7 +108,10 @@ export class FounderRole implements Role {
     return this.#attempt;
   }
 
-  /** Fresh nodes and own acceptors on the subnet that most of them share. */
+  /**
+   * Chooses the subnet that most fresh nodes and nodes with this attempt's claim share, and returns it with those
+   * nodes.
+   */
   #reachable(cluster: ClusterId, attempt: Attempt): NetworkChoice | undefined {
     const { clock, neighbours, interfaces } = this.#context;
     const now = clock.now();
@@ -156,7 +165,7 @@ export class FounderRole implements Role {
     });
   }
 
-  /** An answer that comes after its attempt is over changes nothing. */
+  /** Ignores a reply that arrives after its attempt has ended. */
   #update(cluster: ClusterId, change: (attempt: Attempt) => Attempt): void {
     if (this.#attempt?.cluster === cluster) this.#attempt = change(this.#attempt);
   }

@@ -4,7 +4,7 @@ import type { Context, Role } from "./context.ts";
 import { type Election, type QuietPeriod, quietFrom, trackQuiet } from "./election.ts";
 import { isEligible, isSeen, provenClusters, seenFoundings } from "./neighbours.ts";
 
-/** A fresh node: listens, and founds when it is the one to do so. */
+/** The role of a fresh node. It listens for other nodes, and starts to create a cluster if it wins the election. */
 export class FreshRole implements Role {
   readonly #context: Context;
   #quiet: QuietPeriod;
@@ -15,18 +15,18 @@ export class FreshRole implements Role {
     this.#quiet = quietFrom(context.startedAt);
   }
 
-  /** Found nothing before then: an attempt came to nothing. */
+  /** Prevents this node from creating a cluster until the given time, after an attempt has ended without one. */
   backOff(until: number): void {
     this.#backoffUntil = until;
   }
 
-  /** Whether this node would found now: others take the next PeerId when not. */
+  /** Whether this node is willing to create a cluster now. If not, the other nodes skip it in the election. */
   mayFound(): boolean {
     const { clock, record, window } = this.#context;
     return window().open && record.joining === null && clock.now() >= this.#backoffUntil;
   }
 
-  /** Keep the quiet time also while the node is claimed or founding. */
+  /** Updates the quiet period. This is also called while the node is claimed or is creating a cluster. */
   listen(): void {
     const { clock, self, neighbours } = this.#context;
     const now = clock.now();
@@ -41,7 +41,8 @@ export class FreshRole implements Role {
     if (election.verdict === "wait") return election.wakeAt;
     const { settings } = this.#context;
     const names = election.nodes.length;
-    // The key is on disk before the first claim: a founder that crashes continues or knows what to deny.
+    // Store the key before the first claim is sent. After a crash, the founder can then continue, or knows which claims
+    // to deny.
     this.#context.become(
       { state: "founding", key: generateClusterKey(), name: settings.clusterName },
       `this node creates the cluster, because it has the lowest ID (PeerId) of the ${names + 1} fresh nodes on ${election.network}`,

@@ -4,8 +4,8 @@ import { type Handle, handle } from "../../ids/ids.ts";
 const maxLabel = 63;
 
 /**
- * The handle of a new member: its host name as an RFC 1123 label, behind `node-` where Ceph would refuse or mistake it,
- * with -2, -3, … when the cluster has ever given that one away.
+ * Chooses a new member's handle: its host name as an RFC 1123 label. It gets the prefix `node-` if Ceph would reject or
+ * misread it, and a suffix (-2, -3, …) if the cluster has ever assigned that handle.
  */
 export function chooseHandle(name: string, taken: ReadonlySet<string>): Handle {
   const own = label(name.split(".")[0] ?? "", maxLabel) || "node";

@@ -4,10 +4,10 @@ import type { Context } from "./context.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { shownCluster, shownState, timeText } from "./status.ts";
 
-/** Longest list of those that a member sees. */
+/** The maximum length of `sees` in a member's hello reply. */
 export const maxSeenByMember = 12;
 
-/** How this node answers `hello`. */
+/** Builds this node's reply to `hello`. */
 export function helloReplyOf(
   { self, record, window, lobbyView, memberView }: Context,
   { name, version }: { readonly name: string; readonly version: string },
@@ -40,7 +40,7 @@ export function helloReplyOf(
   if (state.state !== "member" || cluster === null) return hello;
   return {
     ...hello,
-    // Only founders count on whom a node sees: the certificate needs the room.
+    // Only founders use this list, and the certificate needs the space in the frame.
     sees: hello.sees.slice(0, maxSeenByMember),
     cluster: { id: cluster.id, name: cluster.name },
     certificate: { ...state.certificate },
@@ -56,7 +56,7 @@ function claimOf(state: Lifecycle): HelloReply["claim"] {
     : { cluster: claim.cluster, founder: null, confirmed: true, entry: claim.entry };
 }
 
-/** TXT strings of the announcement (RFC 6763 section 6): hints, nothing more. */
+/** The TXT strings of this node's mDNS announcement (RFC 6763 section 6). Receivers treat them only as hints. */
 export function announcementOf({ self, record }: Context): Record<string, string> {
   const state = record.current;
   const cluster = state.state === "member" ? shownCluster(state) : null;

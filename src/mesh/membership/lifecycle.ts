@@ -16,7 +16,7 @@ export type HeldClaim =
       readonly clusterKey: string;
       readonly name: string;
       readonly founder: PeerId;
-      /** A confirmed claim is released by the founder or an operator, never by time. */
+      /** A confirmed claim never times out. Only the cluster or an operator can release it. */
       readonly confirmed: boolean;
     }
   | {
@@ -37,18 +37,20 @@ export interface Claimed {
   readonly state: "claimed";
   readonly claim: HeldClaim;
 }
-/** Provisional founder: has a cluster key and may have claims out; nothing exists yet. */
+/**
+ * The node is creating a cluster. It has generated the cluster's key and may have sent claims, but has not committed.
+ */
 export interface Founding {
   readonly state: "founding";
   readonly key: ClusterKey;
   readonly name: string;
 }
-/** The cluster exists; its key is here until the journal holds it. */
+/** The node has committed, so the cluster exists. The key is stored here until the journal holds it. */
 export interface Founded {
   readonly state: "founded";
   readonly key: ClusterKey;
   readonly name: string;
-  /** Nodes that have confirmed; the founder is not among them. */
+  /** The nodes that have confirmed, excluding the founder. */
   readonly acceptors: readonly PeerId[];
   /** CIDR. */
   readonly publicNetwork: string;
@@ -110,7 +112,7 @@ const stored = z.looseObject({
   ]),
 });
 
-/** The two calls of the local store that this room needs; `put` returns when the value is on disk. */
+/** The part of the local store that membership uses. `put` returns once the value is on disk. */
 export interface DurableStore {
   get(key: string): Json | undefined;
   put(key: string, value: Json): void;
@@ -119,13 +121,13 @@ export interface DurableStore {
 const lifecycleKey = "lifecycle";
 const joinKey = "lifecycle.join";
 
-/** The node's state of life, in memory and on disk; each transition is one durable write. */
+/** The node's lifecycle state, in memory and on disk. Each transition is one durable write. */
 export class LifecycleRecord {
   readonly #store: DurableStore;
   #current: Lifecycle;
   #joining: ClusterId | null;
 
-  /** Throws STATE_CORRUPT when what is stored cannot be read. */
+  /** Throws STATE_CORRUPT if the stored state cannot be parsed. */
   constructor(store: DurableStore) {
     this.#store = store;
     this.#current = read(store.get(lifecycleKey));
@@ -137,12 +139,12 @@ export class LifecycleRecord {
     return this.#current;
   }
 
-  /** The cluster that the operator wants this node in. */
+  /** The cluster that an operator has chosen for this node with `mesh join`. */
   get joining(): ClusterId | null {
     return this.#joining;
   }
 
-  /** First the disk, then memory: nobody hears of a state that a crash could take back. */
+  /** Writes to disk before updating memory, so that no other node sees a state that a crash could undo. */
   become(next: Lifecycle): void {
     this.#store.put(lifecycleKey, { v: 1, lifecycle: next as unknown as Json });
     this.#current = next;
@@ -169,7 +171,7 @@ function read(value: Json | undefined): Lifecycle {
   return parsed.data.lifecycle as unknown as Lifecycle;
 }
 
-/** The cluster that a state binds its node to, or null. */
+/** The cluster that a lifecycle state refers to, or null for a fresh node. */
 export function clusterOf(lifecycle: Lifecycle): ClusterId | null {
   switch (lifecycle.state) {
     case "fresh":

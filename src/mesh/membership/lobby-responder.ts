@@ -28,20 +28,20 @@ import type { HeldClaim } from "./lifecycle.ts";
 import { isLater } from "./member-role.ts";
 import { provenClusters, seenFoundings } from "./neighbours.ts";
 
-/** What the door tells the rest of the node. */
+/** The callbacks through which the responder reaches the rest of the node. */
 export interface LobbyResponderEvents {
   helloReply(): HelloReply;
-  /** Someone who can be greeted back at this port. */
+  /** A hello has arrived from a node whose lobby listens on this port. */
   helloReceived(from: LobbyCaller, port: number): void;
-  /** The claimer of this node was heard of. */
+  /** A request has arrived from the founder or the cluster that claimed this node. */
   claimerHeard(): void;
-  /** A claim takes the place of the own founding of that cluster: give its claims back. */
+  /** This node is accepting a claim. If it was creating a cluster itself, it must release the nodes that it claimed. */
   foundingOvertaken(claim: HeldClaim): void;
 }
 
 /**
- * Answers the lobby's requests. Every answer is made in one go, without waiting for anything, so requests
- * cannot cross each other; what is promised is on disk before the answer leaves.
+ * Answers lobby requests. Each request is handled synchronously, so requests cannot interleave. Any commitment is
+ * written to disk before the reply is sent.
  */
 export class LobbyResponder {
   readonly #context: Context;
@@ -149,14 +149,14 @@ export class LobbyResponder {
   #confirm(from: LobbyCaller, { cluster }: ConfirmRequest): Json {
     const { record, clock, startedAt, settings } = this.#context;
     const state = record.current;
-    // Taken further already: it is promised to that cluster for good.
+    // This node has already become a member of that cluster, which implies the confirmation.
     if (state.state === "member" && state.certificate.cluster === cluster) return this.#accepted();
     if (state.state !== "claimed" || state.claim.cluster !== cluster) return refused("no-claim");
     const { claim } = state;
     if (claim.by === "member") return this.#accepted();
     if (claim.founder !== from.peer) return refused("no-claim");
     this.#events.claimerHeard();
-    // The answer carries what this node sees, and the founder counts on it.
+    // The reply includes this node's view, and the founder relies on it, so the node must have listened long enough.
     if (clock.now() - startedAt < settings.quietMs) return refused("listening");
     if (!claim.confirmed) {
       this.#context.become({ state: "claimed", claim: { ...claim, confirmed: true } }, "confirmed");
@@ -193,7 +193,8 @@ export class LobbyResponder {
     const certificate = verifyCertificate(request.certificate, { peer: self });
     if (certificate === undefined) return refused("bad-proof");
     if (state.state === "member" && state.certificate.cluster === certificate.cluster) return done();
-    // Only what was claimed is admitted: no certificate takes a node that has not agreed.
+    // A node accepts a certificate only from the cluster whose claim it holds, so it cannot be admitted without its
+    // consent.
     if (state.state !== "claimed" || state.claim.cluster !== certificate.cluster) return refused("no-claim");
     this.#context.become(
       { state: "member", certificate, clusterName: request.clusterName, contacts: request.contacts },
@@ -242,7 +243,9 @@ function done(): Json {
   return { v: lobbyVersion, ok: true };
 }
 
-/** A certificate with as many contacts as one frame holds: the `admit` request, or the reply to a question. */
+/**
+ * Builds the `admit` request or the `claim-status` reply, with a certificate and as many contacts as fit in one frame.
+ */
 export function admissionMessage(
   form: "status" | "request",
   certificate: MemberCertificate,

@@ -6,12 +6,14 @@ import type { Context, Role } from "./context.ts";
 import type { Member } from "./lifecycle.ts";
 import { isSeen } from "./neighbours.ts";
 
-/** Pause between two introductions to the same fellow member while the mesh has no connection with it. */
+/** The interval between introductions to another member while the mesh has no connection to it. */
 const introduceIntervalMs = 30_000;
-/** Fellows that it introduces itself to at once. */
 const maxConcurrentIntroductions = 4;
 
-/** A member: introduces itself to fellow members that the mesh is not connected with, and learns of its removal. */
+/**
+ * The role of a member. It presents its certificate to members that it has no mesh connection to. Their replies also
+ * tell it if it has been removed.
+ */
 export class MemberRole implements Role {
   readonly #context: Context;
   readonly #introducedAt = new Map<PeerId, number>();
@@ -30,7 +32,7 @@ export class MemberRole implements Role {
     for (const one of this.#context.neighbours()) {
       if (one.certificate?.cluster !== state.certificate.cluster || !isSeen(one, now)) continue;
       if (view.connected(one.peer)) {
-        // Should the connection end, it is asked at once why: we may have been removed.
+        // If the connection ends, send the next introduction immediately, because this node may have been removed.
         this.#introducedAt.delete(one.peer);
         continue;
       }
@@ -65,7 +67,7 @@ export class MemberRole implements Role {
         const { cluster } = state.certificate;
         if ("tombstone" in reply) {
           const tombstone = verifyTombstone(reply.tombstone, { cluster, peer: self });
-          // A voter that was removed can sign one for anybody: it counts from the hands of a member only.
+          // A removed voter can sign a tombstone for any node, so accept a tombstone only from a current member.
           const isFromMember = this.#context.memberView()?.isMember(peer) === true;
           if (isFromMember && tombstone !== undefined && isLater(tombstone, state.certificate))
             this.#becomeRemoved(tombstone);

@@ -12,14 +12,14 @@ export interface MembershipOptions {
   readonly name: string;
   readonly version: string;
   readonly settings?: Partial<MembershipSettings>;
-  /** Epoch milliseconds of the boot whose uptime the window counts; default: the start of this object. */
+  /** When the host booted, in epoch milliseconds. The join window starts then. Default: the time of construction. */
   readonly bootedAt?: number;
 }
 
 export interface MembershipDeps {
   readonly identity: { readonly peerId: PeerId };
   readonly lobby: LobbyClient;
-  /** Port of the own lobby; null while it is not known. */
+  /** The port of this node's lobby, or null while it is not known. */
   readonly lobbyPort: () => number | null;
   readonly discovery: LobbyDiscovery;
   readonly staticPeers?: () => readonly { readonly address: string; readonly port: number }[];
@@ -30,7 +30,7 @@ export interface MembershipDeps {
   readonly log: Logger;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly disks: () => { readonly count: number; readonly bytes: number };
-  /** What a member answers from; null until its mesh and journal are open. */
+  /** The member's state for answering lobby requests, or null until its mesh and journal are open. */
   readonly memberView: () => MemberView | null;
   readonly hooks: MembershipHooks;
 }

@@ -36,8 +36,8 @@ import { Stepper } from "./stepper.ts";
 import { claimWindow } from "./window.ts";
 
 /**
- * This node's way from fresh to member: greets the lobbies in sight, founds or takes a claim, and answers in
- * its own lobby. Every transition is one durable write.
+ * Takes this node from fresh to member. It polls the discovered lobbies, creates a cluster or accepts a claim, and
+ * answers requests to its own lobby. Every transition is one durable write.
  */
 export class Membership {
   readonly #options: MembershipOptions;
@@ -63,7 +63,7 @@ export class Membership {
   #failedAttempts = 0;
   #started = false;
 
-  /** Reads the stored lifecycle; throws STATE_CORRUPT when it cannot. */
+  /** Reads the stored lifecycle state, and throws STATE_CORRUPT if it cannot be parsed. */
   constructor(options: MembershipOptions, deps: MembershipDeps) {
     this.#options = options;
     this.#deps = deps;
@@ -126,7 +126,7 @@ export class Membership {
     return this.#record.current;
   }
 
-  /** Answer one request of the lobby. Requests are answered one after the other, each in one go. */
+  /** Answers one lobby request. The work is synchronous, so requests never interleave. */
   async handleLobby(from: LobbyCaller, value: Json): Promise<Json> {
     const parsed = parseLobbyRequest(value);
     if (!parsed.ok) {
@@ -144,7 +144,7 @@ export class Membership {
     }
   }
 
-  /** Requests by kind, and those that were dropped with the reason. */
+  /** The numbers of requests by kind, and of dropped requests by reason. */
   counters(): Readonly<Record<string, number>> {
     return { ...this.#counters, ...this.#poller.counters };
   }
@@ -153,7 +153,7 @@ export class Membership {
     return helloReplyOf(this.#context, this.#options, this.#deps.disks(), this.#fresh.mayFound());
   }
 
-  /** TXT strings of the announcement: hints, nothing more. */
+  /** The TXT strings of this node's mDNS announcement. */
   announcement(): Record<string, string> {
     return announcementOf(this.#context);
   }
@@ -177,29 +177,30 @@ export class Membership {
     };
   }
 
-  /** What this node sees, for the lease holder (by gossip or rpc). */
+  /** The report of this node's neighbours, which is sent to the leader by gossip or RPC. */
   neighbours(): NeighbourReport[] {
     return reportNeighbours(this.#poller.neighbours(), this.#clock.now(), clusterOf(this.#record.current));
   }
 
-  /** Greet that neighbour now instead of at its next turn. */
+  /** Sends a hello to the neighbour now, without waiting for its next poll. */
   pollNow(peer: PeerId): void {
     this.#poller.pollNow(peer);
   }
 
-  /** See `showToken`. */
+  /** Presents a join token to the members of its cluster. See `present-token.ts`. */
   presentToken(presentation: TokenPresentation): Promise<TokenOutcome> {
     return presentToken(this.#deps.lobby, this.#context.self, presentation);
   }
 
-  /** The static addresses have changed. */
+  /** Call when the static addresses have changed. */
   refreshStaticPeers(): void {
     this.#poller.refreshStatic();
   }
 
   /**
-   * Open the window; with a cluster, take claims of that one only. A claim by another cluster is given back.
-   * Throws ALREADY_INITIALIZED, NOT_FOUND (no such cluster in sight), AMBIGUOUS_CLUSTER (several of that name).
+   * Opens the join window. If a cluster is given, the node accepts only that cluster's claims, and releases any claim
+   * of another cluster. Throws ALREADY_INITIALIZED, NOT_FOUND (no such cluster is visible) or AMBIGUOUS_CLUSTER
+   * (several have that name).
    */
   join(clusterIdOrName?: string): { readonly cluster: ClusterId | null } {
     const joined = this.#operator.join(clusterIdOrName);
@@ -208,7 +209,7 @@ export class Membership {
     return joined;
   }
 
-  /** Take `join` back: bound to no cluster, and the window as the settings have it. A claim that was accepted stays. */
+  /** Undoes `join`: no cluster is chosen, and the join window follows the settings again. An accepted claim is kept. */
   joinAny(): void {
     this.#record.bindTo(null);
     this.#openedAt = null;
@@ -216,59 +217,62 @@ export class Membership {
   }
 
   /**
-   * Found a cluster of this node alone, now. Throws ALREADY_INITIALIZED unless fresh, NO_PUBLIC_NETWORK, USAGE.
+   * Creates a cluster with only this node. Throws ALREADY_INITIALIZED unless the node is fresh, NO_PUBLIC_NETWORK or
+   * USAGE.
    */
   bootstrapAlone(options: BootstrapOptions = {}): ClusterId {
     return this.#operator.bootstrapAlone(options);
   }
 
   /**
-   * Found a cluster once more on this fresh node: what it was has been put on disk before. Throws
-   * ALREADY_INITIALIZED.
+   * Recreates a cluster from a backup on this fresh node. The caller must first have written the restored state to
+   * disk. Throws ALREADY_INITIALIZED.
    */
   restore(restoration: Restoration): void {
     this.#operator.restore(restoration);
   }
 
   /**
-   * Set this node free from a claim, or end its provisional founding. False when it was free already.
-   * Throws ALREADY_INITIALIZED for a member and a founder that has committed.
+   * Releases this node from its claim, or ends its attempt to create a cluster. Returns false if there was nothing to
+   * release. Throws ALREADY_INITIALIZED on a member, and on a founder that has committed.
    */
   release(): boolean {
     return this.#operator.release();
   }
 
-  /** The journal has admitted this node, and the certificate came another way: for the founder itself. */
+  /**
+   * Makes this node a member with a certificate that did not arrive through the lobby, as the founder's own does not.
+   */
   admitted(admission: Admission): void {
     this.#operator.admitted(admission);
   }
 
-  /** A voter made this member another certificate; one that does not fit is left aside. */
+  /** Stores a renewed certificate from a voter. An invalid certificate is ignored. */
   renewed(certificate: unknown): void {
     this.#operator.renewed(certificate);
   }
 
-  /** A connection with a fellow member has come or gone. */
+  /** Call when a mesh connection to another member has opened or closed. */
   linkChanged(): void {
     this.#stepper.wake();
   }
 
-  /** The journal says that this member was removed. */
+  /** Call when the journal shows that this member was removed. */
   removed(tombstone: Tombstone): void {
     this.#operator.removed(tombstone);
   }
 
-  /** Bring the claim of a reservation to a node in this member's lobby. */
+  /** Delivers the claim for a reservation to one of this member's neighbours. */
   deliverClaim(...args: Parameters<Deliveries["claim"]>): Promise<ClaimOutcome> {
     return this.#deliveries.claim(...args);
   }
 
-  /** Bring its certificate to an admitted node in this member's lobby. */
+  /** Delivers an admitted neighbour's certificate to it. */
   deliverAdmit(...args: Parameters<Deliveries["admit"]>): Promise<ClaimOutcome> {
     return this.#deliveries.admit(...args);
   }
 
-  /** Set a node in this member's lobby free from a claim of this cluster. */
+  /** Releases one of this member's neighbours from a claim of this cluster. */
   deliverRelease(...args: Parameters<Deliveries["release"]>): Promise<ClaimOutcome> {
     return this.#deliveries.release(...args);
   }
@@ -317,7 +321,7 @@ export class Membership {
   }
 
   #step(): number | null {
-    // The quiet time runs on while the node is claimed or founding.
+    // Keep tracking the quiet period while the node is claimed or is creating a cluster.
     if (this.#record.current.state !== "fresh") this.#fresh.listen();
     return this.#role()?.step() ?? null;
   }
@@ -332,7 +336,7 @@ export class Membership {
     this.#stepper.wake();
   }
 
-  /** Call the hook of a state. `why` null: nothing has changed, it is told at start. */
+  /** Calls the hooks for a state. `why` is null if the state has not changed, as at startup. */
   #callHooks(state: Lifecycle, why: string | null): void {
     const { hooks } = this.#deps;
     hooks.onAnnouncement();
@@ -344,13 +348,15 @@ export class Membership {
     });
   }
 
-  /** A lower provisional founder, or a cluster, claims this provisional founder. */
+  /** This node is accepting a claim from a cluster or from a founder with a lower PeerId, so its own attempt ends. */
   #overtaken(): void {
     const state = this.#record.current;
     if (state.state === "founding") this.#founder.releaseAll(state.key.id);
   }
 
-  /** After a failed attempt others go first for a while, longer each time; after yielding, a moment. */
+  /**
+   * After a failed attempt, waits longer each time, so that other nodes try first. After yielding, waits only briefly.
+   */
   #backOff(failed: boolean): void {
     this.#failedAttempts = failed ? this.#failedAttempts + 1 : 0;
     const base = failed ? 10_000 * Math.min(this.#failedAttempts, 4) : this.#settings.quietMs;
@@ -376,7 +382,10 @@ export class Membership {
     );
   }
 
-  /** Fellow members seldom, for the mesh knows them; the rest often enough to stay in sight. */
+  /**
+   * Members of this cluster are polled rarely, because the mesh tracks them. Other nodes are polled well within
+   * `seenMs`.
+   */
   #pollIntervalMs(neighbour: Neighbour, tracked: number): number {
     const own = clusterOf(this.#record.current);
     if (own !== null && neighbour.certificate?.cluster === own) return 60_000;

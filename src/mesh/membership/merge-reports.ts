@@ -2,23 +2,28 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { AdmissionFacts } from "./admission-facts.ts";
 import type { NeighbourReport } from "./neighbour-report.ts";
 
-/** A node as all members together see it. */
+/** A discovered node, merged from the reports of all members. */
 export interface SeenNode {
   readonly peer: PeerId;
-  /** The latest report of it. */
+  /** The most recent report about the node. */
   readonly report: NeighbourReport;
-  /** The member that is asked to reach it: the holder itself if it can, else the one that heard it last. */
+  /**
+   * The member that delivers messages to the node: the leader if it sees the node, or else the member that heard from
+   * it last.
+   */
   readonly via: PeerId;
   readonly seenBy: readonly PeerId[];
-  /** Milliseconds on the holder's steady clock. */
+  /** In milliseconds on the leader's monotonic clock. */
   readonly firstSeen: number;
   readonly heardAt: number;
 }
 
-/** A report that is older says nothing of the present. */
+/** A report is ignored if the node's last answer is older than this. */
 const staleMs = 45_000;
 
-/** Merge the members' reports, in the order of PeerIds so that equal facts give equal plans. */
+/**
+ * Merges the members' reports. They are processed in PeerId order, so that the same facts always give the same plan.
+ */
 export function mergeReports({ reports, steadyNow, self }: AdmissionFacts): ReadonlyMap<PeerId, SeenNode> {
   const merged = new Map<PeerId, SeenNode>();
   for (const [reporter, { at, neighbours }] of [...reports].sort(([a], [b]) => (a < b ? -1 : 1))) {

@@ -11,18 +11,18 @@ import { dialOrder } from "./dial-order.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** A lobby to greet: one per announced instance, static address or knocker. */
+/** A lobby to poll. There is one for each mDNS instance, static address, and node that sent a hello. */
 interface Target {
   readonly key: string;
   addresses: readonly string[];
   port: number;
-  /** PeerId that the announcement claims; proves nothing. */
+  /** The PeerId in the announcement, which is not verified. */
   hint: PeerId | null;
   txt: string;
-  /** PeerId that answered there. */
+  /** The PeerId that answered at this address. */
   peer: PeerId | null;
   failures: number;
-  /** Which of the addresses is dialled. */
+  /** Selects the address to dial. It advances after each failure. */
   turn: number;
   dueAt: number;
   inFlight: boolean;
@@ -32,30 +32,33 @@ interface Target {
 export interface NeighbourPollerDeps {
   readonly lobby: LobbyClient;
   readonly discovery: LobbyDiscovery;
-  /** Lobbies given by hand, for networks without multicast. */
+  /** The configured lobby addresses, for networks without multicast. */
   readonly staticPeers: () => readonly { readonly address: string; readonly port: number }[];
   readonly interfaces: () => readonly InterfaceFact[];
   readonly clock: Clock;
   readonly random: () => number;
   readonly log: Logger;
-  /** Milliseconds until a neighbour that answered is greeted again. */
+  /** The delay before the next hello to a neighbour that has answered. */
   readonly pollIntervalMs: (neighbour: Neighbour, tracked: number) => number;
-  /** The set of neighbours, or what one of them says, has changed or was confirmed. */
+  /** Called after each hello, whether it was answered or not, because the neighbours may have changed. */
   readonly onAnswer: () => void;
 }
 
-/** Most lobbies and neighbours that are tracked; more are counted and left out. */
+/** The maximum number of tracked lobbies, and of neighbours. Additional ones are counted and ignored. */
 export const maxTracked = 256;
-/** Most of them known only because they knocked: strangers must not crowd out those that mDNS names. */
+/**
+ * The maximum number of lobbies that are known only from their own hellos, so that they cannot displace those found by
+ * mDNS.
+ */
 const maxCallers = 64;
 const maxConcurrentHellos = 8;
 const maxInitialDelayMs = 100;
-/** A sighted lobby holds up a founding for so long at most. */
+/** A discovered lobby that does not answer delays the creation of a cluster by at most this time. */
 const untriedMs = 10_000;
 const forgetMs = 60_000;
 const retryDelaysMs = [500, 1_000, 2_000, 5_000, 15_000, 30_000];
 
-/** Greets every sighted lobby again and again, and keeps what they answer. */
+/** Periodically sends a hello to every known lobby, and stores the replies as neighbours. */
 export class NeighbourPoller {
   readonly #self: PeerId;
   readonly #ownPort: () => number | null;
@@ -69,7 +72,7 @@ export class NeighbourPoller {
   #started = false;
   #startedAt = 0;
   #discoveringSince: number | null = null;
-  /** Lobbies and knockers left out because too many are tracked, and answers that made no sense. */
+  /** The numbers of lobbies that were ignored because too many are tracked, and of invalid replies. */
   readonly counters = { leftOut: 0, malformed: 0 };
 
   constructor(options: { self: PeerId; ownPort: () => number | null }, deps: NeighbourPollerDeps) {
@@ -112,14 +115,14 @@ export class NeighbourPoller {
   }
 
   /**
-   * Since when this node has a link that works: its start, if a lobby was sighted by mDNS, or knocked, within one
-   * probe interval; else when the first one was. Null while none was.
+   * Since when this node has been able to discover others. This is the time at which the first lobby was found by mDNS
+   * or sent a hello, or the start time if that happened within one probe interval. Null until then.
    */
   get discoveringSince(): number | null {
     return this.#discoveringSince;
   }
 
-  /** Sighted lobbies that neither answered nor failed twice yet. */
+  /** The number of recently discovered lobbies that have neither answered nor failed twice. */
   untried(): number {
     const now = this.#deps.clock.now();
     return [...this.#targets.values()].filter(
@@ -131,7 +134,7 @@ export class NeighbourPoller {
     ).length;
   }
 
-  /** Take the static addresses anew. */
+  /** Reloads the static addresses. */
   refreshStatic(): void {
     const configured = new Set<string>();
     for (const { address, port } of this.#deps.staticPeers()) {
@@ -145,7 +148,9 @@ export class NeighbourPoller {
     this.#schedule();
   }
 
-  /** Someone greeted us: greet back unless it is known already, for multicast may work one way only. */
+  /**
+   * Handles an incoming hello. An unknown sender is polled in return, because multicast may work in only one direction.
+   */
   helloReceived({ peer, address }: LobbyCaller, port: number): void {
     if (peer === this.#self) return;
     const known = [...this.#targets.values()].find((target) => target.peer === peer || target.hint === peer);
@@ -154,7 +159,7 @@ export class NeighbourPoller {
     this.#schedule();
   }
 
-  /** Greet one neighbour now: something about it is to be known soon. */
+  /** Sends a hello to one neighbour immediately, because its state is expected to change. */
   pollNow(peer: PeerId): void {
     for (const target of this.#targets.values()) {
       if (target.peer === peer) target.dueAt = Math.min(target.dueAt, this.#deps.clock.now());
@@ -197,14 +202,14 @@ export class NeighbourPoller {
       peer: null,
       failures: 0,
       turn: 0,
-      // A little apart, or every node of a rack that boots knocks at the same door at once.
+      // Add jitter, or all nodes of a booting rack would contact the same lobby at the same time.
       dueAt: now + this.#deps.random() * maxInitialDelayMs,
       inFlight: false,
       since: now,
     });
   }
 
-  /** A goodbye is a hint too: ask at once, and believe the silence that follows. */
+  /** An mDNS goodbye is only a hint too. Poll the node immediately, and treat it as gone only if it does not answer. */
   #onLost({ instance }: DiscoveredLobby): void {
     const target = this.#targets.get(`mdns:${instance}`);
     if (target === undefined) return;
@@ -291,7 +296,7 @@ export class NeighbourPoller {
       answeredAt: now,
       failures: 0,
     };
-    // Made fresh, a node has another identity at the same place.
+    // A node that was reset has a new PeerId at the same address, so forget its old identity.
     for (const other of this.#neighbours.values()) {
       if (other.peer !== peer && other.address === address && other.port === port) {
         this.#neighbours.delete(other.peer);
@@ -330,7 +335,7 @@ export class NeighbourPoller {
   }
 }
 
-/** Verify the certificate of a greeting; one that was verified before is known by its signature. */
+/** Verifies the certificate in a hello reply. The check is skipped if the same certificate was verified before. */
 function provenCertificate(
   known: Neighbour | undefined,
   { state, certificate }: HelloReply,

@@ -8,7 +8,7 @@ const cluster = z.custom<ClusterId>(isClusterId);
 const entry = z.custom<EntryId>(isEntryId);
 const milliseconds = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
 
-/** One node in a member's lobby, as that member tells the lease holder. Times are ages: clocks differ. */
+/** One neighbour of a member, as reported to the leader. Times are given as ages, because the clocks may differ. */
 const neighbourReportSchema = z.object({
   peer,
   name: z.string().max(64),
@@ -22,11 +22,11 @@ const neighbourReportSchema = z.object({
   claim: z
     .looseObject({ cluster, founder: peer.nullable(), confirmed: z.boolean(), entry: entry.nullable() })
     .nullable(),
-  /** The cluster that it is founding. */
+  /** The cluster that the node is creating. */
   founding: cluster.nullable(),
-  /** Clusters proven to it. */
+  /** The clusters whose members have presented a certificate to the node. */
   clusters: z.array(cluster).max(8),
-  /** The cluster that it has proved, and its name. */
+  /** The cluster whose certificate the node has presented. */
   proven: z.object({ id: cluster, name: z.string().max(64) }).nullable(),
   disks: z.object({ count: milliseconds, bytes: milliseconds }),
   firstSeenAgoMs: milliseconds,
@@ -34,15 +34,15 @@ const neighbourReportSchema = z.object({
 });
 export type NeighbourReport = z.infer<typeof neighbourReportSchema>;
 
-/** Most nodes in one report: 128 × 400 bytes stay below a gossip message of 64 KiB. */
+/** The maximum number of nodes in one report, at about 400 bytes each. Gossip sends only as many as fit. */
 export const maxReportedNeighbours = 128;
 
-/** Schema of a member's whole report, for the edge where it arrives. */
+/** Validates a member's whole report when it arrives. */
 export const neighbourReportsSchema = z.array(neighbourReportSchema).max(maxReportedNeighbours);
 
 /**
- * What this node tells of those it sees: nodes without a cluster first, the longest known first. Fellow
- * members are left out; presence tells of them.
+ * Builds the report of this node's neighbours: nodes without a cluster first, and then in order of discovery. Members
+ * of this node's cluster are omitted, because presence tracks them.
  */
 export function reportNeighbours(
   neighbours: readonly Neighbour[],

@@ -4,35 +4,38 @@ import type { HelloReply, LobbyView } from "../lobby/messages.ts";
 import { maxListedClusters, maxListedFoundings, maxListedNetworks, maxSeenPeers } from "../lobby/messages.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** A node whose lobby has answered: its PeerId is proved, the rest is what it says. */
+/** A node whose lobby has answered a hello. Its PeerId is proved, but the content of its reply is not. */
 export interface Neighbour {
   readonly peer: PeerId;
-  /** Address and lobby port where it answered. */
+  /** The address and lobby port at which the node answered. */
   readonly address: string;
   readonly port: number;
   readonly hello: HelloReply;
-  /** Its certificate, verified and its own, or null. */
+  /** The node's certificate, if it is valid and names this node. */
   readonly certificate: MemberCertificate | null;
   /** Epoch milliseconds. */
   readonly firstSeen: number;
   readonly answeredAt: number;
-  /** Askings since then that got no answer. */
+  /** The number of unanswered hellos since `answeredAt`. */
   readonly failures: number;
 }
 
-/** Unanswered askings after which a neighbour counts as gone. */
+/** A neighbour counts as gone after this many unanswered hellos. */
 const lostAfterFailures = 3;
 
 export function isSeen(neighbour: Neighbour, now: number): boolean {
   return now - neighbour.answeredAt <= protocolTimes.seenMs && neighbour.failures < lostAfterFailures;
 }
 
-/** A node that could take part in a founding: fresh, window open, not waiting for another cluster. */
+/**
+ * Whether a node could take part in creating a cluster: it is fresh, its join window is open, and it has not chosen a
+ * cluster.
+ */
 export function isEligible({ hello }: Neighbour): boolean {
   return hello.state === "fresh" && hello.window.open && hello.joining === null;
 }
 
-/** A node without a cluster: it may be in the majority of some founding. */
+/** Whether a node has no cluster yet, and so could count towards some founder's majority. */
 function isClusterless({ hello }: Neighbour): boolean {
   if (hello.state === "fresh") return hello.window.open;
   return hello.state === "claimed" && (hello.founding !== null || hello.claim?.founder != null);
@@ -40,19 +43,22 @@ function isClusterless({ hello }: Neighbour): boolean {
 
 export interface ProvenCluster {
   readonly id: ClusterId;
-  /** As its members call it; a name proves nothing. */
+  /** The name that the cluster's members report, which is not verified. */
   readonly name: string;
-  /** Base64 of its raw Ed25519 public key. */
+  /** The cluster's raw Ed25519 public key in base64. */
   readonly publicKey: string;
-  /** Those whose certificate is good still: without any it can claim nobody, and may have been off for long. */
+  /**
+   * The members whose certificates have not expired. If there are none, the cluster cannot claim nodes, and may have
+   * been switched off for a long time.
+   */
   readonly members: readonly PeerId[];
   readonly lastProof: number;
 }
 
 /**
- * Clusters that a member has proved in the last 30 s, by id. A certificate that has ended commands nobody, but there is
- * a cluster all the same: one that was off for longer gets others once its voters are there, and none is to be founded
- * beside it meanwhile.
+ * The clusters for which a member has presented a certificate in the last 30 s, sorted by ID. An expired certificate
+ * authorises nothing, but still shows that a cluster exists. Such a cluster renews its certificates once its voters are
+ * running, and no second cluster may be created in the meantime.
  */
 export function provenClusters(neighbours: Iterable<Neighbour>, now: number): ProvenCluster[] {
   const found = new Map<ClusterId, ProvenCluster>();
@@ -72,14 +78,17 @@ export function provenClusters(neighbours: Iterable<Neighbour>, now: number): Pr
   return [...found.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** A founding seen in greetings. `firm`: it may be final, so no other may come about beside it. */
+/**
+ * An attempt to create a cluster, as seen in hello replies. `firm` means that the cluster may already exist, so no
+ * other cluster may be created.
+ */
 export interface SeenFounding {
   readonly cluster: ClusterId;
   readonly founder: PeerId | null;
   readonly firm: boolean;
 }
 
-/** Foundings that others take part in, except that of `own`. */
+/** The attempts to create a cluster that the neighbours take part in, except the attempt for the cluster `own`. */
 export function seenFoundings(
   neighbours: Iterable<Neighbour>,
   now: number,
@@ -98,9 +107,10 @@ export function seenFoundings(
   for (const neighbour of neighbours) {
     const { hello, peer } = neighbour;
     if (hello.state !== "claimed") continue;
-    // A claim by a member means that the cluster exists, even when no member of it is seen here.
+    // A claim by a member means that the cluster exists, even if this node sees none of its members.
     const firm = hello.founded || hello.claim?.founder === null || hello.claim?.confirmed === true;
-    // What may be a cluster is remembered like one that was proven: its nodes may only have lost power together.
+    // Remember a cluster that may exist for as long as a proven one, because its nodes may merely have lost power
+    // together.
     const remembered = firm && now - neighbour.answeredAt <= protocolTimes.proofMs;
     if (!remembered && !isSeen(neighbour, now)) continue;
     if (hello.founding !== null) add(hello.founding, peer, firm);
@@ -111,7 +121,7 @@ export function seenFoundings(
   );
 }
 
-/** What this node tells others of its view. Lists are cut at their limits, numbers are not. */
+/** Builds the view that this node reports to others. The lists are truncated, but `seesCount` is exact. */
 export function lobbyViewOf(
   neighbours: readonly Neighbour[],
   now: number,

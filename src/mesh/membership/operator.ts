@@ -13,15 +13,18 @@ import { shownCluster } from "./status.ts";
 
 export interface BootstrapOptions {
   readonly clusterName?: string;
-  /** CIDR of one of this node's subnets; default: the default route's, else the only one that leads out of it. */
+  /**
+   * The CIDR of one of this node's subnets. Default: the subnet of the default route, or else the only subnet that
+   * leads to other hosts.
+   */
   readonly publicNetwork?: string;
 }
 
-/** A cluster that was there before. */
+/** The identity of a cluster that is being restored from a backup. */
 export interface Restoration {
   readonly key: ClusterKey;
   readonly name: string;
-  /** CIDR, comma list. */
+  /** A comma-separated list of CIDRs. */
   readonly publicNetwork: string;
 }
 
@@ -31,7 +34,7 @@ export interface Admission {
   readonly contacts: readonly Contact[];
 }
 
-/** Transitions that an operator, or this node's own daemon, asks for; `Membership` documents each. */
+/** The lifecycle transitions that an operator or this node's daemon requests. `Membership` documents each of them. */
 export class Operator {
   readonly #context: Context;
   readonly #founder: FounderRole;
@@ -106,7 +109,7 @@ export class Operator {
     const state = record.current;
     if (state.state !== "member") return;
     const certificate = verifyCertificate(value, { peer: self, cluster: state.certificate.cluster });
-    // Nobody needs to hear of it: it is shown from now on.
+    // No hooks need to run: the node simply presents the new certificate from now on.
     if (certificate !== undefined) record.become({ ...state, certificate });
   }
 

@@ -10,9 +10,9 @@ export interface TokenPresentation {
   readonly lobbies: readonly { readonly address: string; readonly port: number }[];
   readonly cluster: ClusterId;
   readonly secret: string;
-  /** Members can check a proof: then nobody is shown the secret itself. */
+  /** Members can verify a proof for this token, so the secret itself is never sent. */
   readonly proved: boolean;
-  /** Milliseconds since the epoch: certificates must be good still. */
+  /** The current time in epoch milliseconds. A member's certificate must be unexpired at this time. */
   readonly at: number;
   readonly signal: AbortSignal;
 }
@@ -20,10 +20,12 @@ export interface TokenPresentation {
 export type TokenOutcome = "honoured" | "refused" | "closed" | "silent";
 
 /**
- * Prove to members of its cluster that this node has a join token, one lobby after the other: only to one that has
- * shown its certificate on a connection with the same key. One that was removed has such a certificate, too: a proof is
- * of no use to it, and a token that was made by the release before has to be shown. `silent`: none answered that
- * understands it; `closed`: the cluster takes nobody in, and none said otherwise.
+ * Presents a join token to the members of its cluster, one lobby after the other. The token goes only to a peer that
+ * has presented a certificate for its own PeerId. A removed member has such a certificate too, but cannot reuse a
+ * proof. Only a token from the previous release requires sending the secret.
+ *
+ * Returns `silent` if no member that understands the request answered, and `closed` if a member reported that admission
+ * is closed and none accepted the token.
  */
 export async function presentToken(
   lobby: LobbyClient,
@@ -46,7 +48,7 @@ export async function presentToken(
       const answer = await lobby.ask({ ...at, expect: peer }, request, call);
       const parsed = plainReplySchema.safeParse(answer.reply);
       if (answer.peer === peer && parsed.success && "ok" in parsed.data) return "honoured";
-      // A member of the release before cannot check a proof: another one can.
+      // A member of the previous release cannot verify a proof, so try the next member.
       if (parsed.success && "error" in parsed.data && parsed.data.error === "unknown-kind") continue;
       const isClosed =
         parsed.success && "refused" in parsed.data && parsed.data.refused === "admission-closed";

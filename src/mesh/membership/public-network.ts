@@ -12,35 +12,35 @@ import {
   subnetOf,
 } from "./cidr.ts";
 
-/** How a node was reached and on which subnets it says it is. */
+/** The address at which a node was reached, and the subnets that it reports. */
 export interface ReachedNode {
   readonly peer: PeerId;
   readonly address: string;
-  /** Subnets (CIDR) that it reported; empty: unknown, and the address alone counts. */
+  /** The subnets (CIDR) that the node reported. If the list is empty, only the address is used. */
   readonly networks: readonly string[];
 }
 
 export interface NetworkChoice {
   /** CIDR. */
   readonly network: string;
-  /** Those of the nodes that are on it. */
+  /** The nodes that are in this subnet. */
   readonly nodes: readonly PeerId[];
 }
 
-/** A subnet that may carry the cluster, and the own interfaces with an address in it. */
+/** A subnet that the cluster could use, with the local interfaces that have an address in it. */
 interface Candidate {
   readonly subnet: Subnet;
   readonly names: ReadonlySet<string>;
   readonly addresses: readonly string[];
   readonly defaultRoute: boolean;
   readonly hostOnly: boolean;
-  /** All own addresses in it expire, as after a change of prefix. */
+  /** All local addresses in the subnet are about to expire, as after an IPv6 prefix change. */
   readonly expiring: boolean;
 }
 
 /**
- * The interface over which an address is reached: by the narrowest subnet that has it, as routes are chosen, or by the
- * zone of a link-local address.
+ * The interface through which an address is reached: the zone of a link-local address, or else the interface with the
+ * longest matching prefix, as in routing.
  */
 function interfaceTowards(address: string, interfaces: readonly InterfaceFact[]): string | undefined {
   const zone = address.split("%")[1];
@@ -53,9 +53,10 @@ function interfaceTowards(address: string, interfaces: readonly InterfaceFact[])
 }
 
 /**
- * The public network of a new cluster: the subnet on which the founder sees most of the others (all, in the
- * end); of several the default route's, else the lowest, and one inside this host last. Where hosts on one wire have
- * prefixes of different lengths it is the narrowest that all of them are in. Undefined when none has any of them.
+ * Chooses the public network of a new cluster: the subnet in which the founder sees the most other nodes. Ties prefer
+ * the subnet of the default route, then subnets that are not host-only, and then the lowest address. If hosts on one
+ * link have different prefix lengths, the result is the narrowest subnet that contains them all. Returns undefined if
+ * no subnet contains any of the nodes.
  */
 export function choosePublicNetwork(
   interfaces: readonly InterfaceFact[],
@@ -75,19 +76,19 @@ export function choosePublicNetwork(
   return { network: best.subnet.text, nodes: best.nodes.map(({ peer }) => peer) };
 }
 
-/** Whether a node says that it is on a subnet, or is reached there and says nothing against it. */
+/** Whether a node reports this subnet, or was reached at an address in it and reports nothing that contradicts it. */
 function isOn({ address, networks }: ReachedNode, subnet: Subnet): boolean {
   if (networks.includes(subnet.text)) return true;
   if (!subnetContains(subnet, address)) return false;
   const enclosing = networks
     .flatMap((text) => subnetOf(text) ?? [])
     .filter((one) => subnetContains(one, address));
-  // A full list may have been cut.
+  // A list of the maximum length may have been truncated.
   if (enclosing.length === 0) return networks.length === 0 || networks.length >= maxListedNetworks;
   return enclosing.some((wider) => subnetCovers(wider, subnet));
 }
 
-/** Subnets of others inside own ones, with this node's address in them. */
+/** The subnets that other nodes report, if they lie inside a local subnet and contain this node's address. */
 function narrowerCandidates(own: readonly Candidate[], nodes: readonly ReachedNode[]): Candidate[] {
   const known = new Set(own.map(({ subnet }) => subnet.text));
   const reported = new Set(nodes.flatMap(({ networks }) => networks).filter((text) => !known.has(text)));
@@ -105,7 +106,7 @@ function candidates(interfaces: readonly InterfaceFact[]): Candidate[] {
   const found = new Map<string, Candidate>();
   for (const fact of interfaces) {
     const { cidr, name, address, defaultRoute, expiring = false } = fact;
-    // An address on the loopback interface carries a cluster only if the operator names its network.
+    // A cluster uses an address on the loopback interface only if the operator specifies its network.
     const hostOnly = fact.hostOnly === true || fact.loopback === true;
     const subnet = subnetOf(cidr);
     if (subnet === undefined || !canCarryCluster(subnet)) continue;
@@ -134,9 +135,9 @@ function compareCandidates(a: Candidate, b: Candidate): number {
 }
 
 /**
- * The public network of a cluster of this node alone. Throws NO_PUBLIC_NETWORK, and USAGE where several interfaces lead
- * to networks and no default route tells which of them is meant. `--defer-ceph` refuses `--public-network`, so the
- * error then names another option.
+ * Chooses the public network of a single-node cluster. Throws NO_PUBLIC_NETWORK if there is no candidate, and USAGE if
+ * several interfaces qualify and none has the default route. `--defer-ceph` refuses `--public-network`, so the error
+ * then suggests another option.
  */
 export function networkAlone(interfaces: readonly InterfaceFact[], defersCeph = false): string {
   const [best, ...others] = candidates(interfaces).sort(compareCandidates);
@@ -161,7 +162,7 @@ export function networkAlone(interfaces: readonly InterfaceFact[], defersCeph = 
   );
 }
 
-/** The usable subnets of the own interfaces, as told to others: single addresses and those inside this host last. */
+/** The usable local subnets, as reported to other nodes. Single addresses and host-only subnets come last. */
 export function ownNetworks(interfaces: readonly InterfaceFact[]): string[] {
   return candidates(interfaces)
     .sort(
@@ -194,8 +195,9 @@ export function parseNetworks(list: string): string[] {
 }
 
 /**
- * One subnet of this node, or a wider one around it, as where each host is given an address without neighbours (/32);
- * and, where other members stand elsewhere, theirs. Throws USAGE.
+ * Throws USAGE unless one of the listed networks covers a subnet of this node. That network may be wider than the
+ * subnet, for example if each host has a /32 address. The list may also include the subnets of members in other
+ * networks.
  */
 export function checkNetworks(list: string, own: readonly string[]): void {
   const parts = parseNetworks(list);

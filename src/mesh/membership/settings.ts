@@ -1,14 +1,17 @@
-/** What an operator may set, each with its effect. */
+/** The membership settings that an operator can configure. */
 export interface MembershipSettings {
-  /** Fresh nodes, the founder included, that form a cluster without a command; 2 and up. */
+  /** The number of fresh nodes, including the founder, that form a cluster automatically. At least 2. */
   readonly expect: number;
-  /** Milliseconds without a new fresh node before the lowest PeerId founds: time for all to be seen. */
+  /**
+   * The time without a new fresh node before the lowest PeerId creates a cluster. It lets all nodes be discovered
+   * first.
+   */
   readonly quietMs: number;
   /** Hours after start or `mesh join` in which a fresh node can be claimed. */
   readonly windowHours: number;
-  /** Keeps the window shut until `mesh join` opens it. */
+  /** Keeps the join window closed until `mesh join` opens it. */
   readonly windowShut: boolean;
-  /** Name of a cluster founded by this node. */
+  /** The name of a cluster that this node creates. */
   readonly clusterName: string;
 }
 
@@ -20,25 +23,25 @@ export const defaultMembershipSettings: MembershipSettings = {
   clusterName: "microceph",
 };
 
-/** Times of the protocol, in milliseconds: the same on every node, so no setting of operators. */
+/** The protocol's timings in milliseconds. They must be the same on every node, so they are not configurable. */
 export const protocolTimes = {
-  /** A cluster is proven, and stands in the way of founding another, for so long after a proof. */
+  /** After a member has presented its certificate, its cluster prevents the creation of another for this long. */
   proofMs: 30_000,
-  /** A neighbour that did not answer for so long counts as gone. */
+  /** A neighbour that has not answered for this long counts as gone. */
   seenMs: 15_000,
-  /** A claimed, unconfirmed node releases itself after so long a silence of its founder. */
+  /** A claimed node that has not confirmed releases itself when its founder has been silent for this long. */
   founderSilenceMs: 30_000,
-  /** A provisional founder gives up after so long. */
+  /** A founder gives up its attempt after this long. */
   foundingMs: 30_000,
-  /** A founder waits so long for the answers of a round when it has enough without the missing ones. */
+  /** How long a founder waits for the remaining replies of a round, if it already has enough support without them. */
   roundMs: 2_000,
-  /** Pause between two askings of the same node by a founder. */
+  /** The delay before a founder repeats a request to the same node. */
   retryMs: 1_000,
-  /** The next PeerId in order founds after so long a wait for each lower one that does not. */
+  /** A node waits this long for each node with a lower PeerId before it creates the cluster itself. */
   fallbackMs: 10_000,
-  /** A node known so recently that comes back does not restart the quiet time. */
+  /** A node that returns within this time does not restart the quiet period. */
   flapMs: 60_000,
-  /** Between two of the probes that a node sends after its start (RFC 6762 section 8.1). */
+  /** The interval between the mDNS probes that a node sends at startup (RFC 6762 section 8.1). */
   probeMs: 250,
   /**
    * A fresh node accepts no member's claim until it has listened for this long. By then it has sent an mDNS query and
@@ -46,8 +49,8 @@ export const protocolTimes = {
    * delays multicast by some hundred milliseconds, so a shorter time could hide a second cluster.
    */
   minDiscoveryMs: 1_000,
-  /** Deadline of one lobby request. */
+  /** The timeout of one lobby request. */
   requestTimeoutMs: 3_000,
-  /** Pause between two questions of a claimed node after its claim. */
+  /** The interval at which a claimed node polls the status of its claim. */
   pollMs: 2_000,
 } as const;

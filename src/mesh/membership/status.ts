@@ -5,15 +5,15 @@ import { isSeen, type Neighbour, type ProvenCluster } from "./neighbours.ts";
 
 export type ShownState = "fresh" | "claimed" | "member" | "removed";
 
-/** What `mesh status` and the announcement say of this node. */
+/** This node's membership state, as `mesh status` and the announcement report it. */
 export interface MembershipStatus {
   readonly state: ShownState;
-  /** The exact state, for those who must tell founding from claimed. */
+  /** The exact lifecycle state, for callers that must distinguish `founding` from `claimed`. */
   readonly lifecycle: Lifecycle["state"];
   readonly cluster: { readonly id: ClusterId; readonly name: string; readonly publicKey: string } | null;
-  /** `until`: RFC 3339, or null while it is shut. */
+  /** The join window. `until` is an RFC 3339 time, or null while the window is closed. */
   readonly window: { readonly open: boolean; readonly until: string | null };
-  /** Why nothing has happened yet; null when it waits for nothing. */
+  /** What the node is waiting for, or null if it is not waiting. */
   readonly waitingFor: string | null;
   readonly joining: ClusterId | null;
   readonly neighbours: readonly ShownNeighbour[];
@@ -21,7 +21,7 @@ export interface MembershipStatus {
   readonly conflicts: readonly Conflict[];
 }
 
-/** One lobby that answers. */
+/** A neighbour whose lobby answers, as the status lists it. */
 export interface ShownNeighbour {
   readonly id: PeerId;
   readonly name: string;
@@ -30,14 +30,14 @@ export interface ShownNeighbour {
   readonly port: number;
   readonly state: ShownState;
   readonly windowOpen: boolean;
-  /** Cluster that it has proved. */
+  /** The cluster whose certificate the neighbour has presented. */
   readonly cluster: ClusterId | null;
   /** RFC 3339. */
   readonly firstSeen: string;
   readonly lastSeen: string;
 }
 
-/** A founding node has taken a first step: it is no longer free, so it shows as claimed. */
+/** A node that is creating a cluster is no longer available to others, so it is reported as claimed. */
 export function shownState(state: Lifecycle["state"]): ShownState {
   switch (state) {
     case "fresh":
@@ -89,7 +89,10 @@ export function shownNeighbours(neighbours: readonly Neighbour[], now: number): 
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** Clusters in sight that this node is not in. */
+/**
+ * Reports the visible clusters that conflict with this node's state: several for a fresh node, or any other for a
+ * member.
+ */
 export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenCluster[]): Conflict[] {
   const list = clusters.map(({ id, name }) => `${name} (${id})`).join(", ");
   if (lifecycle.state === "fresh" && clusters.length > 1) {
@@ -109,7 +112,7 @@ export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenClust
     }));
 }
 
-/** RFC 3339, or null. */
+/** Formats epoch milliseconds as RFC 3339. */
 export function timeText(at: number | null): string | null {
   return at === null ? null : new Date(at).toISOString();
 }

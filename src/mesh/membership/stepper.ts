@@ -6,11 +6,11 @@ import { protocolTimes } from "./settings.ts";
 export interface StepperDeps {
   readonly clock: Clock;
   readonly log: Logger;
-  /** Act on the facts of this moment; the answer is when to step again without an event, or null. */
+  /** Acts on the current facts. Returns the time at which to run again if no event occurs, or null for no timer. */
   readonly step: () => number | null;
 }
 
-/** Steps on every event and at the time that the last step named, never one step inside another. */
+/** Runs `step` after every event, and at the time that the previous step returned. Steps are never nested. */
 export class Stepper {
   readonly #deps: StepperDeps;
   readonly #running = new Set<Promise<void>>();
@@ -28,7 +28,7 @@ export class Stepper {
     this.wake();
   }
 
-  /** Waits for what runs in the background. */
+  /** Stops the timer, and waits for the background tasks. */
   async stop(): Promise<void> {
     this.#started = false;
     this.#cancelTimer?.();
@@ -61,7 +61,7 @@ export class Stepper {
       wakeAt === null ? null : clock.after(Math.max(1, wakeAt - clock.now()), () => this.wake());
   }
 
-  /** Run something in the background; a failure is logged. */
+  /** Runs a task in the background, and logs its failure. */
   background(what: string, run: () => Promise<void>): void {
     const promise = run()
       .catch((error: unknown) => {

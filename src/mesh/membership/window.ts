@@ -1,20 +1,20 @@
-/** When a fresh node can be claimed. */
+/** The join window: the period in which a fresh node can be claimed. */
 export interface ClaimWindow {
   readonly open: boolean;
-  /** Epoch milliseconds at which it closes; null while it is shut. */
+  /** When the window closes, in epoch milliseconds. Null while it is closed. */
   readonly until: number | null;
 }
 
 const hourMs = 3_600_000;
 
 /**
- * The window is open for so many hours after boot, and again after each `mesh join`. A node whose setting
- * keeps it shut opens it by `mesh join` only.
+ * The join window is open for `hours` after boot, and again after each `mesh join`. With `shut`, only `mesh join` opens
+ * it.
  */
 export function claimWindow(facts: {
   readonly now: number;
   readonly bootedAt: number;
-  /** Last `mesh join` in this run, or null. */
+  /** The time of the last `mesh join` since the daemon started, or null. */
   readonly openedAt: number | null;
   readonly hours: number;
   readonly shut: boolean;

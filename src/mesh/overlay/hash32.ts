@@ -1,4 +1,4 @@
-/** FNV-1a over the text, then Murmur 3's finalizer to spread it: the same on every node, and fast. Not for secrets. */
+/** A fast, deterministic, non-cryptographic hash: FNV-1a, followed by the MurmurHash3 finaliser to mix the bits. */
 export function hash32(salt: string, text: string): number {
   let hash = 0x811c9dc5;
   for (const part of [salt, text]) {

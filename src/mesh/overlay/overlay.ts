@@ -3,29 +3,31 @@ import { hash32 } from "./hash32.ts";
 import { Ring } from "./ring.ts";
 
 export interface OverlayOptions {
-  /** Up to so many members, this node included, every pair is connected. */
+  /** With up to this many members, including this node, every pair is connected. */
   readonly fullMeshLimit: number;
-  /** Above: each member has two neighbours in each of so many rings. */
+  /** The number of rings in a larger cluster. Each member has two neighbours in each ring. */
   readonly rings: number;
 }
 
 export const overlayDefaults: OverlayOptions = { fullMeshLimit: 32, rings: 4 };
 
 export interface OverlayFacts {
-  /** All members, this node among them. */
+  /** All members, including this node. */
   readonly members: readonly PeerId[];
   readonly voters: readonly PeerId[];
-  /** Members that are known to have failed or left; not those of whom nothing is known. */
+  /** The members that are known to have failed or left. Members whose state is unknown are not included. */
   readonly down: ReadonlySet<PeerId>;
 }
 
 const voterSalt = "voter";
 
 /**
- * Who is linked to whom. A function of the same facts everywhere, so each member can tell the links of any
- * other. Few members: every pair. Many: the order of hashed PeerIds makes rings, and each member has the next
- * and the previous one of each ring as neighbours. One ring connects all; several different ones make a random
- * regular graph, which mixes well and in which one member more or less changes a few links only.
+ * Determines which members have direct links. Every member computes it from the same facts, and so knows the links of
+ * all others. In a small cluster, every pair is linked. In a large cluster, hashed PeerIds order the members into
+ * rings, and each member is linked to its predecessor and successor in each ring.
+ *
+ * One ring already connects all members. Several rings form a random regular graph, which has short paths, and in which
+ * adding or removing a member changes only a few links.
  */
 export class Overlay {
   readonly members: ReadonlySet<PeerId>;
@@ -49,8 +51,8 @@ export class Overlay {
   }
 
   /**
-   * Those that ping a member and are pinged by it: its neighbours in the rings; while one of them is down the
-   * next one in that ring besides; and of a voter the other voters. Symmetric.
+   * The members that monitor this member and are monitored by it. These are its ring neighbours, the next live member
+   * beyond a neighbour that is down, and, for a voter, the other voters. The relation is symmetric.
    */
   watchers(member: PeerId): ReadonlySet<PeerId> {
     const known = this.#watchers.get(member);
@@ -60,7 +62,10 @@ export class Overlay {
     return found;
   }
 
-  /** Those with whom a member keeps a link: its watchers, and a voter. Symmetric. */
+  /**
+   * The members to which this member has a direct link: its watchers and its home voter. The relation is symmetric, so
+   * a voter's set includes all members that it is the home voter of.
+   */
   linked(member: PeerId): ReadonlySet<PeerId> {
     const known = this.#linked.get(member);
     if (known !== undefined) return known;
@@ -69,15 +74,16 @@ export class Overlay {
     return found;
   }
 
-  /** Whether these two keep a link, without looking at all links of a voter. */
+  /** Whether two members have a direct link. This avoids computing all links of a voter. */
   areLinked(a: PeerId, b: PeerId): boolean {
     if (a === b) return false;
     return this.watchers(a).has(b) || this.homeVoterOf(a) === b || this.homeVoterOf(b) === a;
   }
 
   /**
-   * The voter that a member without a vote keeps a link to: one, as hundreds of links on each voter would be
-   * the price of more, and its neighbours mostly have others. While it is down, the next in the member's order.
+   * The one voter to which a non-voter has a link. More links would add hundreds of connections on each voter, and the
+   * member's neighbours usually reach other voters. While that voter is down, the next in the member's hash order is
+   * used.
    */
   homeVoterOf(member: PeerId): PeerId | undefined {
     if (this.full || this.voters.has(member) || !this.members.has(member)) return undefined;
@@ -99,7 +105,8 @@ export class Overlay {
         const next = ring.from(member, direction);
         if (next === undefined) continue;
         found.add(next);
-        // Both ends of the gap reach over it, so the ring closes, and opens again without losing a link.
+        // The members on both sides of a failed member link to each other, which closes the ring. They keep their links
+        // to the failed member, so no link is missing when it returns.
         if (up(member) && !up(next)) {
           const beyond = ring.from(member, direction, up);
           if (beyond !== undefined) found.add(beyond);

@@ -1,7 +1,7 @@
 import type { PeerId } from "../../ids/ids.ts";
 import { hash32 } from "./hash32.ts";
 
-/** Members in the order of their salted hashes, closed to a ring. */
+/** The members in a circular order, sorted by their salted hashes. */
 export class Ring {
   readonly #order: readonly PeerId[];
   readonly #positions: ReadonlyMap<PeerId, number>;
@@ -13,7 +13,7 @@ export class Ring {
     this.#positions = new Map(this.#order.map((peer, position) => [peer, position]));
   }
 
-  /** The first one after (1) or before (-1) a member that is wanted; undefined when there is none but itself. */
+  /** The first matching member after (1) or before (-1) `peer`, or undefined if no other member matches. */
   from(peer: PeerId, direction: 1 | -1, matches: (peer: PeerId) => boolean = () => true): PeerId | undefined {
     const position = this.#positions.get(peer);
     if (position === undefined) return undefined;

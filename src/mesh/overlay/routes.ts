@@ -2,23 +2,24 @@ import type { PeerId } from "../../ids/ids.ts";
 import { hash32 } from "./hash32.ts";
 import type { Overlay } from "./overlay.ts";
 
-/** Members that may carry a request on its way, at most. */
+/** The maximum number of relays on a route. */
 export const maxRelays = 2;
 
 export interface RouteFacts {
   readonly overlay: Overlay;
   readonly self: PeerId;
   readonly target: PeerId;
-  /** Those this node has a link to now. */
+  /** The members to which this node currently has a link. */
   readonly connected: readonly PeerId[];
-  /** Whether a member can be counted on to carry something: not one that is only suspect, either. */
+  /** Whether a member can be used as a relay. A suspect member cannot. */
   readonly isUp: (peer: PeerId) => boolean;
 }
 
 /**
- * Ways to a member without a link, best first: the relays, in order. One relay where the overlay has one, else
- * two: from a neighbour over the voter that the target keeps a link to, or any neighbour of the target. Each
- * pair of members tries equal ways in an order of its own, so that no relay carries them all.
+ * The routes to a member without a direct link, best first. Each route lists its relays in order. Routes with one relay
+ * come first. A route with two relays goes through a neighbour of this node, and then through the target's home voter
+ * or one of its neighbours. Each pair of members orders equal routes differently, which spreads the load over the
+ * relays.
  */
 export function routesTo(facts: RouteFacts, limit: number): PeerId[][] {
   const { overlay, self, target, isUp } = facts;
@@ -29,7 +30,7 @@ export function routesTo(facts: RouteFacts, limit: number): PeerId[][] {
   const first = facts.connected.filter(usable).sort(byHash);
   const routes = first.filter((peer) => overlay.areLinked(peer, target)).map((peer) => [peer]);
   if (routes.length >= limit) return routes.slice(0, limit);
-  // No two ways share a relay while that can be had: when one relay has a fault, the next way is without it.
+  // Prefer routes that share no relay, so that the next route avoids a faulty relay.
   const used = new Set<PeerId>(routes.flat());
   const last = [...lastRelays(overlay, target)].filter(usable).sort(byHash);
   const second: PeerId[][] = [];
@@ -48,7 +49,10 @@ export function routesTo(facts: RouteFacts, limit: number): PeerId[][] {
   return [...routes, ...second];
 }
 
-/** Neighbours of the target; of a voter not the hundreds that it is home to. */
+/**
+ * The candidates for the last relay: the target's watchers and its home voter. For a voter, this omits the hundreds of
+ * members that it is the home voter of.
+ */
 function lastRelays(overlay: Overlay, target: PeerId): Set<PeerId> {
   const relays = new Set(overlay.watchers(target));
   const home = overlay.homeVoterOf(target);

@@ -1,11 +1,12 @@
-/** The intervals between two comparisons while gossip delivers everything. */
+/** The number of ping intervals between two comparisons while no gossip is being lost. */
 const calmIntervals = 10;
-/** After a comparison has brought news, this many follow at each interval. */
+/** After a comparison has changed a member's state, this many comparisons follow, one per ping interval. */
 const quickComparisons = 30;
 
 /**
- * When a member of a large cluster compares its view with a neighbour's. News from a comparison means that gossip was
- * lost. The member then compares more often, or an outdated verdict would spread for a minute before its refutation.
+ * Schedules when a member of a large cluster compares its view with a neighbour's. If a comparison changes a state,
+ * gossip was lost. The member then compares more often, or an outdated verdict would spread for a minute before its
+ * refutation.
  */
 export class CompareSchedule {
   readonly #intervalMs: number;
@@ -16,7 +17,7 @@ export class CompareSchedule {
     this.#intervalMs = intervalMs;
   }
 
-  /** Whether a comparison is due. If so, it counts as made. */
+  /** Returns whether a comparison is due, and if so records it as done. */
   take(now: number): boolean {
     const intervals = this.#quickLeft > 0 ? 1 : calmIntervals;
     if (Math.abs(now - this.#comparedAt) < intervals * this.#intervalMs) return false;
@@ -25,7 +26,7 @@ export class CompareSchedule {
     return true;
   }
 
-  /** A comparison has changed the state of a member. */
+  /** Call when a comparison has changed the state of a member. */
   broughtNews(): void {
     this.#quickLeft = quickComparisons;
   }

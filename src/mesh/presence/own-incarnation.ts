@@ -3,20 +3,20 @@ import type { Rumour, RumourKind } from "./rumour.ts";
 
 export interface PresenceSelf {
   readonly peer: PeerId;
-  /** Higher than in earlier runs, as the time of the start is. One that is not is raised by the first accusation. */
+  /** Should be higher than in earlier runs, as the start time is. If it is not, the first accusation raises it. */
   readonly incarnation: number;
 }
 
-/** This run of this node, and how it answers those who take it for gone. */
+/** This node's incarnation number, with which it refutes rumours that it has failed or left. */
 export class OwnIncarnation {
   readonly peer: PeerId;
   readonly #announceMs: number;
   #incarnation: number;
   #leaving = false;
-  /** Waking clock. */
+  /** On the waking clock. */
   #announcedAt = Number.NEGATIVE_INFINITY;
 
-  /** `announceMs`: time after which it says once more that it is there, to those who still don't know. */
+  /** `announceMs` is the minimum interval between repeated `alive` rumours for members that missed the previous one. */
   constructor(self: PresenceSelf, announceMs: number) {
     this.peer = self.peer;
     this.#incarnation = self.incarnation;
@@ -28,8 +28,8 @@ export class OwnIncarnation {
   }
 
   /**
-   * Somebody takes this node for gone in that incarnation, or (0) doesn't know it. What to tell everybody: a
-   * higher incarnation, or once more the present one to those who missed it.
+   * Handles a report that this node is down in the given incarnation, or is unknown (0). Returns the rumour to spread,
+   * if any: a higher incarnation, or the current one again for members that missed it.
    */
   refute(incarnation: number, awake: number): Rumour | undefined {
     if (this.#leaving) return undefined;
@@ -39,7 +39,7 @@ export class OwnIncarnation {
     return this.record("alive");
   }
 
-  /** It is about to end, and no longer refutes that it left. */
+  /** Returns the `left` rumour for a shutdown. From then on, accusations are no longer refuted. */
   leave(): Rumour {
     this.#leaving = true;
     return this.record("left");

@@ -1,9 +1,11 @@
 import type { PeerId } from "../../ids/ids.ts";
 
-/** In intervals. A ping is due an eighth early, as ticks are never quite on time. */
+/**
+ * These times are in ping intervals. A ping is due an eighth of an interval early, because timer ticks are not exact.
+ */
 const dueAfter = 0.875;
 const heartbeatLateAfter = 1.15;
-/** Pulses in a row that came in time, after which a link is calm. */
+/** A link counts as steady after this many consecutive punctual heartbeats. */
 const steadyAfter = 15;
 const steadyDueAfter = 60;
 
@@ -14,8 +16,9 @@ interface Contact {
 }
 
 /**
- * When to ping a member. A pulse is as good a sign of life, and is one byte where a ping is a request. So a calm
- * link is pinged rarely, to learn the member's incarnation; a new one, and one whose pulse was late, every interval.
+ * Schedules the pings to each member. A heartbeat is an equally good sign of life, and costs one byte instead of a
+ * request. A steady link is therefore pinged rarely, only to learn the member's incarnation. A new link, or one with a
+ * late heartbeat, is pinged every interval.
  */
 export class PingSchedule {
   readonly #intervalMs: number;
@@ -32,13 +35,16 @@ export class PingSchedule {
     contact.heartbeatAt = now;
   }
 
-  /** A connection came or went: behind the next one there may be another run of the member. */
+  /** Call when a connection opens or closes. The next connection may lead to a restarted daemon. */
   connectionChanged(peer: PeerId): void {
     const contact = this.#contacts.get(peer);
     if (contact !== undefined) contact.punctual = 0;
   }
 
-  /** Whether to ping now, which then counts as done. `accused`: the member has something to refute. */
+  /**
+   * Returns whether a ping is due, and if so records it as sent. `accused` means that the member has a rumour to
+   * refute.
+   */
   take(peer: PeerId, now: number, accused: boolean): boolean {
     const contact = this.#contacts.get(peer);
     if (contact === undefined) {
@@ -58,7 +64,7 @@ export class PingSchedule {
     for (const peer of this.#contacts.keys()) if (!isMember(peer)) this.#contacts.delete(peer);
   }
 
-  /** Intervals; a clock that was set back counts like one that went on. */
+  /** The elapsed time in ping intervals. A clock that was set back counts as if it had advanced by the same amount. */
   #since(then: number, now: number): number {
     return Math.abs(now - then) / this.#intervalMs;
   }

@@ -18,11 +18,12 @@ export { type PresenceTimings, timingsFor } from "./presence-timings.ts";
 const maxWitnessesAsked = 3;
 
 /**
- * Who of the members is there: a core without clock or network. Silence is measured on a waking clock that
- * stands still while this node does and is slow while this node is: what it missed meanwhile is nobody's fault.
+ * The failure detector, as a state machine without timers or network. Silence is measured on a waking clock, which
+ * pauses while this node is stopped and slows down while it is overloaded, so that local delays are not blamed on
+ * others.
  *
- * Either every member is watched and what others say is no more than a witness's word, or (`watch`) a few are,
- * and of the rest this node believes what their watchers conclude.
+ * In a small cluster, this node monitors every member, and uses other members only as witnesses. In a large cluster
+ * (see `watch`), it monitors a few members, and for the rest it accepts the conclusions of their watchers.
  */
 export class PresenceCore {
   readonly #timings: PresenceTimings;
@@ -30,11 +31,11 @@ export class PresenceCore {
   readonly #members = new Map<PeerId, PresenceMember>();
   readonly #health: LocalHealth;
   readonly #clock: WakingClock;
-  /** Those that it watches: all, or of many a few. */
+  /** The members that this node monitors: all of them, or only a few in a large cluster. */
   #watched: ReadonlyMap<PeerId, PresenceMember> = this.#members;
   #watch: Watch | undefined;
   readonly #rumours: RumourTable;
-  /** Those that others say have failed, while they may still refute it. */
+  /** The members that others report as failed, but that still have time to refute it. */
   readonly #mayRefute = new Set<PeerId>();
   #roundAt = 0;
 
@@ -46,17 +47,17 @@ export class PresenceCore {
     this.#clock = new WakingClock(timings.tickMs);
   }
 
-  /** Which run of this node it is; goes into every ping and answer. */
+  /** This node's incarnation number, which is included in every ping and reply. */
   get incarnation(): number {
     return this.#own.incarnation;
   }
 
-  /** By how much this node stretches its timeouts, as it doubts itself: 1 is not at all. */
+  /** The factor by which poor local health lengthens this node's timeouts. It is 1 on a healthy node. */
   get timeoutFactor(): number {
     return this.#health.timeoutFactor;
   }
 
-  /** New ones begin as suspect: nothing is known of them. */
+  /** Sets the list of members. A new member starts as `suspect`, because nothing is known about it. */
   setMembers(peers: Iterable<PeerId>, now: number): void {
     const named = new Set(peers);
     for (const peer of this.#members.keys()) if (!named.has(peer)) this.#members.delete(peer);
@@ -67,7 +68,7 @@ export class PresenceCore {
     this.#watched = this.#watchedBy(this.#watch);
   }
 
-  /** Whom to ping; undefined: every member. After `setMembers`. */
+  /** Sets the members to monitor, or all members if `watch` is undefined. Call after `setMembers`. */
   watch(watch: Watch | undefined, now: number): PresenceChange[] {
     const changes: PresenceChange[] = [];
     const watched = this.#watchedBy(watch);
@@ -79,7 +80,7 @@ export class PresenceCore {
         member.wasSeen = false;
         member.votes.clear();
       }
-      // From now on this node goes by what is told, as all others do.
+      // This node no longer monitors the member, so it adopts the latest rumour, as all other non-watchers do.
       const { latestRumour } = member;
       if (before && !after && latestRumour !== undefined && latestRumour.incarnation >= member.incarnation) {
         changes.push(...this.#applyRumour(peer, member, latestRumour, now));
@@ -107,7 +108,10 @@ export class PresenceCore {
     return new Map([...this.#members].map(([peer, member]) => [peer, entry(member)]));
   }
 
-  /** Those that would have failed by now, but that a witness reaches: what is broken is the link. */
+  /**
+   * The members that are silent here for long enough to have failed, but that a witness reaches. Only the link is
+   * broken.
+   */
   unreached(): PeerId[] {
     const { failedMs } = this.#timings;
     return [...this.#watched].flatMap(([peer, member]) => {
@@ -117,7 +121,10 @@ export class PresenceCore {
     });
   }
 
-  /** A sign of life from the peer itself. One of a run that said goodbye is late mail and is ignored. */
+  /**
+   * Records a ping or a reply from the peer. One from an incarnation that has announced its shutdown is ignored as
+   * delayed.
+   */
   seen(peer: PeerId, incarnation: number, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
     if (member === undefined) return [];
@@ -125,21 +132,22 @@ export class PresenceCore {
     if (latestRumour?.kind === "left" && incarnation <= latestRumour.incarnation) return [];
     member.incarnation = Math.max(member.incarnation, incarnation);
     member.lastPingIncarnation = incarnation;
-    // Of many members all go by what is told: it says so itself, as it learns that others don't know.
+    // In a large cluster, only gossip sets the rumour. The member announces itself once it learns that others do not
+    // know it.
     if (this.#watch === undefined && (latestRumour === undefined || latestRumour.incarnation < incarnation)) {
       member.latestRumour = { kind: "alive", peer, incarnation, witnesses: [] };
     }
     return this.#alive(peer, member, now);
   }
 
-  /** A sign of life that doesn't tell of which run it is: nothing new of one that said goodbye. */
+  /** Records a heartbeat. A heartbeat has no incarnation number, so it cannot revive a member that has left. */
   heard(peer: PeerId, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
     if (member === undefined || member.state === "left" || !this.isWatched(peer)) return [];
     return this.#alive(peer, member, now);
   }
 
-  /** The peer said goodbye. */
+  /** Records that the peer has announced its shutdown. */
   left(peer: PeerId, incarnation: number, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
     if (member === undefined || incarnation < member.incarnation) return [];
@@ -149,12 +157,12 @@ export class PresenceCore {
     return this.#enter(peer, member, "left", now, "the member announced its shutdown");
   }
 
-  /** This node is about to end: it no longer refutes that it left. */
+  /** Announces this node's shutdown. From then on, it no longer refutes that it has left. */
   leave(): void {
     this.#rumours.spread(this.#own.leave());
   }
 
-  /** What this node testifies of a member. */
+  /** This node's answer, as a witness, to whether it reaches a member. */
   testify(about: PeerId): Testimony {
     if (about === this.#own.peer) return true;
     const member = this.#members.get(about);
@@ -164,21 +172,25 @@ export class PresenceCore {
     return isQuiet && !this.#health.shouldAbstain ? false : null;
   }
 
-  /** A witness answered whether it reaches the peer. */
+  /** Records a witness's answer to whether it reaches the member `about`. */
   witnessed(about: PeerId, witness: PeerId, testimony: Testimony): void {
     this.#health.witness(true);
     if (testimony === null) return;
     this.#members.get(about)?.vote(witness, testimony, this.#clock.now, this.#timings.voteMs);
   }
 
-  /** A witness did not answer in time: it tells nothing of others, but something of this node. */
+  /**
+   * Records that a witness did not answer in time. That counts against this node's own health, and not against any
+   * suspect.
+   */
   witnessSilent(): void {
     this.#health.witness(false);
   }
 
   /**
-   * In pings to the peer: the incarnation in which it is told to be gone, for it to refute, or that it was known
-   * in before it took a lower one; 0: of many members most don't know it, and it should say that it is there.
+   * The value of `accused` for pings to the peer, or undefined if it has nothing to refute. The value is the
+   * incarnation in which the peer is rumoured to be down, or its highest known incarnation if it now uses a lower one.
+   * In a large cluster, 0 means that no rumour about the peer is known, and asks it to announce itself.
    */
   accusation(peer: PeerId): number | undefined {
     const member = this.#members.get(peer);
@@ -189,13 +201,16 @@ export class PresenceCore {
     return latestRumour.kind === "alive" ? undefined : latestRumour.incarnation;
   }
 
-  /** Somebody takes this node for gone in that incarnation. */
+  /** Handles another member's report that this node is down in the given incarnation. */
   accused(incarnation: number): void {
     const answer = this.#own.refute(incarnation, this.#clock.now);
     if (answer !== undefined) this.#rumours.spread(answer);
   }
 
-  /** A rumour came, from a member that heard or made it. `isPulled`: by a comparison, and not by gossip. */
+  /**
+   * Handles a rumour that the member `by` has created or forwarded. `isPulled` means that it came from a comparison
+   * instead of gossip.
+   */
   receiveRumour(rumour: Rumour, by: PeerId, now: number, isPulled = false): PresenceChange[] {
     if (rumour.peer === this.#own.peer) {
       const isMine = rumour.kind === "alive" && rumour.incarnation <= this.#own.incarnation;
@@ -220,22 +235,25 @@ export class PresenceCore {
     return this.#applyRumour(rumour.peer, member, latestRumour, now);
   }
 
-  /** Rumours to spread, once: take them after every call that may have made some. */
+  /** Returns and clears the rumours to spread. Call it after every method that may have created some. */
   takeRumours(): Rumour[] {
     return this.#rumours.take();
   }
 
-  /** What is told of all, this node included, in parts, to compare with others'. */
+  /**
+   * The digests of all members' states, including this node's, for comparison with another member. There is one per
+   * partition.
+   */
   digests(): number[] {
     return this.#rumours.digests();
   }
 
-  /** What is told of the members in these parts. */
+  /** The latest rumours about the members in these partitions. */
   records(parts: ReadonlySet<number>): Rumour[] {
     return this.#rumours.records(parts);
   }
 
-  /** A moment went by. */
+  /** Advances the clock, and returns the state changes and the witness requests to send. */
   tick(now: number): { changes: PresenceChange[]; calls: WitnessCall[] } {
     this.#wake(now);
     const changes: PresenceChange[] = [];
@@ -251,9 +269,9 @@ export class PresenceCore {
       if (member?.latestRumour === undefined || this.#observesDirectly(peer, member)) continue;
       changes.push(...this.#applyRumour(peer, member, member.latestRumour, now));
     }
-    // After all silent ones are suspect: they are no witnesses.
+    // This loop runs after all silent members have become suspect, so that none of them is chosen as a witness.
     for (const [peer, member] of this.#watched) {
-      // Of many members one that is taken for gone hears of it, and refutes it.
+      // Recheck offline members only in a small cluster. In a large one, a live member hears the rumour and refutes it.
       if (this.#watch === undefined && (member.state === "failed" || member.state === "left")) {
         const facts = { awake: this.#clock.now, now, members: this.#members, timings: this.#timings };
         changes.push(...this.#revertIfReached(peer, member, now));
@@ -289,7 +307,7 @@ export class PresenceCore {
     if (this.#clock.now - this.#roundAt < intervalMs) return;
     this.#roundAt = this.#clock.now;
     const { reachedMs, aloneMs } = this.#timings;
-    // Long gone, or never there: no fault of this node's.
+    // Members that were never seen, or have been silent for a long time, say nothing about this node's health.
     const watched = [...this.#watched.values()].filter(
       (member) =>
         (member.state === "alive" || member.state === "suspect") &&
@@ -300,7 +318,10 @@ export class PresenceCore {
     this.#health.round({ watched: watched.length, quiet });
   }
 
-  /** Goes by its own eyes. Until it has seen a member, as their link is being made, it believes others. */
+  /**
+   * Whether this node decides the member's state from its own observations. It relies on rumours until it has seen the
+   * member, or has waited `aloneMs` for their link.
+   */
   #observesDirectly(peer: PeerId, member: PresenceMember): boolean {
     return this.isWatched(peer) && (member.wasSeen || this.#silence(member) >= this.#timings.aloneMs);
   }
@@ -325,13 +346,16 @@ export class PresenceCore {
     return this.#enter(peer, member, "alive", now, "it answers");
   }
 
-  /** Those that could testify: who watches the peer, and is there. */
+  /** The possible witnesses: the members that monitor the peer and are alive. */
   #witnesses(about: PeerId): PeerId[] {
     const all = this.#watch === undefined ? this.#members.keys() : this.#watch.watchersOf(about);
     return [...all].filter((peer) => peer !== about && this.#members.get(peer)?.state === "alive");
   }
 
-  /** One word is too little: a witness that stood still goes on for `reachedMs` to reach one that died meanwhile. */
+  /**
+   * Makes an offline member suspect again if a witness keeps reaching it. One report is not enough, because a witness
+   * that was paused reports for `reachedMs` that it reaches a member that died during the pause.
+   */
   #revertIfReached(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];
     member.latestRumour = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
@@ -344,7 +368,7 @@ export class PresenceCore {
     return [{ about, witnesses: member.nextWitnesses(possible, maxWitnessesAsked) }];
   }
 
-  /** Tell all of a suspicion, as soon as one witness shares it. Who doubts itself keeps it to itself. */
+  /** Gossips a suspicion once one witness confirms it. A node with poor local health spreads no suspicions. */
   #spreadSuspicion(peer: PeerId, member: PresenceMember, possible: number): void {
     if (this.#watch === undefined || this.#health.shouldAbstain) return;
     const accusers = member.accusers(this.#clock.now, this.#timings.voteMs);
@@ -355,8 +379,8 @@ export class PresenceCore {
   }
 
   /**
-   * What is told of one that this node does not see. A verdict out of the blue comes from a part of the network
-   * that was cut off, and the refutation is mostly on its way.
+   * Applies a rumour about a member that this node does not observe directly. A `failed` rumour without an earlier
+   * suspicion usually comes from a partition that has just healed, so the member gets time to refute it.
    */
   #applyRumour(peer: PeerId, member: PresenceMember, latestRumour: Rumour, now: number): PresenceChange[] {
     const { refuteMs, slowRefuteMs } = this.#timings;
@@ -382,7 +406,8 @@ export class PresenceCore {
         return this.#enter(peer, member, "left", now, "the member announced its shutdown");
       case "suspect":
       case "failed":
-        // Its own silence decides, at the next tick: who hears it right now knows better.
+        // Ignore the rumour. This node observes the member itself, so its own measure of silence decides at the next
+        // tick.
         return [];
     }
   }

@@ -3,9 +3,9 @@ import type { PresenceState } from "./presence-member.ts";
 
 export interface PresenceEntry {
   readonly state: PresenceState;
-  /** When the state began, milliseconds since the epoch. */
+  /** When the member entered this state, in epoch milliseconds. */
   readonly since: number;
-  /** Its last sign of life, milliseconds since the epoch; null: none since this node started. */
+  /** The member's last sign of life in epoch milliseconds, or null if there was none since this node started. */
   readonly lastSeen: number | null;
 }
 
@@ -16,18 +16,21 @@ export interface PresenceChange {
   readonly reason: string;
 }
 
-/** Ask these members whether they reach `about`. */
+/** A request to ask these witnesses whether they reach the member `about`. */
 export interface WitnessCall {
   readonly about: PeerId;
   readonly witnesses: readonly PeerId[];
 }
 
-/** What a witness says; null: it abstains, as it does not know, or doubts itself. */
+/**
+ * Whether a witness reaches a member. Null if the witness abstains, because it does not know or its local health is
+ * poor.
+ */
 export type Testimony = boolean | null;
 
-/** Whom this node pings, of many members. */
+/** The members that this node monitors in a large cluster. */
 export interface Watch {
   readonly peers: ReadonlySet<PeerId>;
-  /** Those that ping a member, whoever it is. */
+  /** Returns the members that monitor any given member. */
   readonly watchersOf: (peer: PeerId) => Iterable<PeerId>;
 }

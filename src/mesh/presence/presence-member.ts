@@ -3,8 +3,11 @@ import type { PresenceTimings } from "./presence-timings.ts";
 import type { Rumour } from "./rumour.ts";
 
 /**
- * alive: it answers. suspect: it does not, or has not since this node started. failed: others don't reach it
- * either. left: it said goodbye.
+ * The state of a member, as this node sees it.
+ * - `alive`: it answers.
+ * - `suspect`: it does not answer, or has not answered since this node started.
+ * - `failed`: other members cannot reach it either.
+ * - `left`: it has announced its shutdown.
  */
 export type PresenceState = "alive" | "suspect" | "failed" | "left";
 
@@ -15,37 +18,40 @@ export function isOffline(state: PresenceState | undefined): boolean {
 
 interface Vote {
   readonly reached: boolean;
-  /** Waking clock. */
+  /** On the waking clock. */
   readonly at: number;
-  /** Since when the witness has said the same without a gap. */
+  /** Since when the witness has given the same answer without a gap. */
   readonly since: number;
-  /** When the witness last said that it reaches the member. */
+  /** When the witness last reported that it reaches the member. */
   readonly reachedAt: number;
 }
 
-/** What the core knows of one member. Times without a unit are of the waking clock. */
+/** The failure detector's state for one member. Times are on the waking clock unless stated otherwise. */
 export class PresenceMember {
   state: PresenceState = "suspect";
-  /** Milliseconds since the epoch. */
+  /** When the member entered `state`, in epoch milliseconds. */
   since: number;
-  /** Milliseconds since the epoch. */
+  /** The member's last sign of life, in epoch milliseconds. */
   lastSeen: number | null = null;
-  /** Its last sign of life, or since when this node watches it. */
+  /** The time of the member's last sign of life, or else the time at which this node began to monitor it. */
   quietSince: number;
-  /** Whether it gave a sign of life since this node watches it. */
+  /** Whether the member has given a sign of life since this node began to monitor it. */
   wasSeen = false;
-  /** The highest that it was heard of or seen in. */
+  /** The member's highest known incarnation, from pings or rumours. */
   incarnation = 0;
-  /** That of its last ping; lower, when its clock was set back between two runs. */
+  /**
+   * The incarnation in the member's last ping. It is lower than `incarnation` if the member's clock was set back before
+   * a restart.
+   */
   lastPingIncarnation: number | undefined;
-  /** What was last told of it, and holds. */
+  /** The latest rumour about the member that has not been superseded. */
   latestRumour: Rumour | undefined;
-  /** Since when that is no longer that it is there. */
+  /** When the rumour last changed from `alive` to a worse state. */
   accusedAt = Number.NEGATIVE_INFINITY;
   /** When a comparison replaced an earlier rumour, unless gossip has confirmed the failure since. */
   pulledAt = Number.NEGATIVE_INFINITY;
   askedAt = Number.NEGATIVE_INFINITY;
-  /** Start of the rotation among witnesses. */
+  /** The position in the rotation of witnesses. */
   round = 0;
   readonly votes = new Map<PeerId, Vote>();
 
@@ -70,18 +76,23 @@ export class PresenceMember {
     return this.votes.values().some(({ reachedAt }) => reachedAt >= earliest);
   }
 
-  /** Whether a witness has gone on reaching it for longer than that. */
+  /** Whether any witness has continuously reached the member for more than `ms`. */
   isReachedFor(ms: number): boolean {
     return this.votes.values().some(({ reached, at, since }) => reached && at - since > ms);
   }
 
-  /** Fresh votes: who says that it does not answer, or undefined when somebody reaches it. */
+  /**
+   * The witnesses that recently reported the member as unreachable, or undefined if any witness recently reached it.
+   */
   accusers(awake: number, voteMs: number): PeerId[] | undefined {
     const fresh = [...this.votes].filter(([, { at }]) => awake - at <= voteMs);
     return fresh.some(([, { reached }]) => reached) ? undefined : fresh.map(([witness]) => witness);
   }
 
-  /** Up to `most` of them, beginning with the next each time, after one that reached it: it may be the only one. */
+  /**
+   * Picks up to `limit` witnesses in rotation. A witness that has reached the member comes first, because it may be the
+   * only one.
+   */
   nextWitnesses(possible: readonly PeerId[], limit: number): PeerId[] {
     const start = this.round % possible.length;
     this.round += 1;

@@ -1,36 +1,53 @@
 /**
- * Times are in milliseconds of this node's own waking time, before its doubt in itself stretches them. `voteMs` is
- * shorter than `failedMs`, so what witnesses said before the last sign of life never counts.
+ * The timings of failure detection, in milliseconds on the waking clock, before poor local health lengthens them.
+ * `voteMs` is shorter than `failedMs`, so a witness's answer from before the last sign of life never counts.
  */
 export interface PresenceTimings {
-  /** Time between pings of a member. */
+  /** The interval between pings to a member. */
   readonly intervalMs: number;
-  /** Silence up to which this node testifies that it reaches a member. */
+  /** As a witness, this node reports that it reaches a member that has been silent for less than this. */
   readonly reachedMs: number;
-  /** Silence until a member is suspect: two pings and a bit. */
+  /** The silence after which a member is suspect: a little more than two pings. */
   readonly suspectMs: number;
-  /** Silence until it may be failed: long enough for two rounds of witnesses and a quick restart. */
+  /**
+   * The silence after which a member may be declared failed. It allows for two rounds of witnesses and a quick restart.
+   */
   readonly failedMs: number;
   /**
-   * At least, where this node's own word alone decides, because nobody is left to ask, and for a member that has
-   * not been seen since this node started: all may be booting. Doubt does not stretch it, it is that already.
+   * The minimum silence before a member is declared failed if no witness is available, or if the member has not been
+   * seen since this node started (all nodes may be booting). Poor local health does not lengthen it, because it already
+   * includes a margin.
    */
   readonly aloneMs: number;
-  /** Age up to which a witness's word counts. */
+  /** How long a witness's answer counts. */
   readonly voteMs: number;
-  /** Time between two rounds of witnesses. */
+  /** The interval between two rounds of requests to witnesses. */
   readonly askMs: number;
-  /** The same for a member that is gone; for so long a witness that is back is asked about it at every round. */
+  /**
+   * The interval between rounds for an offline member. A witness that has just returned is asked at every `askMs` for
+   * this long.
+   */
   readonly recheckMs: number;
-  /** Time between ticks. More than twice of it means that this node slept, was stopped, or gets no CPU. */
+  /**
+   * The interval between ticks. A gap of more than twice this means that this node slept, was stopped, or had no CPU
+   * time.
+   */
   readonly tickMs: number;
-  /** Time after which this node once more tells those who take it for gone, or don't know it, that it is there. */
+  /**
+   * The minimum interval at which this node repeats its `alive` rumour for members that consider it offline or unknown.
+   */
   readonly announceMs: number;
-  /** Time in which a member may refute, before this node believes others that it failed. */
+  /** The time that a member gets to refute a `failed` rumour before this node accepts the rumour. */
   readonly refuteMs: number;
-  /** The same for a verdict that came only by comparison. Gossip may be down, and the refutation then comes that way too. */
+  /**
+   * Like `refuteMs`, for a rumour that came only from a comparison. Gossip may be down, so the refutation also has to
+   * come that way.
+   */
   readonly slowRefuteMs: number;
-  /** Members that must not reach one either before it is failed, or all who are left. */
+  /**
+   * The number of witnesses that must also fail to reach a member before it is declared failed. If fewer exist, all of
+   * them.
+   */
   readonly witnessesNeeded: number;
 }
 

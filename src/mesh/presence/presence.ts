@@ -28,7 +28,7 @@ const methods = {
 
 const incarnation = z.int().min(0);
 const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
-/** A ping and its answer: `accused` is an incarnation in which the sender takes the receiver for gone. */
+/** A ping or its reply. `accused` is the incarnation in which the sender believes the receiver to be down. */
 const pingSchema = z.looseObject({ incarnation, accused: incarnation.optional() });
 const witnessSchema = z.looseObject({ peer });
 const testimonySchema = z.looseObject({ reached: z.boolean().nullable() });
@@ -42,7 +42,7 @@ const compareSchema = z.looseObject({ digests: z.array(z.int().min(0)).length(di
 const recordsSchema = z.looseObject({ records: z.array(rumourSchema).max(4096) });
 
 export interface PresenceOptions {
-  /** Time between pings of a member, milliseconds; all other times follow from it. */
+  /** The interval between pings to a member. All other timings are derived from it. */
   readonly intervalMs?: number;
 }
 
@@ -60,8 +60,8 @@ export interface PresenceDeps {
 export type PresenceListener = (peer: PeerId, state: PresenceState) => void;
 
 /**
- * Who of the members is there. Pings go over the connections that exist, and to this node's neighbours only where
- * members are many; `presence-core.ts` draws the conclusions.
+ * Detects which members are alive. Pings use the existing connections, and in a large cluster go only to this node's
+ * neighbours. This class does the I/O, and `presence-core.ts` makes the decisions.
  */
 export class Presence {
   readonly #intervalMs: number;
@@ -74,7 +74,7 @@ export class Presence {
   readonly #work = new Set<Promise<unknown>>();
   readonly #stopped = new AbortController();
   #overlay: Overlay | undefined;
-  /** Who was unreached at the last tick. */
+  /** The members that were unreached at the last tick, joined into a string for comparison. */
   #unreached = "";
   #ticker: NodeJS.Timeout | undefined;
   #unlisten: (() => void) | undefined;
@@ -84,7 +84,7 @@ export class Presence {
     this.#deps = deps;
     this.#pings = new PingSchedule(this.#intervalMs);
     this.#comparisons = new CompareSchedule(this.#intervalMs);
-    // A later run has a higher number; should the clock have been set back, the first accusation raises it.
+    // The start time makes each run's incarnation higher. If the clock was set back, the first accusation raises it.
     const self = { peer: deps.mesh.self, incarnation: Math.max(0, Math.floor(deps.now())) };
     this.#core = new PresenceCore(timingsFor(this.#intervalMs), self);
   }
@@ -112,7 +112,7 @@ export class Presence {
         this.#pings.connectionChanged(other);
         if (up) this.#pingIfDue(other);
       }),
-      // Cheaper than a ping, so it gets through when both hosts are short of CPU.
+      // A heartbeat is cheaper than a ping, so it still gets through when both hosts are short of CPU time.
       mesh.onHeartbeat((other) => {
         this.#pings.heartbeat(other, now());
         this.#notify(this.#core.heard(other, now()));
@@ -136,13 +136,13 @@ export class Presence {
     await Promise.allSettled(this.#work);
   }
 
-  /** All members; this node itself may be among them and is left out. */
+  /** Sets the full list of members. This node is ignored if it is in the list. */
   setMembers(peers: readonly PeerId[]): void {
     this.#core.setMembers(peers, this.#deps.now());
     this.#pings.keep((other) => this.#core.has(other));
   }
 
-  /** Who is linked to whom, after `setMembers`: of many members this node pings its neighbours only. */
+  /** Sets the overlay. In a large cluster, this node then pings only its neighbours. Call after `setMembers`. */
   setOverlay(overlay: Overlay): void {
     this.#overlay = overlay;
     const { self } = this.#deps.mesh;
@@ -154,28 +154,30 @@ export class Presence {
     return this.#core.stateOf(peer);
   }
 
-  /** By how much this node doubts itself: it stretches its timeouts by this factor, 1 is not at all. */
+  /** The factor by which poor local health lengthens this node's timeouts. It is 1 on a healthy node. */
   get timeoutFactor(): number {
     return this.#core.timeoutFactor;
   }
 
-  /** All other members. */
+  /** The presence of all other members. */
   view(): ReadonlyMap<PeerId, PresenceEntry> {
     return this.#core.view();
   }
 
-  /** Members that others reach, and this node has not for some seconds. */
+  /** The members that this node has not reached for several seconds, although other members reach them. */
   unreached(): PeerId[] {
     return this.#core.unreached();
   }
 
-  /** @returns stops listening */
+  /** @returns a function that removes the listener */
   on(_event: "change", listener: PresenceListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Ask a witness now whether it reaches a member that is silent here. False when none says so in time. */
+  /**
+   * Asks one witness immediately whether it reaches the member. Returns false unless the witness confirms that in time.
+   */
   async isReached(peer: PeerId): Promise<boolean> {
     const { mesh } = this.#deps;
     const witness = mesh.connected().find((other) => other !== peer && this.stateOf(other) === "alive");
@@ -185,13 +187,19 @@ export class Presence {
     return testimonySchema.safeParse(reply).data?.reached ?? false;
   }
 
-  /** Called when `unreached` has changed. @returns stops listening */
+  /**
+   * Calls the listener when the result of `unreached` has changed.
+   * @returns a function that removes the listener
+   */
   onUnreached(listener: () => void): () => void {
     this.#unreachedListeners.add(listener);
     return () => this.#unreachedListeners.delete(listener);
   }
 
-  /** Say goodbye to those that are connected, before the host stops; takes half an interval at most. */
+  /**
+   * Announces the shutdown to all connected members. Call before the mesh host stops. Takes at most half a ping
+   * interval.
+   */
   async leave(): Promise<void> {
     clearInterval(this.#ticker);
     const { mesh } = this.#deps;
@@ -230,7 +238,7 @@ export class Presence {
 
   async #ping(other: PeerId): Promise<void> {
     try {
-      // Longer than the interval: an answer that comes late is a sign of life, too.
+      // The deadline is longer than the interval, because a late reply is still a sign of life.
       const options = {
         deadlineMs: 2.5 * this.#intervalMs,
         signal: this.#stopped.signal,
@@ -268,7 +276,7 @@ export class Presence {
     }
   }
 
-  /** Of many members, now and then learn from a neighbour what this node missed. */
+  /** In a large cluster, periodically compares views with a random neighbour, to catch up on lost rumours. */
   #compare(now: number): void {
     if (this.#overlay === undefined || this.#overlay.full) return;
     if (!this.#comparisons.take(now)) return;
@@ -312,7 +320,10 @@ export class Presence {
     this.#spread();
   }
 
-  /** Hand on what the core wants told; where every pair is linked, each sees for itself. */
+  /**
+   * Gossips the core's queued rumours. In a full mesh they are dropped, because every member observes all others
+   * itself.
+   */
   #spread(): void {
     const rumours: Rumour[] = this.#core.takeRumours();
     if (this.#overlay === undefined || this.#overlay.full) return;

@@ -3,7 +3,7 @@ import type { PresenceMember } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
 
 export interface RecheckFacts {
-  /** The waking clock. */
+  /** The time on the waking clock. */
   readonly awake: number;
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -12,8 +12,10 @@ export interface RecheckFacts {
 }
 
 /**
- * Whom to ask about a member that is gone, of which only the link to this node may stay broken: now and then any
- * witness, in between those who have just come back, or reach it. Nobody while its last words may still be heard.
+ * Picks the witnesses to ask about an offline member, since only its link to this node may be broken. Every
+ * `recheckMs`, any witness may be asked. In between, only witnesses that have just returned or that reach the member
+ * are asked. None is asked during the first `failedMs` of silence, when witnesses may still report the member's last
+ * heartbeats.
  */
 export function witnessesForOffline(
   member: PresenceMember,

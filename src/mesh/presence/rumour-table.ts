@@ -4,7 +4,7 @@ import type { PresenceMember } from "./presence-member.ts";
 import type { Rumour } from "./rumour.ts";
 import { digestsOf, partOf } from "./view-digest.ts";
 
-/** What is told of the members, and what this node has to tell. */
+/** Tracks the latest rumour about each member, and queues the rumours that this node has to spread. */
 export class RumourTable {
   readonly #own: OwnIncarnation;
   readonly #members: ReadonlyMap<PeerId, PresenceMember>;
@@ -19,32 +19,35 @@ export class RumourTable {
     this.#rumours.push(rumour);
   }
 
-  /** Rumours to spread, once. */
+  /** Returns the queued rumours, and empties the queue. */
   take(): Rumour[] {
     return this.#rumours.splice(0);
   }
 
-  /** From now on that is told of a member. */
+  /** Stores the latest rumour about a member, and records the time if it is a new accusation. */
   note(member: PresenceMember, latestRumour: Rumour, awake: number): void {
     const isNew = member.latestRumour === undefined || member.latestRumour.kind === "alive";
     if (isNew && latestRumour.kind !== "alive") member.accusedAt = awake;
     member.latestRumour = latestRumour;
   }
 
-  /** A verdict with fewer witnesses than are needed is a suspicion. */
+  /** Downgrades a `failed` rumour to `suspect` if it names too few witnesses. */
   downgradeUnwitnessed(rumour: Rumour, witnessesNeeded: number): Rumour {
     if (rumour.kind !== "failed") return rumour;
     const named = new Set(rumour.witnesses.filter((peer) => peer !== rumour.peer && this.#isMember(peer)));
     return named.size >= witnessesNeeded ? rumour : { ...rumour, kind: "suspect" };
   }
 
-  /** Of all, this node included, in parts, to compare with others'. */
+  /**
+   * The digests of all members' states, including this node's, for comparison with another member. There is one per
+   * partition.
+   */
   digests(): number[] {
     const states = [...this.#members].map(([peer, { latestRumour }]) => [peer, latestRumour?.kind] as const);
     return digestsOf([...states, [this.#own.peer, this.#own.record().kind]]);
   }
 
-  /** Of the members in these parts. */
+  /** The latest rumours about the members in these partitions. */
   records(parts: ReadonlySet<number>): Rumour[] {
     const latestRumour = [...this.#members.values()].flatMap((member) => member.latestRumour ?? []);
     return [this.#own.record(), ...latestRumour].filter(({ peer }) => parts.has(partOf(peer)));

@@ -2,17 +2,19 @@ import type { PeerId } from "../../ids/ids.ts";
 
 export type RumourKind = "alive" | "suspect" | "failed" | "left";
 
-/** What members tell each other of one of them. */
+/** A statement about one member's state, which members gossip to each other. */
 export interface Rumour {
   readonly kind: RumourKind;
   readonly peer: PeerId;
-  /** The run of the peer that is spoken of: a higher one is later, and only the peer itself raises it. */
+  /**
+   * The incarnation of the peer that the rumour is about. A higher one is newer, and only the peer itself raises it.
+   */
   readonly incarnation: number;
-  /** failed: who testified, besides the one that concluded it. */
+  /** The witnesses that confirmed a suspicion or failure, excluding the member that created the rumour. */
   readonly witnesses: readonly PeerId[];
 }
 
-/** Of one incarnation the later in this row holds: only the next incarnation refutes. */
+/** Within one incarnation, the rumour with the higher rank wins. Only a higher incarnation refutes it. */
 const rank: Readonly<Record<RumourKind, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
 
 export function supersedes(rumour: Rumour, known: Rumour | undefined): boolean {

@@ -5,11 +5,11 @@ import type { PresenceTimings } from "./presence-timings.ts";
 import type { Rumour } from "./rumour.ts";
 
 export interface VerdictFacts {
-  /** The waking clock. */
+  /** The time on the waking clock. */
   readonly awake: number;
-  /** By how much this node doubts itself. */
+  /** The factor by which poor local health lengthens this node's timeouts. */
   readonly timeoutFactor: number;
-  /** How many could testify. */
+  /** The number of available witnesses. */
   readonly witnesses: number;
   readonly timings: PresenceTimings;
 }
@@ -20,7 +20,7 @@ export interface Verdict {
   readonly rumour: Rumour;
 }
 
-/** What has become of a suspect, or undefined while that is open. */
+/** Decides whether a suspect member has failed or left. Returns undefined while that is undecided. */
 export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFacts): Verdict | undefined {
   const { failedMs, aloneMs, voteMs, witnessesNeeded } = facts.timings;
   const { latestRumour, incarnation } = member;
@@ -33,7 +33,7 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
       };
     }
   }
-  // This node's own patience has long run out, so one late heartbeat at the witness would otherwise decide.
+  // This node's own timeout expired long ago, so without this check one late heartbeat at the witness would decide.
   if (member.isBehindBrokenLink(facts.awake, facts.timings)) return undefined;
   const accusers = member.accusers(facts.awake, voteMs);
   if (accusers === undefined || accusers.length < Math.min(witnessesNeeded, facts.witnesses))

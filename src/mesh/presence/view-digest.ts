@@ -2,7 +2,9 @@ import type { PeerId } from "../../ids/ids.ts";
 import { hash32 } from "../overlay/hash32.ts";
 import type { RumourKind } from "./rumour.ts";
 
-/** Parts in which two views are compared, so that a difference costs the records of a few parts only. */
+/**
+ * Views are compared in this many partitions of the members, so that only the partitions that differ are transferred.
+ */
 export const digestParts = 32;
 
 export function partOf(peer: PeerId): number {
@@ -10,8 +12,8 @@ export function partOf(peer: PeerId): number {
 }
 
 /**
- * A number for each part, the same for the same members in the same states, whatever the order. Incarnations
- * don't count: they are compared when states differ.
+ * One digest per partition, which depends on the members and their states but not on their order. Incarnations are not
+ * included: they are compared only when states differ.
  */
 export function digestsOf(states: Iterable<readonly [PeerId, RumourKind | undefined]>): number[] {
   const digests = new Array<number>(digestParts).fill(0);
@@ -22,7 +24,7 @@ export function digestsOf(states: Iterable<readonly [PeerId, RumourKind | undefi
   return digests;
 }
 
-/** One number for all parts. */
+/** Combines the digests of all partitions into one. */
 export function digestOf(digests: readonly number[]): number {
   return hash32("view", digests.join(" "));
 }

@@ -1,6 +1,6 @@
 /**
- * Time during which this node was awake. It stands still while the node does and is slow while the node is: of a
- * longer gap between two ticks it counts one tick.
+ * A clock that counts only the time during which this process was running. A long gap between two ticks counts as one
+ * tick, so the clock pauses while the node is stopped, and slows down while it is overloaded.
  */
 export class WakingClock {
   readonly #tickMs: number;
@@ -16,7 +16,10 @@ export class WakingClock {
     return this.#awake;
   }
 
-  /** By how many milliseconds this tick is late, 0 when it is not or the wall clock was set back. */
+  /**
+   * Advances the clock, and returns by how many milliseconds this tick is late. Returns 0 if it is on time, or if the
+   * wall clock was set back.
+   */
   tick(now: number): number {
     const elapsed = Math.max(0, now - (this.#tickedAt ?? now));
     this.#tickedAt = now;
