@@ -1,31 +1,34 @@
 import type { PeerId } from "../../ids/ids.ts";
 import { clockSkewMs } from "./approval-policy.ts";
 
-/** auto: claim every fresh node seen; approve: list it until an operator says so; closed: neither. */
+/**
+ * `auto` claims every discovered fresh node. `approve` lists a node until an operator approves it. `closed` admits no
+ * node.
+ */
 export type AdmissionMode = "auto" | "approve" | "closed";
 
 export interface AdmissionRequest {
   readonly mode: AdmissionMode;
   /**
-   * RFC 3339; `auto` turns to `approve` then. null: for ever. With `approve`, the request is not the owner's: it
-   * records that a period of `auto` has ended at this time.
+   * When `auto` turns into `approve` (RFC 3339), or null for never. If the mode is `approve`, the request is not the
+   * owner's: it records that a period of `auto` ended at this time.
    */
   readonly until: string | null;
-  /** When and by which member it was requested. */
+  /** When the request was made, and on which member. */
   readonly at: string;
   readonly by: PeerId;
 }
 
-/** The policy that holds now. */
+/** The admission policy that is currently in effect. */
 export interface Admission {
   readonly mode: AdmissionMode;
   readonly until: string | null;
   readonly reason: string;
-  /** The requests it comes from: more than one when they were made without knowledge of each other. */
+  /** The requests from which the policy results. There are several if they were made concurrently. */
   readonly specs: readonly AdmissionRequest[];
 }
 
-/** Milliseconds for which a new cluster admits by itself. */
+/** How long a new cluster admits nodes automatically. */
 export const foundingAdmissionMs = 24 * 60 * 60 * 1000;
 
 const strictness: Readonly<Record<AdmissionMode, number>> = { auto: 0, approve: 1, closed: 2 };
@@ -36,8 +39,8 @@ export function foundingAdmission(foundedAt: number): { mode: AdmissionMode; unt
 }
 
 /**
- * The policy at a moment (ms since the epoch), from the requests that no later request replaced: the stricter one
- * holds. Without any request nobody is admitted unasked.
+ * Resolves the policy at a given time (epoch milliseconds) from the requests that no later request has replaced. The
+ * strictest request wins. Without any request, the mode is `approve`.
  */
 export function resolveAdmission(requests: readonly AdmissionRequest[], now: number): Admission {
   const specs = requests.filter((request) => !requests.some((other) => reopens(other, request)));
@@ -51,8 +54,9 @@ export function resolveAdmission(requests: readonly AdmissionRequest[], now: num
 }
 
 /**
- * If automatic admission was opened by a clock that ran ahead: the end of a period of the same length that starts now.
- * Otherwise null. The result is always earlier than the stored end, so a clock that runs behind cannot extend a period.
+ * Corrects a period of `auto` that was opened by a clock that ran ahead. Returns the end of a period of the same length
+ * that starts now, or null if no correction is needed. The result is never later than the stored end, so a clock that
+ * runs behind cannot extend a period.
  */
 export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: number): string | null {
   if (mode !== "auto" || until === null) return null;
@@ -63,12 +67,14 @@ export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: nu
   return ends.length === 0 ? null : new Date(Math.min(...ends, Date.parse(until))).toISOString();
 }
 
-/** The end of automatic admission, whatever the time is. Null if it has no end, or if a stricter mode is stored. */
+/**
+ * The stored end of automatic admission, even if it has passed. Null if it has no end, or if a stricter mode is stored.
+ */
 export function storedAdmissionEnd({ specs }: Admission): string | null {
   return specs.every(({ mode }) => mode === "auto") ? earliest(specs) : null;
 }
 
-/** The record that a period has ended yields to an owner who has opened a new period since that end. */
+/** Whether `request` opens a new period of `auto` after the end that `ended` records. The new period then wins. */
 export function reopens(request: AdmissionRequest, ended: AdmissionRequest): boolean {
   if (request.mode !== "auto" || ended.mode !== "approve" || ended.until === null) return false;
   return Date.parse(request.at) >= Date.parse(ended.until);

@@ -1,6 +1,6 @@
 import type { PeerId } from "../../ids/ids.ts";
 
-/** An operator's word about a node that wants in. */
+/** An operator's approval or denial of a node that wants to join. */
 export interface Approval {
   readonly verdict: "approve" | "deny";
   /** RFC 3339. */
@@ -8,10 +8,10 @@ export interface Approval {
   readonly by: PeerId;
 }
 
-/** Milliseconds for which an approval holds; a denial holds until it is replaced. */
+/** How long an approval is valid. A denial is valid until it is replaced. */
 export const approvalLifetimeMs = 24 * 60 * 60 * 1000;
 
-/** Milliseconds by which another member's clock may run ahead of ours before its approval is not believed. */
+/** An approval is ignored if it is dated more than this far in the future, by this node's clock. */
 export const clockSkewMs = 60 * 60 * 1000;
 
 export type ResolvedApproval =
@@ -19,9 +19,9 @@ export type ResolvedApproval =
   | { readonly state: "lapsed" | "ahead" | "none" };
 
 /**
- * The verdict at a moment (ms since the epoch), from the words that no later word replaced: a denial beats an
- * approval, whenever each was given. "ahead": the only approval bears a time that has not come, so that it
- * would not lapse when it should.
+ * Resolves a node's approval at a given time (epoch milliseconds) from its concurrent entries. A denial wins over an
+ * approval, regardless of their order. `ahead` means that every approval is dated in the future, and would therefore
+ * expire too late.
  */
 export function resolveApproval(approvals: readonly Approval[], now: number): ResolvedApproval {
   const latestFirst = [...approvals].sort(

@@ -5,13 +5,13 @@ import { initialChange } from "./initial-change.ts";
 
 export type Root = Record<string, unknown>;
 
-/** Set a root key to a text, or delete it. */
+/** Sets a root key to a string, or deletes the key if `value` is null. */
 export interface Edit {
   readonly key: string;
   readonly value: string | null;
 }
 
-/** A trap, for example after running out of memory, leaves the module in a state in which nothing can be trusted. */
+/** Whether Automerge's WebAssembly module has trapped, for example after running out of memory. It is then unusable. */
 export function hasAborted(error: unknown): boolean {
   if (error instanceof Error && error.name === "RuntimeError") return true;
   try {
@@ -38,8 +38,8 @@ export function emptyDocument(): Automerge.Doc<Root> {
 }
 
 /**
- * Have Automerge do once what a member's document does: its code is compiled where it is called for the first time, for
- * which a node has time while it waits for others, and none in the moment in which it becomes a member.
+ * Exercises Automerge once, because its WebAssembly is compiled on first use. A fresh node has time for that while it
+ * waits for other nodes, but not at the moment when it becomes a member.
  */
 export function warmUpDocument(): void {
   let one = Automerge.change(emptyDocument(), (root) => {
@@ -60,7 +60,9 @@ export function warmUpDocument(): void {
   for (const doc of [one, other, copy]) Automerge.free(doc);
 }
 
-/** What can be read of the stored pieces: each is checked, and each that is whole is used. */
+/**
+ * Builds a document from the stored chunks. Each chunk is checked, every intact one is used, and the damage is listed.
+ */
 export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; damage: string[] } {
   const whole = loadAtOnce(stored);
   if (whole !== undefined) return { doc: whole, damage: [] };
@@ -77,18 +79,21 @@ export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; da
       doc = n === 0 ? Automerge.load<Root>(chunk.bytes) : Automerge.loadIncremental(doc, chunk.bytes);
       if (n === 0) Automerge.free(empty);
     } catch (error) {
-      // The stored bytes are not at fault, and must not be replaced.
+      // An abort of Automerge does not mean that the stored bytes are damaged, so they must not be replaced.
       if (hasAborted(error)) throw error;
       damage.push(`${name}: ${messageOf(error).slice(0, 200)}`);
     }
   }
   if (damage.length === 0 && Automerge.getMissingDeps(doc, []).length > 0) damage.push("changes are missing");
-  // Tells Automerge that all of this is saved: only what comes after is incremental.
+  // Marks everything as saved, so that the next incremental save contains only later changes.
   Automerge.saveIncremental(doc);
   return { doc, damage };
 }
 
-/** This is much faster than loading the pieces one by one. Undefined if anything is wrong with them. */
+/**
+ * Loads all chunks in one call, which is much faster than one by one. Returns undefined if any chunk is damaged or
+ * missing.
+ */
 function loadAtOnce({ chunks }: StoredDocument): Automerge.Doc<Root> | undefined {
   if (!chunks.every(({ isIntact }) => isIntact)) return undefined;
   try {
@@ -104,13 +109,13 @@ function loadAtOnce({ chunks }: StoredDocument): Automerge.Doc<Root> | undefined
 
 export function apply(root: Root, edits: readonly Edit[]): void {
   for (const { key, value } of edits) {
-    // A scalar, not a collaborative text: a value is replaced as a whole.
+    // Store a scalar instead of a collaborative text, so that a value is always replaced as a whole.
     if (value !== null) root[key] = new Automerge.ImmutableString(value);
     else if (key in root) delete root[key];
   }
 }
 
-/** Automerge's order of operations, named `<counter>@<actor>`: the last one wins. */
+/** Compares operation IDs (`<counter>@<actor>`) in Automerge's order, in which the last operation wins. */
 function byLamportTime(a: string, b: string): number {
   const [counterA = "", actorA = ""] = a.split("@");
   const [counterB = "", actorB = ""] = b.split("@");

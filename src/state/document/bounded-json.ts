@@ -1,9 +1,9 @@
 import type { Json } from "../../ids/json.ts";
 
-/** Nesting allowed in stored JSON: later walks over it recurse. */
+/** The maximum nesting of stored JSON, because the code that later walks it is recursive. */
 export const maxDepth = 16;
 
-/** Parse JSON text of bounded size (characters) and depth; throws RangeError or SyntaxError. */
+/** Parses JSON with limits on its length (in characters) and depth. Throws RangeError or SyntaxError. */
 export function parseBoundedJson(text: string, maxLength: number): Json {
   if (text.length > maxLength) throw new RangeError(`longer than ${maxLength} characters`);
   const value = JSON.parse(text) as Json;

@@ -1,7 +1,7 @@
 import * as Automerge from "@automerge/automerge";
 import { maxMessageBytes } from "./sync-messages.ts";
 
-/** Bytes of changes in one message of a long catch-up. */
+/** The maximum bytes of changes in one message while a peer catches up on a long history. */
 const batchBytes = (maxMessageBytes * 2) / 3;
 
 /**

@@ -5,14 +5,14 @@ import { parseBoundedJson } from "./bounded-json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { firstIssue, maxEntryLength } from "./entry-schemas.ts";
 
-/** A value from inside the daemon that must fit, or USAGE. */
+/** Parses a value that the daemon is about to write. Throws USAGE if it does not match the schema. */
 export function validateInput<T>(schema: z.ZodType<T>, value: unknown, what: string): T {
   const result = schema.safeParse(value);
   if (!result.success) throw new MicrocephError("USAGE", `${what}: ${firstIssue(result.error)}`);
   return result.data;
 }
 
-/** JSON text of an entry that every reader will accept, or USAGE. */
+/** Returns the JSON text of an entry, or throws USAGE if readers would reject it for its length or depth. */
 export function validateEntryJson(json: string, what: string): string {
   try {
     parseBoundedJson(json, maxEntryLength);
@@ -22,10 +22,10 @@ export function validateEntryJson(json: string, what: string): string {
   }
 }
 
-/** Characters of a signature and its line end, and some more. */
+/** The characters reserved for a signature and its line feed, with a margin. */
 const signatureLength = 128;
 
-/** Facts that every reader will accept once they are signed, or USAGE. */
+/** Throws USAGE if readers would reject these facts for their size once they are signed. */
 export function checkFacts(cluster: ClusterId, peer: PeerId, facts: NodeFacts): void {
   const body = validateEntryJson(JSON.stringify({ cluster, peer, facts }), "facts");
   if (body.length > maxEntryLength - signatureLength) throw new MicrocephError("USAGE", "facts: too long");

@@ -3,7 +3,7 @@ import type { Json } from "../../ids/json.ts";
 import type { Admission } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 
-/** An address of a member in one of Ceph's networks that has an outage or is on Wi-Fi. */
+/** A member's address in one of Ceph's networks, listed because it has an outage or is on Wi-Fi. */
 export interface CephLink {
   readonly interface: string;
   readonly address: string;
@@ -18,16 +18,16 @@ export interface HeldVirtualIp {
   readonly since: string;
 }
 
-/** A physical disk below an OSD. */
+/** A physical disk that an OSD uses. */
 export interface OsdDevice {
   readonly role: "data" | "db" | "wal";
-  /** The kernel's name of the disk, or the path of an OSD that has none. */
+  /** The kernel's name for the disk, or the OSD's path if it is not on a named disk. */
   readonly name: string;
   readonly model: string;
   readonly serial: string;
   /** The size of the OSD's device, which may be only a part of the disk. */
   readonly bytes: number;
-  /** Sentences that speak against the disk; absent while there is none. */
+  /** Sentences that describe signs of failure of the disk. Absent if there are none. */
   readonly signs?: readonly string[] | undefined;
 }
 
@@ -35,14 +35,17 @@ export interface FailedProbe {
   readonly service: string;
   /** Completes the sentence "The daemon ...". */
   readonly problem: string;
-  /** From the daemon's log. */
+  /** The last error in the daemon's log. */
   readonly lastError: string | null;
 }
 
-/** What a node says of itself; written and signed only by that node. No liveness, nothing that flaps. */
+/**
+ * What a node reports about itself. Only that node writes and signs its facts. They contain no liveness information or
+ * other rapidly changing values.
+ */
 export interface NodeFacts {
   readonly name: string;
-  /** IP addresses on which its mesh and lobby listen. */
+  /** The IP addresses on which the node's mesh and lobby listen. */
   readonly addresses: readonly string[];
   readonly meshPort: number;
   readonly lobbyPort: number;
@@ -56,56 +59,65 @@ export interface NodeFacts {
     readonly osd: number;
     readonly path: string;
     readonly uuid: string;
-    /** What its supervisor says of it, and why it does not run; absent from nodes of an earlier version. */
+    /**
+     * The OSD's state according to its supervisor, and the reason if it is not running. Absent from nodes of an earlier
+     * version.
+     */
     readonly state?: string | undefined;
     readonly reason?: string | undefined;
-    /** Absent if its data device is not encrypted, and from nodes of an earlier version. */
+    /** Absent if the OSD's data device is not encrypted, and from nodes of an earlier version. */
     readonly encrypted?: boolean | undefined;
     /** The parts of an encrypted OSD that are on an unencrypted device; absent if there are none. */
     readonly unencrypted?: readonly ("wal" | "db")[] | undefined;
     readonly devices?: readonly OsdDevice[] | undefined;
   }[];
   readonly services: readonly string[];
-  /** Those whose program has ended and waits to be started again; absent from nodes of an earlier version. */
+  /** The services whose daemon has exited and is waiting to be restarted. Absent from nodes of an earlier version. */
   readonly failing?: readonly string[] | undefined;
-  /** Some of the daemons behind `failing`, each with its last error; absent while there is none. */
+  /** Some of the daemons of the `failing` services, each with its last error. Absent if there are none. */
   readonly exits?:
     | readonly { readonly kind: string; readonly osd?: number | undefined; readonly error: string | null }[]
     | undefined;
-  /** Some of the daemons, such as `osd.3`, that keep being killed by signal 9; absent while there is none. */
+  /** Some of the daemons, such as `osd.3`, that keep being killed by signal 9. Absent if there are none. */
   readonly killed?: readonly string[] | undefined;
-  /** Some of the exports that its NFS gateway could not mount; absent while there is none. */
+  /** Some of the exports that the node's NFS gateway could not mount. Absent if there are none. */
   readonly missingExports?: readonly string[] | undefined;
-  /** Why its SMB gateway could not apply the current shares and users. */
+  /** Why the node's SMB gateway could not apply the current shares and users. */
   readonly shareUpdateError?: string | undefined;
-  /** The limit on connections of its SMB gateway; absent unless the gateway has reached that limit recently. */
+  /** The connection limit of the node's SMB gateway. Absent unless the gateway has reached that limit recently. */
   readonly reachedShareLimit?: number | undefined;
-  /** Why it could not start the gateways that follow the virtual IP; absent if it could, or cannot hold that address. */
+  /**
+   * Why the node could not start the gateways that follow the virtual IP. Absent if it could, or if it cannot hold that
+   * address.
+   */
   readonly gatewayObstacle?: string | undefined;
-  /** The services that are deployed on the node and fail their probes; absent while there is none. */
+  /** The services that are deployed on the node and fail their probes. Absent if there are none. */
   readonly notAnswering?: readonly FailedProbe[] | undefined;
-  /** Some of the members that it does not reach although others do; absent while there is none. */
+  /** Some of the members that this node cannot reach although other members can. Absent if there are none. */
   readonly unreached?: readonly string[] | undefined;
   /**
-   * Its relayed requests name the memory that they are for (mesh/host/relay-memory.ts): any other is from before its
-   * upgrade. Absent from nodes of an earlier version.
+   * The node's relayed requests include the ID of the target's replay cache (mesh/host/replay-cache.ts), so any request
+   * without an ID predates its upgrade. Absent from nodes of an earlier version.
    */
   readonly namesMemory?: boolean | undefined;
-  /** The newest format that its version supports. Absent from nodes that support only the initial format. */
+  /** The newest format that the node's version supports. Absent from nodes that support only the initial format. */
   readonly format?: number | undefined;
-  /** It bootstraps no Ceph where one is adopted or deferred. Absent from nodes of an earlier version. */
+  /**
+   * The node does not bootstrap Ceph if the cluster has adopted or deferred it. Absent from nodes of an earlier
+   * version.
+   */
   readonly knowsOrigin?: boolean | undefined;
-  /** The types of the services that its version knows. Absent from nodes of an earlier version. */
+  /** The service types that the node's version supports. Absent from nodes of an earlier version. */
   readonly serviceKinds?: readonly string[] | undefined;
-  /** It can announce the cluster's name. Absent from nodes of an earlier version. */
+  /** The node can announce the cluster's name. Absent from nodes of an earlier version. */
   readonly announcesName?: boolean | undefined;
-  /** It keeps a share's client lists for SMB and NFS apart. Absent from nodes of an earlier version. */
+  /** The node applies a share's client lists for SMB and NFS separately. Absent from nodes of an earlier version. */
   readonly separatesClientLists?: boolean | undefined;
   /** Absent from nodes of an earlier version, which cannot move monitors on request. */
   readonly cephLinks?: readonly CephLink[] | undefined;
   /** Network cards in Ceph's networks that have negotiated 100 Mbit/s or less. Absent if there are none. */
   readonly slowLinks?: readonly SlowLink[] | undefined;
-  /** Absent while it holds none. */
+  /** The virtual IPs that the node currently holds. Absent if there are none. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
   readonly rollback?: RollbackFacts | undefined;
@@ -113,7 +125,7 @@ export interface NodeFacts {
   readonly etcd?: EtcdFacts | undefined;
   /** Absent from nodes of an earlier version, which do not budget their memory. */
   readonly memory?: MemoryFacts | undefined;
-  /** How many addresses, disks, OSDs and services it has besides, for which there is no room. */
+  /** How many addresses, disks, OSDs and services were omitted to keep the facts within their size limit. */
   readonly leftOut?: Readonly<Record<string, number>> | undefined;
 }
 
@@ -122,9 +134,9 @@ export interface MemoryFacts {
   /** The RAM, or the limit of the control group if that is lower. */
   readonly totalBytes: number;
   readonly limitedByCgroup: boolean;
-  /** What Ceph and microcephd may use. */
+  /** The memory that Ceph and microcephd may use. */
   readonly budgetBytes: number;
-  /** What they are expected to use with the present targets, the smallest targets and the recommended targets. */
+  /** The expected use with the current targets, the smallest targets and the recommended targets. */
   readonly plannedBytes: number;
   readonly minimumBytes: number;
   readonly recommendedBytes: number;
@@ -139,9 +151,9 @@ export interface MemoryFacts {
 }
 
 export interface EtcdFacts {
-  /** The first keys whose values are damaged. */
+  /** The first few keys whose values are damaged. */
   readonly damaged: readonly string[];
-  /** A key that replaced the cluster's first key is lost. */
+  /** True if a key that replaced the cluster's first key has been lost. */
   readonly keyLost: boolean;
 }
 
@@ -152,22 +164,32 @@ export interface RollbackFacts {
   readonly journalGeneration?: number | undefined;
 }
 
-/** What operators call a node and where they say it stands. */
+/** The labels that an operator has set on a node. */
 export interface NodeLabels {
   readonly zone?: string;
   readonly name?: string;
-  /** It is to leave the cluster: `moving` what it carries first, or `dead`. Only `forget` takes this back. */
+  /**
+   * The node is being removed. The value is `moving` if its data and roles are moved away first, or `dead`. Only
+   * `forget` clears this label.
+   */
   readonly leaving?: string;
-  /** Its vote, monitor, manager and metadata server are for others (`away`), or theirs for it (`preferred`). */
+  /**
+   * Whether the node should have the voter, monitor, manager and metadata server roles: `away` moves them to other
+   * nodes, and `preferred` moves them to this node.
+   */
   readonly seats?: string;
 }
 
-/** The request that an OSD is taken out of Ceph. */
+/** A request to remove an OSD from Ceph. */
 export interface OsdRemoval {
   readonly osd: number;
   /**
-   * `drain`: once nothing depends on it. `fewer-copies`: as soon as data stays served. `now`: whatever it holds.
-   * `replace`: its number is kept, once all other copies are whole; `replace-now`: whatever it holds.
+   * When the OSD may be removed.
+   * - `drain`: once no data depends on it.
+   * - `fewer-copies`: as soon as all data stays available without it.
+   * - `now`: immediately, whatever it stores.
+   * - `replace`: once all other replicas are complete. The OSD's number is kept.
+   * - `replace-now`: like `replace`, but immediately.
    */
   readonly mode: "drain" | "fewer-copies" | "now" | "replace" | "replace-now";
   /** RFC 3339. */
@@ -175,42 +197,46 @@ export interface OsdRemoval {
   readonly by: PeerId;
 }
 
-/** A word by which one node may join without another word of an operator. Of its secret only the hash is here. */
+/**
+ * A token with which one node may join without an operator's approval. The document stores only the hash of its secret.
+ */
 export interface JoinToken {
-  /** Name that the node gets. */
+  /** The name that the joining node gets. */
   readonly name: string;
   /** SHA-256 of the secret, in hexadecimal. */
   readonly hash: string;
-  /** Base64 of the public key by which a proof of it is checked; none of a token that the release before made. */
+  /**
+   * The public key, in base64, that verifies proofs of the token. Absent from tokens created by the previous release.
+   */
   readonly key?: string | undefined;
   /** RFC 3339. */
   readonly expiresAt: string;
   readonly at: string;
   readonly by: PeerId;
-  /** Who showed it first, and when; null before. */
+  /** The node that first presented the token, and when. Null while the token is unused. */
   readonly used: { readonly peer: PeerId; readonly at: string } | null;
 }
 
-/** The document as the rest of the daemon sees it: only what is valid, resolved for this moment. */
+/** The document as the rest of the daemon sees it: only the valid entries, resolved for the current time. */
 export interface ClusterDocument {
   readonly settings: Readonly<Record<string, string>>;
   readonly admission: Admission;
-  /** Verdicts that hold now; a lapsed approval is absent. */
+  /** The approvals and denials that are in effect. Expired approvals are omitted. */
   readonly approvals: Readonly<Record<PeerId, Approval>>;
-  /** Wanted services, by name. */
+  /** The features' entries, such as the desired state of services, by name. */
   readonly services: Readonly<Record<string, Json>>;
   readonly labels: Readonly<Record<PeerId, NodeLabels>>;
   readonly nodes: Readonly<Record<PeerId, NodeFacts>>;
   /**
-   * By their ids. Shown to two members at the same moment, one may have been used by two nodes: then each is here,
-   * the earlier first, the same on every member.
+   * The join tokens by ID. If two nodes presented a token to different members at the same time, both uses are listed.
+   * The earlier use comes first, in the same order on every member.
    */
   readonly tokens: Readonly<Record<string, readonly JoinToken[]>>;
-  /** By the uuid of the OSD. */
+  /** The removal requests by OSD UUID. */
   readonly removals: Readonly<Record<string, OsdRemoval>>;
 }
 
-/** A part of the document that is not used, and why. */
+/** An entry of the document that is ignored, and the reason. */
 export interface DocumentProblem {
   /** Key of the entry, such as `node/12D3…`. */
   readonly path: string;

@@ -4,21 +4,21 @@ import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
 import { firstEpoch, versionedDocumentFormat } from "./initial-change.ts";
 
-/** One piece of a stored document: the snapshot, or changes made since. */
+/** One piece of a stored document: the snapshot, or a batch of later changes. */
 export interface StoredChunk {
   readonly bytes: Uint8Array;
-  /** False when the checksum does not fit: the bytes are not those that were written. */
+  /** False if the checksum does not match the bytes. */
   readonly isIntact: boolean;
 }
 
 export interface StoredDocument {
   readonly epoch: number;
   readonly refetching: boolean;
-  /** The snapshot first, then the changes in the order of their writing. */
+  /** The snapshot, followed by the changes in the order in which they were written. */
   readonly chunks: readonly StoredChunk[];
 }
 
-/** How many times a damaged document is kept for inspection. */
+/** The number of damaged documents that are kept for inspection. */
 const maxDamagedCopies = 3;
 
 const tables = `
@@ -34,9 +34,9 @@ const tables = `
 `;
 
 /**
- * A document in the tables of the local store: a snapshot and the changes since. Each call that writes is one
- * transaction, durable on return. The bytes are opaque here; each piece has a checksum of its own, since an
- * empty piece would pass as an empty document.
+ * Stores a document in the local store, as a snapshot and the changes since. Each write is one transaction, and is
+ * durable when the call returns. The bytes are opaque to this class. Each chunk has its own checksum, because Automerge
+ * would accept an empty chunk as an empty document.
  */
 export class DocumentStorage {
   readonly #store: LocalStore;
@@ -51,7 +51,7 @@ export class DocumentStorage {
     withStoreErrors(store.path, () => store.db.exec(tables));
   }
 
-  /** Sizes in bytes, and how many writes there were since the snapshot. */
+  /** The sizes of the snapshot and the changes in bytes, and the number of writes since the snapshot. */
   get sizes(): { readonly snapshot: number; readonly writes: number; readonly changes: number } {
     return { snapshot: this.#snapshotBytes, writes: this.#next - 1, changes: this.#changeBytes };
   }
@@ -85,11 +85,11 @@ export class DocumentStorage {
     this.#changeBytes += bytes.length;
   }
 
-  /** Put a snapshot in the place of all that is stored. */
+  /** Replaces the stored snapshot and all changes with a new snapshot. */
   replace(document: { epoch: number; refetching: boolean; snapshot: Uint8Array }): void {
     const { epoch, refetching, snapshot } = document;
     this.#store.transaction(() => {
-      // An earlier version would take a later epoch for damage, and go on with an empty document.
+      // An earlier version would treat a later epoch as damage, and continue with an empty document.
       if (epoch > firstEpoch) this.#store.requireFormat(versionedDocumentFormat);
       this.#store.db
         .prepare(
@@ -111,7 +111,7 @@ export class DocumentStorage {
     );
   }
 
-  /** Copy what is stored to where it can be looked at later, before it is replaced. */
+  /** Copies the stored chunks to `document_aside` for later inspection. Call before replacing a damaged document. */
   copyAside(reason: string, at: string): void {
     this.#store.transaction(() => {
       const { db } = this.#store;
@@ -127,7 +127,7 @@ export class DocumentStorage {
   }
 }
 
-/** The start value of a snapshot's checksum, which thereby covers the epoch. */
+/** The seed of a snapshot's checksum. It makes the checksum cover the epoch. */
 function seedOf(epoch: number): number {
   return (epoch - firstEpoch) >>> 0;
 }

@@ -42,8 +42,8 @@ export interface DocumentOptions extends Declarations {
   readonly self: PeerId;
   readonly cluster: ClusterId;
   /**
-   * Set where other members have the document: after joining, and after the store's file was set aside. Only
-   * looked at when nothing is stored yet.
+   * Set this if other members have the document, as after joining or after a damaged store was moved aside. It is
+   * ignored if a document is already stored.
    */
   readonly refetch?: boolean;
 }
@@ -61,16 +61,16 @@ export interface DocumentDeps {
   readonly onAbort?: (error: unknown) => void;
 }
 
-/** A change arrived; `local`: made on this node. */
+/** Called after each change. `local` is true if the change was made on this node. */
 export type DocumentListener = (change: { readonly local: boolean }) => void;
 
-/** The length of a history that is reported. Only a document in its first epoch can reach it. */
+/** A history longer than this is reported as a problem. Only a document in its first epoch can grow that long. */
 const manyChanges = 50_000;
 
 /**
- * What operators want and what each node says of itself, as one replicated document. Readable and writable on
- * every member, alone too. A call that writes returns when the write is on disk; it throws USAGE for a value
- * that the document would ignore, and DISK_FULL. `setFacts` is the exception: see there.
+ * The replicated document with the desired state and each node's facts. Every member can read and write it, even while
+ * isolated. A write returns once it is on disk. It throws USAGE for a value that readers would ignore, and DISK_FULL.
+ * Only `setFacts` may defer its write.
  */
 export class DocumentStore {
   readonly self: PeerId;
@@ -105,7 +105,7 @@ export class DocumentStore {
     });
   }
 
-  /** Load what is stored, or begin. Damaged content is set aside in the store and `refetching` set. */
+  /** Loads the stored document, or creates an empty one. Damaged content is copied aside, and `refetching` is set. */
   open(): void {
     const { self, cluster, refetch = false } = this.#options;
     this.#raw = new Replica(
@@ -114,7 +114,7 @@ export class DocumentStore {
     );
   }
 
-  /** Writes facts that wait, then makes no more changes. The store stays open. */
+  /** Writes any pending facts and closes the document. The local store stays open. */
   close(): void {
     if (this.#raw === undefined) return;
     try {
@@ -186,17 +186,17 @@ export class DocumentStore {
     return this.replica.hasHeads(heads);
   }
 
-  /** It grows with each compaction. A member that meets a later epoch adopts it. */
+  /** The epoch increases with each compaction. A member that encounters a later epoch adopts it. */
   get epoch(): number {
     return this.replica.automerge.epoch;
   }
 
-  /** True from the loss of stored content until a first completed sync with a node that has it. */
+  /** True from the loss of stored content until the first complete sync with a member that has the document. */
   get refetching(): boolean {
     return this.replica.automerge.refetching;
   }
 
-  /** There is nobody to fetch from, or it was fetched: what is here is the document. */
+  /** Declares the local copy complete, because it has been fetched or there is no member to fetch it from. */
   endRefetch(): void {
     if (!this.refetching) return;
     // These conflicts are dated by their edits, so that a new member does not warn about old conflicts again.
@@ -204,7 +204,7 @@ export class DocumentStore {
     this.replica.automerge.endRefetch();
   }
 
-  /** The whole document, for `putDocument`. */
+  /** Serialises the whole document in the form that `putDocument` accepts. */
   save(): Uint8Array {
     const { automerge, observations } = this.replica;
     return encodeDocument({
@@ -214,12 +214,12 @@ export class DocumentStore {
     });
   }
 
-  /** One side of Automerge's sync protocol with one other node. */
+  /** Starts one side of Automerge's sync protocol with one other node. */
   session(): SyncSession {
     return this.replica.automerge.session();
   }
 
-  /** Set, or with null unset, settings; many at once go in small commits and one durable write. */
+  /** Sets settings, or unsets those whose value is null. They are applied in small commits, with one durable write. */
   setSettings(settings: Readonly<Record<string, string | null>>): void {
     this.#change(
       Object.entries(settings).map(([name, value]) => ({
@@ -239,7 +239,7 @@ export class DocumentStore {
     this.#change([{ key: keyOf.service(validateInput(serviceName, name, "service")), value }]);
   }
 
-  /** Request that an OSD is taken out, or, with null, no longer request it. */
+  /** Requests the removal of an OSD, or withdraws the request if `spec` is null. */
   setRemoval(uuid: string, spec: Pick<OsdRemoval, "osd" | "mode"> | null): void {
     const key = keyOf.removal(validateInput(osdUuid, uuid, "uuid of an OSD"));
     const stamped = { ...spec, at: this.#time(), by: this.self };
@@ -247,7 +247,7 @@ export class DocumentStore {
     this.#change([{ key, value }]);
   }
 
-  /** Say that there is a token, or that it was used; with null it is deleted. */
+  /** Stores a new join token or records its use. Null deletes the token. */
   setToken(id: string, token: Omit<JoinToken, "at" | "by"> | null): void {
     const key = keyOf.token(validateInput(tokenId, id, "id of a token"));
     const stamped = { ...token, at: this.#time(), by: this.self };
@@ -255,7 +255,7 @@ export class DocumentStore {
     this.#change([{ key, value }]);
   }
 
-  /** Set labels of a node; null unsets one, an absent one stays. */
+  /** Sets a node's labels. Null unsets a label, and omitted labels are unchanged. */
   setLabels(peer: PeerId, labels: { readonly [label in keyof NodeLabels]?: string | null }): void {
     const edits: Edit[] = [];
     for (const label of labelNames) {
@@ -269,7 +269,10 @@ export class DocumentStore {
     this.#change(edits);
   }
 
-  /** `until` (RFC 3339) ends `auto`; with null it lasts. It replaces every request that this node has seen. */
+  /**
+   * Sets the admission mode, replacing every request that this node has seen. `auto` ends at `until` (RFC 3339), or
+   * never if that is null.
+   */
   setAdmission(mode: AdmissionMode, until: string | null): void {
     const spec = validateInput(
       admissionRequest,
@@ -287,7 +290,7 @@ export class DocumentStore {
     this.#setVerdict(peer, "deny");
   }
 
-  /** Remove what is said of a node and what it said: after its removal from the cluster. */
+  /** Deletes a node's approval, labels and facts, after its removal from the cluster. */
   forget(peer: PeerId): void {
     const keys = [
       keyOf.approval(peer),
@@ -297,15 +300,15 @@ export class DocumentStore {
     this.#change(keys.map((key) => ({ key, value: null })));
   }
 
-  /** Take back an approval or a denial. */
+  /** Withdraws an approval or a denial. */
   forgetApproval(peer: PeerId): void {
     this.#change([{ key: keyOf.approval(peer), value: null }]);
   }
 
   /**
-   * Say what this node is now. Unchanged facts (but for `updatedAt`) write nothing; changes that follow one
-   * another closely are written once, up to a second later. The facts are known again after a restart, so
-   * nothing is lost with those that wait.
+   * Updates this node's facts. Nothing is written if only `updatedAt` has changed. Changes in quick succession are
+   * combined into one write, up to a second later. A crash loses nothing, because the facts are collected again after a
+   * restart.
    */
   setFacts(facts: NodeFacts): void {
     this.#open();
@@ -314,13 +317,13 @@ export class DocumentStore {
     this.#factsWriter.set(checked);
   }
 
-  /** Write own facts that wait still. Throws DISK_FULL. */
+  /** Writes this node's pending facts now. Throws DISK_FULL. */
   flushFacts(): void {
     this.#open();
     this.#factsWriter.flush();
   }
 
-  /** Listen to changes, which are on disk already. Returns the way to stop it. */
+  /** Calls the listener after each change is on disk. Returns a function that removes the listener. */
   on(_event: "change", listener: DocumentListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -11,61 +11,62 @@ import { SyncResponder } from "./sync-responder.ts";
 
 /** Times in milliseconds. */
 export const syncDefaults = {
-  /** Edits are gathered for so long before others hear of them. */
+  /** Edits are batched for this long before other members are notified. */
   gatherMs: 50,
-  /** By how much peers differ in when they react to the same news: most of them then have it already. */
+  /** The jitter with which members react to the same change, so that most of them have already received it by then. */
   spreadMs: 200,
-  /** Heads are compared at least so often, in case every hint was lost. */
+  /** The average interval at which heads are compared, in case every hint was lost. */
   periodMs: 30_000,
 } as const;
 
 const laterEpoch = "the member has not followed a compaction";
-/** A gossip message holds 64 KiB; some of the heads are a hint as good as all. */
+/** A gossip message has a size limit, and a subset of the heads works just as well as a hint. */
 const maxHeadsInHint = 512;
 /**
- * When a member without a link to a hint's sender asks one neighbour after another, in `spreadMs`, until it has the
- * news: the first may not have them yet, and no neighbour may have chosen this member to tell.
+ * The delays, in multiples of `spreadMs`, at which a member without a link to a hint's sender asks successive
+ * neighbours for the change. The first neighbour may not have it yet, and no neighbour may have chosen this member as a
+ * sync peer.
  */
 const askSpreads = [2, 4, 5, 7, 14];
 
 export interface DocumentSyncDeps {
   readonly document: DocumentStore;
-  /** Ask one member; rejects after its deadline. Frames are below 3 MiB. */
+  /** Sends a request to one member, and rejects after a deadline. Frames are smaller than 3 MiB. */
   readonly request: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   readonly connected: () => PeerId[];
-  /** Tell all members our heads, as a hint that may be lost. */
+  /** Broadcasts this node's heads to all members, as a hint that may be lost. */
   readonly publishHeads: (heads: string[]) => void | Promise<void>;
   readonly log: Logger;
-  /** Milliseconds, of any clock. */
+  /** A clock in milliseconds, with any origin. */
   readonly now: () => number;
-  /** [0, 1) */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
-  /** Run something after so many milliseconds; the result takes it back. */
+  /** The timer function. Default: real timers. */
   readonly after?: SetTimer;
 }
 
 interface Peer {
   readonly link: SyncLink;
   readonly abort: AbortController;
-  /** What it last said it has. */
+  /** The heads that the peer last reported. */
   heads: readonly string[] | undefined;
   running: boolean;
   timer: (() => void) | undefined;
   dueAt: number;
-  /** Run again after the one that is running. */
+  /** Run another exchange when the current one ends. */
   again: boolean;
-  /** Skip the run if by then we have these. */
+  /** Skip the scheduled exchange if this node has these heads by then. */
   unless: readonly string[] | undefined;
   failures: number;
-  /** After a failure: no exchange before this. */
+  /** The earliest time for the next exchange after a failure. */
   notBefore: number;
-  /** Since when, and why, no exchange has succeeded. */
+  /** Since when exchanges have been failing, and the latest reason. */
   differs: { readonly since: number; readonly reason: string } | undefined;
   /** True if the last exchange has succeeded. */
   isCaughtUp: boolean;
 }
 
-/** A connected member whose copy cannot be brought in line with this one. */
+/** A connected member with which synchronisation keeps failing. */
 export interface DifferingCopy {
   readonly peer: PeerId;
   readonly forMs: number;
@@ -73,8 +74,9 @@ export interface DifferingCopy {
 }
 
 /**
- * Keeps documents equal: with few peers of a large mesh, one exchange at a time with each. News travel from
- * neighbour to neighbour; hints shorten the way; the periodic check repairs what both missed.
+ * Synchronises the document with other members. In a large cluster it uses only a few peers, and it runs one exchange
+ * at a time with each. Changes travel from neighbour to neighbour, gossiped hints speed that up, and a periodic check
+ * repairs whatever both missed.
  */
 export class DocumentSync {
   readonly #deps: DocumentSyncDeps;
@@ -105,7 +107,7 @@ export class DocumentSync {
     });
   }
 
-  /** The document is open by now. */
+  /** The document must already be open. */
   start(): void {
     this.#started = true;
     this.#stopListening = this.#deps.document.on("change", ({ local }) => this.#onChange(local));
@@ -113,7 +115,7 @@ export class DocumentSync {
     this.#periodicCheck();
   }
 
-  /** Ends what is under way and waits for it. */
+  /** Aborts the running exchanges, and waits for them to end. */
   async stop(): Promise<void> {
     this.#started = false;
     this.#stopListening?.();
@@ -124,12 +126,12 @@ export class DocumentSync {
     await Promise.allSettled(this.#running);
   }
 
-  /** Answer another member's request. Throws DISK_FULL. */
+  /** Answers another member's sync request. Throws DISK_FULL. */
   async handle(from: PeerId, body: Json): Promise<Json> {
     return this.#responder.handle(from, body) as Json;
   }
 
-  /** A hint: the body that `publishHeads` was given there. Whatever it is, it costs a few exchanges at most. */
+  /** Handles a hint that another member sent with `publishHeads`. A false hint costs at most a few exchanges. */
   onHeads(from: PeerId, body: Json): void {
     if (!this.#started) return;
     const parsed = headsSchema.safeParse(body);
@@ -142,8 +144,8 @@ export class DocumentSync {
     const connected = this.#deps.connected();
     if (connected.includes(from)) this.#recordHeads(from, heads);
     if (this.#deps.document.hasHeads(heads)) return;
-    // The sender tells its own neighbours right now; the others ask a neighbour of theirs first, not all of
-    // them the sender.
+    // The sender is already notifying its own sync peers. Other members ask a neighbour first, so that they do not all
+    // ask the sender.
     const chosen = this.#chosen.filter((peer) => connected.includes(peer));
     if (chosen.includes(from)) this.#scheduleExchange(from, this.#jitter(1), heads);
     else {
@@ -159,14 +161,15 @@ export class DocumentSync {
 
   onConnect(peer: PeerId): void {
     if (!this.#started || peer === this.#deps.document.self) return;
-    // Both ends see it; one of them asks at once, the other a little later, when it mostly has the news.
+    // Both ends see the new connection. The lower PeerId syncs immediately, and the other a little later, when little
+    // is left to do.
     const ours = this.#deps.document.self < peer;
     const known = this.#peers.get(peer);
     if (known !== undefined) known.notBefore = Number.NEGATIVE_INFINITY;
     this.#scheduleExchange(peer, ours ? 0 : this.#options.spreadMs + this.#jitter(1));
   }
 
-  /** Frees all that is kept for the peer. */
+  /** Discards all sync state for the peer. */
   onDisconnect(id: PeerId): void {
     this.#responder.forget(id);
     const peer = this.#peers.get(id);
@@ -202,7 +205,7 @@ export class DocumentSync {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.heads = heads;
-    // The member has followed this copy into its epoch, so there is no reason to wait any longer.
+    // The member has adopted this copy's epoch, so the retry delay no longer applies.
     if (peer.differs?.reason === laterEpoch) {
       peer.notBefore = Number.NEGATIVE_INFINITY;
       this.#scheduleExchange(from, this.#jitter(1));
@@ -245,7 +248,7 @@ export class DocumentSync {
     this.#periodTimer = this.#after(wait, () => this.#periodicCheck());
   }
 
-  /** The peers to sync with: those chosen before, while they are connected and as many as they should be. */
+  /** Chooses the peers to sync with. The previous choice is kept if those that are still connected are enough. */
   #choose(before: readonly PeerId[]): PeerId[] {
     const connected = this.#deps.connected();
     const kept = before.filter((peer) => connected.includes(peer));
@@ -258,7 +261,7 @@ export class DocumentSync {
     return this.#options.spreadMs * factor * (0.5 + this.#deps.random() / 2);
   }
 
-  /** Plan an exchange; an earlier plan stays. */
+  /** Schedules an exchange after `wait` milliseconds, unless one is already scheduled sooner. */
   #scheduleExchange(id: PeerId, wait: number, unless?: readonly string[]): void {
     const peer = this.#peers.get(id) ?? this.#newPeer(id);
     if (peer.running) {

@@ -17,13 +17,14 @@ import { DocumentStorage, type StoredDocument } from "./document-storage.ts";
 import type { EntrySource } from "./entries.ts";
 import { firstEpoch } from "./initial-change.ts";
 
-/** Automerge's sync protocol with one other document, as bytes; the state is freed with the object. */
+/** One side of Automerge's sync protocol with one other document. Its state is garbage-collected with the object. */
 export interface SyncSession {
-  /** What to tell the other side now; null when there is nothing to say until it says something. */
+  /** The next message for the other side, or null if there is nothing to send until a message arrives. */
   next(): Uint8Array | null;
   /**
-   * Take what the other side said; what it brought is durable on return. "refused": the bytes are damaged or
-   * contradict what is known. After "refused" or an error (DISK_FULL) the session must not be used again.
+   * Applies a message from the other side. Its changes are durable when this returns. "refused" means that the message
+   * is damaged or contradicts the local history. After "refused" or an error (DISK_FULL), the session must not be used
+   * again.
    */
   receive(message: Uint8Array): "changed" | "same" | "refused";
 }
@@ -44,16 +45,22 @@ interface EpochStart {
   readonly edits: readonly Edit[] | ((snapshot: EntrySource) => readonly Edit[]);
 }
 
-/** Edits in one commit: the sync protocol sends a whole document where many small commits would do. */
+/**
+ * The maximum number of edits per commit. With large commits, the sync protocol sends the whole document where a few
+ * small commits would do.
+ */
 const editsPerCommit = 8;
-/** After so many writes or bytes (or the size of the snapshot) since the last one, a new snapshot is made. */
+/**
+ * A new snapshot is written after this many writes, or when the changes exceed both this many bytes and the snapshot's
+ * size.
+ */
 const writesPerSnapshot = 256;
 const bytesPerSnapshot = 1024 * 1024;
 
 /**
- * A flat Automerge map of texts on disk: every change, ours or another node's, is durable before the call
- * that brings it returns. The actor id is new on each open, so that a node whose disk was set back never gives
- * out another change under a number that it used before.
+ * A flat Automerge map of strings on disk. Every change, local or remote, is durable before the call that applies it
+ * returns. The actor ID is new on each open, so that a node whose disk was rolled back never issues a different change
+ * under a number that it has used before.
  */
 export class DurableDocument {
   readonly #storage: DocumentStorage;
@@ -65,7 +72,10 @@ export class DurableDocument {
   #epoch = firstEpoch;
   #refetching = false;
 
-  /** Opens what is stored, or begins. `refetch`: when there is nothing stored, other nodes have it. */
+  /**
+   * Opens the stored document, or creates an empty one. `refetch` means that other nodes have the document if none is
+   * stored here.
+   */
   constructor(options: { cluster: ClusterId; refetch?: boolean }, deps: DurableDeps) {
     this.#storage = new DocumentStorage(deps.store, options.cluster);
     this.#now = deps.now;
@@ -87,7 +97,7 @@ export class DurableDocument {
     return this.#epoch;
   }
 
-  /** True from the loss of stored content until a first completed sync with a node that has it. */
+  /** True from the loss of stored content until the first complete sync with a member that has the document. */
   get refetching(): boolean {
     return this.#refetching;
   }
@@ -107,7 +117,7 @@ export class DurableDocument {
     return [...this.#call(() => Automerge.getHeads(this.#doc))].sort();
   }
 
-  /** Whether all these changes (hex hashes) are here. */
+  /** Whether the document contains all these changes, given as hashes in hex. */
   hasHeads(heads: readonly string[]): boolean {
     return this.#call(() => Automerge.hasHeads(this.#doc, [...heads]));
   }
@@ -122,7 +132,7 @@ export class DurableDocument {
     return this.#call(() => Automerge.stats(this.#doc).numChanges);
   }
 
-  /** The hashes of the changes after these heads, each after those that it depends on. */
+  /** The hashes of the changes after these heads, in dependency order. */
   changesSince(heads: readonly string[]): string[] {
     return this.#call(() => Automerge.getChangesMetaSince(this.#doc, [...heads]).map(({ hash }) => hash));
   }
@@ -138,14 +148,14 @@ export class DurableDocument {
   }
 
   /**
-   * Every value that a key has: more than one when nodes wrote it without having seen each other's. The one
-   * that Automerge picked, the same on every node, comes first.
+   * All values of a key. There are several if nodes wrote the key concurrently. Automerge's winner, which is the same
+   * on every node, comes first.
    */
   values(key: string): unknown[] {
     return this.#call(() => valuesIn(this.#doc, key));
   }
 
-  /** Make edits, in small commits, in one durable write. True when something changed. Throws DISK_FULL. */
+  /** Applies edits in small commits, with one durable write. Returns whether anything changed. Throws DISK_FULL. */
   change(edits: readonly Edit[]): boolean {
     const time = Math.floor(this.#now() / 1000);
     return this.#advance(true, (doc) => {
@@ -187,7 +197,7 @@ export class DurableDocument {
     this.#call(() => Automerge.free(this.#doc));
   }
 
-  /** The whole document, for a copy elsewhere. */
+  /** Serialises the whole document. */
   save(): Uint8Array {
     return this.#call(() => Automerge.save(this.#doc));
   }
@@ -203,7 +213,7 @@ export class DurableDocument {
         return message;
       },
       receive: (message) => {
-        // The changes of an earlier epoch would bring its history back.
+        // Refuse changes from an earlier epoch, because they would bring that epoch's history back.
         if (epoch !== this.#epoch) return "refused";
         try {
           this.#call(() => Automerge.decodeSyncMessage(message));
@@ -219,7 +229,7 @@ export class DurableDocument {
               state = after;
               return next;
             } catch (error) {
-              // E.g. two different changes under one number of one actor.
+              // For example, two different changes have the same actor and sequence number.
               this.#log.warn(
                 { error: messageOf(error) },
                 "could not merge another node's changes into the cluster's shared configuration",
@@ -236,7 +246,7 @@ export class DurableDocument {
     };
   }
 
-  /** Every call into Automerge goes through here, so that an abort is noticed whoever catches the error. */
+  /** Every call into Automerge goes through here, so that an abort is noticed even if the caller catches the error. */
   #call<Result>(call: () => Result): Result {
     try {
       return call();
@@ -246,7 +256,10 @@ export class DurableDocument {
     }
   }
 
-  /** Step the document and store the step; when either fails, memory goes back to what is on disk. */
+  /**
+   * Applies `step` to the document and stores the result. If either fails, the document in memory is reloaded from
+   * disk.
+   */
   #advance(
     local: boolean,
     step: (doc: Automerge.Doc<Root>) => Automerge.Doc<Root>,
@@ -297,12 +310,12 @@ export class DurableDocument {
 
   #compactIfDue(): void {
     const { snapshot, writes, changes } = this.#storage.sizes;
-    // In proportion to the document, so that a large one is not written again for every few changes.
+    // The threshold grows with the document, so that a large document is not rewritten every few changes.
     if (writes < writesPerSnapshot && changes < Math.max(bytesPerSnapshot, snapshot)) return;
     try {
       this.#saveSnapshot();
     } catch (error) {
-      // The change itself is stored already; it is only not compact yet.
+      // The change itself is already stored. Only the snapshot is postponed.
       this.#log.warn(
         { error: messageOf(error) },
         "could not save a snapshot of the cluster's shared configuration; retrying after the next change",

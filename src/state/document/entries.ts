@@ -23,7 +23,7 @@ import {
 } from "./entry-schemas.ts";
 import type { DecodedFacts } from "./signed-facts.ts";
 
-/** Keys of the flat document. A key that starts otherwise belongs to another version and is left alone. */
+/** The keys of the flat document. A key with any other prefix belongs to another version, and is preserved. */
 export const keyOf = {
   admission: "admission",
   setting: (name: string): string => `setting/${name}`,
@@ -35,13 +35,13 @@ export const keyOf = {
   node: (peer: PeerId): string => `node/${peer}`,
 } as const;
 
-/** The raw document: what is under a key, the winner first among concurrent values. */
+/** Raw access to a document. `values` returns all concurrent values of a key, with the winner first. */
 export interface EntrySource {
   keys(): readonly string[];
   values(key: string): readonly unknown[];
 }
 
-/** Every valid entry, before time and conflicts are considered; made by `readEntries`. */
+/** The result of `readEntries`: every valid entry, before expiry times and conflicts are resolved. */
 export interface Entries {
   readonly settings: Map<string, string>;
   readonly services: Map<string, Json>;
@@ -49,7 +49,7 @@ export interface Entries {
   readonly admission: readonly AdmissionRequest[];
   readonly approvals: Map<PeerId, readonly Approval[]>;
   readonly nodes: Map<PeerId, NodeFacts>;
-  /** All concurrent values of each. */
+  /** All concurrent values of each token. */
   readonly tokens: Map<string, readonly JoinToken[]>;
   readonly removals: Map<string, OsdRemoval>;
   readonly problems: readonly DocumentProblem[];
@@ -57,7 +57,7 @@ export interface Entries {
 
 type Decode = (peer: PeerId, text: string) => DecodedFacts;
 
-/** Read the whole document: a bad entry is left out and listed, whatever it is. Never throws. */
+/** Parses the whole document. Any invalid entry is omitted and listed in `problems`. Never throws. */
 export function readEntries(source: EntrySource, decode: Decode): Entries {
   const problems: DocumentProblem[] = [];
   const settings = new Map<string, string>();
@@ -139,7 +139,7 @@ export function readEntries(source: EntrySource, decode: Decode): Entries {
   return { settings, services, labels, admission, approvals, nodes, tokens, removals, problems };
 }
 
-/** Labels that are read. */
+/** The labels that this version reads. `seats` is the stored name of the preference for the voter and monitor roles. */
 export const labelNames = ["zone", "name", "leaving", "seats"] as const satisfies (keyof NodeLabels)[];
 const isLabel = (label: string): label is keyof NodeLabels => labelNames.some((each) => each === label);
 
@@ -200,7 +200,9 @@ function first<T>(values: readonly T[], use: (value: T) => void): void {
   if (value !== undefined) use(value);
 }
 
-/** Two states of one node meet only after it lost its disk: the later one is true, the same on every node. */
+/**
+ * A node has concurrent facts only after it has lost its disk. The latest facts win, in the same way on every member.
+ */
 function latestFirst(facts: NodeFacts[]): NodeFacts[] {
   const rank = (each: NodeFacts): string => new Date(each.updatedAt).toISOString() + JSON.stringify(each);
   return facts.sort((a, b) => (rank(a) < rank(b) ? 1 : -1));

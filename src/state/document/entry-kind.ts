@@ -20,7 +20,7 @@ export interface EntrySpec<Value> {
   readonly merge: MergeRule<Value> | "observed";
   /** What the owner calls the entry, for example `the share photos`. An observed entry needs no title. */
   title?(value: Value, id: string): string;
-  /** The ID that follows from a value. An entry under any other ID is invalid. */
+  /** Derives an entry's ID from its value. An entry that is stored under any other ID is invalid. */
   idOf?(value: Value): string;
 }
 

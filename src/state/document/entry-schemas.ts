@@ -7,9 +7,9 @@ import type { AdmissionRequest } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 import type { JoinToken, NodeFacts, OsdRemoval } from "./cluster-document.ts";
 
-/** Characters of an entry's text; all of one node's facts are one entry. */
+/** The maximum length of an entry in characters. All facts of one node form one entry. */
 export const maxEntryLength = 64 * 1024;
-/** Entries of a kind that are looked at. */
+/** The maximum number of entries of each kind that are read. */
 export const maxEntries = 2048;
 
 export const settingName = z
@@ -61,7 +61,7 @@ export const osdRemoval: z.ZodType<OsdRemoval> = z.object({
 const port = z.int().min(0).max(65535);
 const version = z.string().max(128);
 
-/** Longest lists in what a node says of itself. */
+/** The maximum lengths of the lists in a node's facts. */
 export const factLimits = {
   addresses: 64,
   osds: 512,
@@ -73,7 +73,7 @@ export const factLimits = {
   virtualIps: 4,
   notAnswering: 16,
   devicesOfOsd: 8,
-  /** Characters of the problem of a failed probe. */
+  /** The maximum length of a failed probe's description, in characters. */
   probeProblem: 500,
   memoryGroups: 64,
 } as const;
@@ -107,7 +107,7 @@ const memoryFacts = z.object({
     .max(factLimits.memoryGroups),
 });
 
-/** Unknown fields are kept: a later version may say more of itself. */
+/** Unknown fields are preserved, because a later version may report more facts. */
 export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   name: z.string().min(1).max(253),
   addresses: z.array(ipAddress).max(factLimits.addresses),
@@ -199,7 +199,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
 });
 
-/** One line of what is wrong with a value. */
+/** Describes the first validation error in one line. */
 export function firstIssue(error: z.ZodError): string {
   const issue = error.issues[0];
   if (issue === undefined) return "invalid";

@@ -1,11 +1,11 @@
-/** What a node says of itself is written at most this often (ms); what comes in between is written once. */
+/** The minimum interval between writes of this node's facts. Changes in between are combined into one write. */
 export const factsIntervalMs = 1_000;
-/** A rewrite of what another member changed under our name comes at most this often (ms). */
+/** The minimum interval between rewrites of this node's facts after another member has overwritten them. */
 export const healIntervalMs = 30_000;
 
 /**
- * Decides when this node's own facts are written: at once when some time has passed since the last write, else
- * once at the end of it, with what is then the latest.
+ * Throttles the writes of this node's facts. A change is written immediately if the interval has passed since the last
+ * write. Otherwise the latest facts are written when the interval ends.
  */
 export class FactsWriter<Facts> {
   readonly #write: (facts: Facts) => void;
@@ -23,7 +23,7 @@ export class FactsWriter<Facts> {
     this.#onError = deps.onError;
   }
 
-  /** Throws what writing throws, when it writes at once. */
+  /** If the facts are written immediately, an error of that write is thrown. */
   set(facts: Facts): void {
     this.#latest = { facts };
     this.#pending = true;
@@ -32,26 +32,32 @@ export class FactsWriter<Facts> {
     else this.#arm(wait);
   }
 
-  /** Write what waits now, for one who must find it there. Throws what writing throws. */
+  /** Writes pending facts now, for a caller that needs them in the document. Throws if the write fails. */
   flush(): void {
     if (this.#pending) this.#flush();
   }
 
-  /** Somebody else changed our entry: write it again, not sooner than the interval for that. */
+  /**
+   * Schedules a rewrite, because another member has changed this node's entry. It waits for `healIntervalMs` since the
+   * last write.
+   */
   heal(): void {
     if (this.#latest === undefined) return;
     this.#pending = true;
     this.#arm(Math.max(0, this.#untilAfter(healIntervalMs)));
   }
 
-  /** Write what waits, and no more afterwards. */
+  /** Writes pending facts, and schedules no further writes. */
   stop(): void {
     if (this.#pending) this.#flush();
     this.#disarm();
     this.#latest = undefined;
   }
 
-  /** Milliseconds until that long after the last write; a clock that was set back makes it no longer. */
+  /**
+   * The time until `intervalMs` has passed since the last write. It never exceeds the interval, even if the clock was
+   * set back.
+   */
   #untilAfter(intervalMs: number): number {
     return Math.min(intervalMs, this.#lastWrite + intervalMs - this.#now());
   }
@@ -67,7 +73,7 @@ export class FactsWriter<Facts> {
         this.#flush();
       } catch (error) {
         this.#onError(error);
-        // A full disk, most likely: the facts are still true, so they are written when it can be done.
+        // The disk is probably full. The facts are still valid, so retry later.
         this.#pending = true;
         this.#arm(healIntervalMs);
       }

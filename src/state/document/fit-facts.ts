@@ -2,13 +2,13 @@ import type { Json } from "../../ids/json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { factLimits, maxEntryLength } from "./entry-schemas.ts";
 
-/** Characters for what is around the facts in their entry: cluster, node and signature. */
+/** The characters reserved for the rest of the entry: the cluster ID, the PeerId and the signature. */
 const envelopeLength = 512;
 const maxFactsLength = maxEntryLength - envelopeLength;
 
 /**
- * Facts as they fit into their entry: the first addresses, disks, OSDs and services, and how many of each are left out.
- * Of disks those are kept longest that an OSD could be made of.
+ * Truncates the lists of addresses, disks, OSDs and services until the facts fit into one entry, and records in
+ * `leftOut` how many were dropped. Disks that are available for an OSD are dropped last.
  */
 export function fitFacts(facts: NodeFacts): NodeFacts {
   const disks = Array.isArray(facts.disks) ? facts.disks : null;
@@ -27,7 +27,7 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
     const availableLength = maxFactsLength - lengthOf({ ...fitting, disks: [] });
     fitting = { ...fitting, disks: fittingDisks(disks, availableLength) };
   }
-  // With so many OSDs, or so much to say of them, that nothing else has room.
+  // Drop OSDs only if their descriptions alone exceed the limit.
   while (lengthOf(fitting) > maxFactsLength && fitting.osds.length > 0) {
     fitting = { ...fitting, osds: fitting.osds.slice(0, Math.floor(fitting.osds.length * 0.9)) };
   }
@@ -47,7 +47,7 @@ function withFittingDevices(osd: NodeFacts["osds"][number]): NodeFacts["osds"][n
   return { ...osd, devices: sorted.slice(0, factLimits.devicesOfOsd) };
 }
 
-/** As many disks as have room (characters), in their order. */
+/** As many disks as fit into `availableLength` characters, in their original order. */
 function fittingDisks(disks: readonly Json[], availableLength: number): Json[] {
   const order = [...disks.keys()].sort(
     (a, b) => Number(isAvailable(disks[b])) - Number(isAvailable(disks[a])),

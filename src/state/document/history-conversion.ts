@@ -10,7 +10,7 @@ export interface Content {
   readonly observations: readonly Observation[];
 }
 
-/** Hexadecimal digits of an actor's name. */
+/** The number of hexadecimal digits in an actor ID. */
 export const actorLength = 12;
 
 /** For each actor, the counter of its last edit of a setting that a change includes or depends on. */
@@ -24,7 +24,7 @@ interface Operation {
 interface ConvertedEdit {
   readonly counter: number;
   readonly version: Version;
-  /** The operation of Automerge that holds the version's text; null after a removal. */
+  /** The Automerge operation that wrote the version's text, or null after a removal. */
   readonly textOperation: Operation | null;
 }
 
@@ -136,8 +136,8 @@ export class HistoryConversion {
   }
 
   /**
-   * The versions that stand for what the first epoch made of these edits. If the merge rule would come to another
-   * result, that is one additional version, which every member derives alike.
+   * The versions that represent the first epoch's result for these edits. If the merge rule would give a different
+   * result, this is one additional version, which every member derives identically.
    */
   #inEffect(key: string, edits: readonly ConvertedEdit[]): readonly Version[] {
     const current = edits.map(({ version }) => version);
@@ -145,7 +145,7 @@ export class HistoryConversion {
     const rule = this.#rules.of(key);
     const { texts, losses } = resolveVersions(current, rule);
     const text = winnerOf(edits)?.version.text ?? null;
-    // The first epoch, too, gave readers all values of an entry with a rank.
+    // For an entry with a rank, the first epoch also gave readers all concurrent values.
     const isSame =
       texts.length > 1 ? texts.includes(text ?? "") : (texts[0] ?? null) === text && losses.length === 0;
     if (isSame) return current;

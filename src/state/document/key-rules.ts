@@ -26,7 +26,10 @@ function jsonRule<Value>(schema: z.ZodType<Value>, merge: MergeRule<Value>): Key
   };
 }
 
-/** A rule under which the value with the latest choice in `order` wins. The owner is shown only that choice. */
+/**
+ * A rule under which the value whose `choice` property comes last in `order` wins. A conflict shows the owner only that
+ * property.
+ */
 function strictest<Value>(
   schema: z.ZodType<Value>,
   choice: keyof Value & string,
@@ -40,10 +43,13 @@ function strictest<Value>(
 }
 
 const admissionRule = strictest(admissionRequest, "mode", ["auto", "approve", "closed"]);
-/** A setting by which daemons record an operation. A new record must survive the clearing of an earlier one. */
+/**
+ * The rule for settings in which daemons record an operation. A new record must survive the concurrent deletion of an
+ * earlier one.
+ */
 const operationRule: KeyRule = { ...textRule, recreates: true, isAutomatic: () => true };
 
-/** By the first part of the key. Settings and labels are plain texts. */
+/** The rules of the built-in entries, by the first part of the key. Settings and labels use `textRule`. */
 const coreRules: Readonly<Record<string, KeyRule>> = {
   admission: {
     ...admissionRule,
@@ -98,7 +104,10 @@ export class KeyRules {
     return value === undefined ? undefined : found?.kind.spec.title?.(value, found.id);
   }
 
-  /** The entries that their features cannot use. An entry of an unknown kind belongs to another version. */
+  /**
+   * Lists the entries that their features cannot parse. An entry of an unknown kind belongs to another version, and is
+   * not listed.
+   */
   invalidServices(services: ReadonlyMap<string, unknown>): DocumentProblem[] {
     return [...services].flatMap(([name, stored]) => {
       const path = keyOf.service(name);

@@ -48,7 +48,7 @@ export function noteLosses(
   try {
     if (JSON.stringify(noticed) !== JSON.stringify(known)) store.put(noticedKey, noticed);
   } catch {
-    // On a full disk, the edit is only shown for longer.
+    // The disk may be full. The only effect is that the warning about the edit is shown for longer.
   }
   return noticed;
 }

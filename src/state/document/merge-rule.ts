@@ -17,20 +17,23 @@ export interface ConcurrentEdit<Value> {
 export interface MergeRule<Value> {
   split(value: Value): Fields;
   join(fields: Fields): Value;
-  /** True if whoever creates an entry without a field has no opinion on that field. */
+  /**
+   * True if a field that is absent when an entry is created counts as unspecified, so that a concurrent value for it
+   * wins.
+   */
   readonly isSparse?: boolean;
-  /** True for a value that follows from another entry, whose own loss is reported. */
+  /** True for a value that is derived from another entry. Only the loss of that other entry's edit is reported. */
   isDerived?(value: Value): boolean;
   /**
-   * Completes "The result is" for a field whose edit has lost. Null if the owner need not know, and undefined for a
-   * general text.
+   * Returns the end of the sentence "The result is …" for a field whose edit has lost. Null suppresses the report, and
+   * undefined selects the default text.
    */
   explain?(field: string, wanted: Json | undefined, inEffect: Json | undefined): string | null | undefined;
   /** Corrects the merged value, so that it neither widens access nor keeps less data than an edit intended. */
   restrict?(merged: Value, edits: readonly ConcurrentEdit<Value>[]): Value;
 }
 
-/** The value is a single field. */
+/** A merge rule that treats the whole value as a single field. */
 export function wholeValue<Value>(restrict?: MergeRule<Value>["restrict"]): MergeRule<Value> {
   return {
     split: (value) => ({ value: value as Json }),
@@ -39,7 +42,10 @@ export function wholeValue<Value>(restrict?: MergeRule<Value>["restrict"]): Merg
   };
 }
 
-/** Each property is a field, except that the properties of a group make sense only together and form one field. */
+/**
+ * A merge rule that treats each property as a field. The properties of a group make sense only together, and form one
+ * field.
+ */
 export function byProperty<Value extends object>(
   groups: Readonly<Record<string, readonly (keyof Value & string)[]>> = {},
   restrict?: MergeRule<Value>["restrict"],
@@ -66,7 +72,7 @@ export function byProperty<Value extends object>(
   };
 }
 
-/** The values of the edits that have changed a field; the merged value alone if none has. */
+/** The values of the edits that have changed a field, or just the merged value if no edit has. */
 export function rivalsFor<Value>(
   field: string,
   merged: Value,

@@ -1,11 +1,11 @@
 import { bucketOf, type Observation, type Observations } from "./observations.ts";
 
-/** Characters of text after which a message takes no further bucket. */
+/** No further bucket is added to a message once it has this many characters. */
 const maxMessageLength = 1024 * 1024;
 
 type Digests = Readonly<Record<string, string>>;
 
-/** Some buckets in which two members differ, with all that one of the members has in them. */
+/** Some of the buckets in which two members differ, with all of one member's observations in those buckets. */
 export interface BucketContents {
   readonly buckets: string[];
   readonly items: Observation[];

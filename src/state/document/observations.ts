@@ -9,12 +9,12 @@ export const observationSchema = z.object({
   key: z.string().min(1).max(256),
   /** The writer's clock in milliseconds, but always higher than the stamp that the writer has replaced. */
   stamp: z.int().min(0),
-  /** Null in a removal. */
+  /** The entry's text, or null if the entry was removed. */
   text: z.string().nullable(),
 });
 export type Observation = z.output<typeof observationSchema>;
 
-/** How many removals are remembered, so that a member that was offline does not bring the entries back. */
+/** How many removals are remembered, so that a member that was offline does not bring the removed entries back. */
 export const maxRemovals = 4096;
 
 const table = `
@@ -37,7 +37,7 @@ export class Observations {
   readonly #cluster: ClusterId;
   #items = new Map<string, Indexed>();
   #digests: Record<string, string> | undefined;
-  /** True if a stored row was damaged. It is left out, and returns from another member. */
+  /** True if a stored row was damaged. The row is dropped, and is fetched again from another member. */
   readonly wasDamaged: boolean;
 
   constructor(store: LocalStore, cluster: ClusterId) {

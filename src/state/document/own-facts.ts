@@ -14,7 +14,7 @@ interface OwnFactsDeps {
   readonly now: () => number;
 }
 
-/** This node's entry in the document, and the text that it has last found or written there. */
+/** Writes this node's entry in the document, and remembers the text that it last found or wrote there. */
 export class OwnFacts {
   readonly #owner: Owner;
   readonly #deps: OwnFactsDeps;
@@ -39,7 +39,8 @@ export class OwnFacts {
       this.#text = current;
       return;
     }
-    // Automerge takes an equal value for no change, and the rivals would stay.
+    // Automerge ignores a write of an equal value, which would leave the concurrent values in place. Change the time to
+    // force it.
     const distinct =
       rivals.length === 0 ? facts : { ...facts, updatedAt: new Date(this.#deps.now()).toISOString() };
     const text = encodeFacts(cluster, self, distinct, this.#deps.sign);

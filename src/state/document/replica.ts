@@ -41,11 +41,14 @@ export class Replica implements EntrySource {
   readonly #options: ReplicaOptions;
   readonly #deps: ReplicaDeps;
   readonly #versions: StoredVersions;
-  /** It is new in each run, because a disk that was restored to an earlier state would otherwise repeat a counter. */
+  /**
+   * The actor ID is new in each run, because a disk that was restored to an earlier state would otherwise repeat a
+   * counter.
+   */
   readonly #actor = randomBytes(actorLength / 2).toString("hex");
   #counter = 0;
   #conversion: HistoryConversion | undefined;
-  /** Recent digests of the observations. A peer that reports one of these digests has nothing new. */
+  /** The recent digests of this copy's observations. A peer that reports one of them has no new observations. */
   #digests: string[] = [];
   #discardedChanges = 0;
 
@@ -68,7 +71,9 @@ export class Replica implements EntrySource {
     return this.automerge.epoch > firstEpoch;
   }
 
-  /** The longest history that this process has discarded. WebAssembly never returns the memory that it took. */
+  /**
+   * The length of the longest history that this process has discarded. WebAssembly never frees the memory that it used.
+   */
   get discardedChanges(): number {
     return this.#discardedChanges;
   }
@@ -111,7 +116,7 @@ export class Replica implements EntrySource {
       rules.isObserved(key) || this.observations.get(key) !== undefined;
     const settings = edits.flatMap((edit) => (isObserved(edit) ? [] : this.#versioned(edit)));
     if (settings.length > 0) {
-      // Compaction comes first, because no other member can have this edit yet.
+      // Compact before the edit, because afterwards no other member would have exactly this copy.
       this.#compactIfDue();
       this.automerge.change(settings);
     }
@@ -125,8 +130,8 @@ export class Replica implements EntrySource {
   }
 
   /**
-   * Ends the first epoch, and keeps every entry as it is in effect. The copy must be up to date, and all members must
-   * support the format. Throws DISK_FULL.
+   * Ends the first epoch, and preserves the effective value of every entry. The copy must be up to date, and all
+   * members must support the format. Throws DISK_FULL.
    */
   async convert(signal: AbortSignal): Promise<void> {
     await this.#prepareConversion(signal);
@@ -146,7 +151,7 @@ export class Replica implements EntrySource {
     this.#begin({ epoch, snapshot, edits: (theirs) => carriedOver(settings, theirs) }, observations);
   }
 
-  /** Starts the next epoch. Any member may do that at any time, also two at once. Throws DISK_FULL. */
+  /** Starts the next epoch. Any member may do that at any time, even concurrently with another. Throws DISK_FULL. */
   compact(): void {
     const edits = compacted(this.#versions.all(), this.#versions.horizon(), this.#deps.isEverywhere());
     this.#begin({ epoch: this.automerge.epoch + 1, edits }, []);
@@ -194,7 +199,8 @@ export class Replica implements EntrySource {
   #content(keepsMerges: boolean): Content {
     if (this.hasVersions) return { settings: this.#versions.all(), observations: [] };
     const { settings, observations } = this.#converter().finish(keepsMerges);
-    // A member that has lost its copy has a short history, but its own facts are newer than any that others have.
+    // Stamp this node's own facts with the current time. They are newer than any other member's copy, even if this node
+    // has lost its history.
     const own = keyOf.node(this.#options.self);
     const stamp = Math.floor(this.#deps.now());
     return { settings, observations: observations.map((one) => (one.key === own ? { ...one, stamp } : one)) };

@@ -10,7 +10,7 @@ import { type Observation, Observations, observationSchema } from "./observation
 /** A whole document, as a backup holds it. */
 export interface SavedDocument {
   readonly epoch: number;
-  /** As Automerge saves it. */
+  /** The settings in Automerge's binary format. */
   readonly settings: Uint8Array;
   readonly observations: readonly Observation[];
 }
@@ -27,7 +27,7 @@ export function encodeDocument(saved: SavedDocument): Uint8Array {
   return Buffer.from(JSON.stringify({ ...saved, settings: Buffer.from(saved.settings).toString("base64") }));
 }
 
-/** Stores a saved document where the cluster's document is opened next. Throws BACKUP_REFUSED. */
+/** Writes a saved document to the store, from which it is loaded at the next `open`. Throws BACKUP_REFUSED. */
 export function putDocument(store: LocalStore, cluster: ClusterId, bytes: Uint8Array): void {
   let saved: SavedDocument;
   let doc: Automerge.Doc<unknown>;

@@ -1,7 +1,7 @@
-/** Runs something after so many milliseconds; the result takes it back. */
+/** Runs a callback after a delay, and returns a function that cancels it. */
 export type SetTimer = (ms: number, run: () => void) => () => void;
 
-/** Real time; keeps no process alive. */
+/** Uses a real timer, which does not keep the process alive. */
 export const setRealTimer: SetTimer = (ms, run) => {
   const timer = setTimeout(run, ms);
   timer.unref();

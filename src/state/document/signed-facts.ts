@@ -6,7 +6,7 @@ import { firstIssue, maxEntryLength, nodeFacts } from "./entry-schemas.ts";
 
 /** Signs with this node's key (Ed25519). */
 export type Sign = (bytes: Uint8Array) => Uint8Array;
-/** Whether `signature` over `bytes` is by the key that `peer` names. */
+/** Whether `signature` over `bytes` was made with the key of `peer`. */
 export type Verify = (peer: PeerId, bytes: Uint8Array, signature: Uint8Array) => boolean;
 
 export type DecodedFacts =
@@ -16,16 +16,16 @@ export type DecodedFacts =
 const domain = "microceph document facts 1\n";
 
 /**
- * A node's facts as one text: the signature in base64, a line feed, and the signed JSON
- * `{cluster, peer, facts}`. The signature covers the text as it stands, so no canonical form is needed, and
- * one value holds all of it, so no merge mixes two states.
+ * Encodes a node's facts as one string: the signature in base64, a line feed, and the signed JSON
+ * `{cluster, peer, facts}`. The signature covers the exact text, so no canonical form is needed. All facts are in one
+ * value, so a merge never mixes two states.
  */
 export function encodeFacts(cluster: ClusterId, peer: PeerId, facts: NodeFacts, sign: Sign): string {
   const body = JSON.stringify({ cluster, peer, facts });
   return `${Buffer.from(sign(signedBytes(body))).toString("base64")}\n${body}`;
 }
 
-/** The facts in a text, if the node itself signed them for this cluster. Never throws. */
+/** Decodes facts, and checks that the node itself signed them for this cluster. Never throws. */
 export function decodeFacts(text: string, cluster: ClusterId, peer: PeerId, verify: Verify): DecodedFacts {
   if (text.length > maxEntryLength) return { ok: false, text: `longer than ${maxEntryLength} characters` };
   const end = text.indexOf("\n");

@@ -14,7 +14,7 @@ import {
 
 type Settings = ReadonlyMap<string, readonly Version[]>;
 
-/** The key of the time up to which removals have been forgotten, in milliseconds since the epoch. */
+/** The key that stores the time (epoch milliseconds) up to which removals have been forgotten. */
 const horizonKey = "forgotten";
 
 interface Resolved extends Resolution {
@@ -36,7 +36,7 @@ export class StoredVersions {
     this.#rules = rules;
   }
 
-  /** The source has changed. */
+  /** Call when the source has changed. */
   invalidate(): void {
     this.#fresh = new Set();
     this.#liveKeys = undefined;
@@ -53,7 +53,10 @@ export class StoredVersions {
     return this.#resolve(key).versions;
   }
 
-  /** What readers get. A stored value that is not a list of versions appears as an object, which they report. */
+  /**
+   * The values that readers get. A stored value that is not a list of versions is returned as an object, which readers
+   * report as invalid.
+   */
   valuesOf(key: string): readonly unknown[] {
     const { stored, versions, texts } = this.#resolve(key);
     return versions.length === 0 ? stored.map((value) => ({ value })) : texts;
@@ -98,7 +101,7 @@ export function compacted(settings: Settings, horizon: number, forgets: boolean)
   return forgotten === 0 ? edits : [...edits, { key: horizonKey, value: String(forgotten) }];
 }
 
-/** The edits that add this copy's versions to another epoch's document, where it lacks them. */
+/** The edits that add this copy's versions to another epoch's document, if that document lacks them. */
 export function carriedOver(settings: Settings, theirs: EntrySource): Edit[] {
   const horizon = horizonIn(theirs) || undefined;
   return [...settings].flatMap(([key, own]) => {

@@ -7,7 +7,10 @@ import { lackingItems } from "./observation-sync.ts";
 import type { Observation } from "./observations.ts";
 import { join, type Refusal, type SyncReply, sameHeads, split, syncReply } from "./sync-messages.ts";
 
-/** What an exchange came to. "moved": not equal, as edits went on meanwhile; "stuck": not equal all the same. */
+/**
+ * The result of an exchange. `moved` means that the copies still differ because of edits during the exchange. `stuck`
+ * means that they differ for no such reason.
+ */
 export type Outcome =
   | { readonly state: "equal" | "moved" | "stuck"; readonly theirs: PeerState }
   | { readonly state: "refused"; readonly reason: Refusal };
@@ -19,12 +22,12 @@ interface PeerState {
 
 type SyncAnswer = SyncReply & { kind: "sync" };
 
-/** An exchange that takes more rounds than this makes no progress. */
+/** An exchange that needs more rounds than this is considered to make no progress. */
 const maxRounds = 64;
 
 class Refused extends Error {
   readonly reason: Refusal;
-  /** The other member's epoch, if it has named one. */
+  /** The other member's epoch, if its refusal included one. */
   readonly epoch: number;
   constructor(reason: Refusal, epoch = 0) {
     super(`refused: ${reason}`);
@@ -34,8 +37,8 @@ class Refused extends Error {
 }
 
 /**
- * Our side of the sync with one peer. The session is kept from one exchange to the next, so that only what is
- * new is spoken of; whenever anything goes wrong it is dropped and the next exchange starts from nothing.
+ * The client side of synchronisation with one peer. The session is reused across exchanges, so that only new changes
+ * are negotiated. After any failure the session is dropped, and the next exchange starts a new one.
  */
 export class SyncLink {
   readonly #document: DocumentStore;
@@ -55,7 +58,7 @@ export class SyncLink {
     this.#newId = deps.newId;
   }
 
-  /** Make both documents equal. Throws what the transport and the store throw. */
+  /** Synchronises both documents. Errors of the transport and the store are passed on. */
   async exchange(signal: AbortSignal): Promise<Outcome> {
     try {
       return await this.#exchangeInEpoch(signal).catch(async (error: unknown) => {
@@ -79,13 +82,13 @@ export class SyncLink {
     const hasDigest = epoch > firstEpoch;
     const settingsIn = (heads: readonly string[]): readonly string[] =>
       hasDigest ? heads.slice(0, -1) : heads;
-    // Observations come first, because a new setting may refer to one.
+    // Exchange the observations first, because a new setting may refer to an observation.
     if (hasDigest && first.heads.at(-1) !== ours.at(-1)) await this.#exchangeObservations(signal);
     const hasSameSettings = sameHeads(settingsIn(first.heads), settingsIn(ours));
     const last = hasSameSettings ? await this.#askHeads(signal) : await this.#runSyncProtocol(signal);
     const after = this.#document.heads();
     if (sameHeads(last.heads, after)) return { state: "equal", theirs: last };
-    // Changes that keep coming must not hide that earlier ones never arrive.
+    // Report `moved` only if the peer's earlier changes have arrived, so that constant edits cannot hide a stuck sync.
     const moved =
       (!sameHeads(before, after) || !sameHeads(first.heads, last.heads)) &&
       (epoch !== this.#document.epoch || this.#document.hasHeads(settingsIn(first.heads)));
@@ -124,7 +127,7 @@ export class SyncLink {
     );
   }
 
-  /** Speak until neither has anything to say. */
+  /** Exchanges sync messages until neither side has any left. */
   async #runSyncProtocol(signal: AbortSignal): Promise<SyncAnswer> {
     const { epoch } = this.#document;
     if (this.#session?.epoch !== epoch)
@@ -135,7 +138,8 @@ export class SyncLink {
     for (let round = 0; round < maxRounds; round += 1) {
       const message = session.sync.next();
       if (message === null && silent && answer !== undefined) return answer;
-      // Automerge says nothing when it thinks that the other side has no news; null asks for them.
+      // Automerge has no message if it believes that the other side has no changes. Sending null asks that side for its
+      // changes.
       const reply: SyncAnswer = await this.#sendMessage(session, message, signal);
       answer = reply;
       session.n += 1;
@@ -158,7 +162,7 @@ export class SyncLink {
     const parts = message === null ? [null] : split(message);
     const heads = this.#document.heads();
     for (const [part, data] of parts.entries()) {
-      // This copy may begin another epoch between two parts, and the message belongs to the session's.
+      // Send the session's epoch, because this copy may begin a new epoch between two parts.
       const body = { kind: "sync", epoch, session, n, part, of: parts.length, data, heads };
       const reply = await this.#send(body, signal);
       if (reply.kind === "sync" && part === parts.length - 1) return reply;

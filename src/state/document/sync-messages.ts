@@ -2,9 +2,9 @@ import { z } from "zod";
 import { type ClusterId, isClusterId } from "../../ids/ids.ts";
 import { observationSchema } from "./observations.ts";
 
-/** Base64 characters in one request or reply, so that a frame stays under 3 MiB. */
+/** The maximum number of base64 characters in one request or reply, so that a frame stays under 3 MiB. */
 export const partLength = 2 * 1024 * 1024;
-/** The most parts that one sync message may have. `boundedSyncMessage` sends further changes in later messages. */
+/** The maximum number of parts of one sync message. `boundedSyncMessage` sends further changes in later messages. */
 export const maxParts = 16;
 export const maxMessageBytes = (maxParts * partLength * 3) / 4;
 
@@ -18,10 +18,14 @@ const bucket = z.string().regex(/^[0-9a-f]{1,2}$/);
 const items = z.array(observationSchema);
 
 /**
- * Requests, version 1. `heads` asks whether the documents differ. `sync` carries a message of Automerge's sync
- * protocol, in parts when it is long; null asks what the other side has to say. `more` fetches a further part
- * of the last reply. After the first epoch, `observations` compares the digests of buckets and brings what the last
- * reply has shown to be missing, and `snapshot` fetches the settings of a later epoch.
+ * The sync requests, version 1.
+ * - `heads` asks whether the documents differ.
+ * - `sync` carries a message of Automerge's sync protocol, split into parts if it is long. Null data asks for the other
+ *   side's message.
+ * - `more` fetches the next part of the last reply.
+ * - `observations` (after the first epoch) compares the digests of buckets, and carries the items that the last reply
+ *   showed to be missing.
+ * - `snapshot` fetches the settings of a later epoch.
  */
 export const syncRequest = z.discriminatedUnion("kind", [
   z.looseObject({ v: z.literal(1), kind: z.literal("heads"), cluster, epoch: count, heads: headsSchema }),
@@ -31,7 +35,7 @@ export const syncRequest = z.discriminatedUnion("kind", [
     cluster,
     epoch: count,
     heads: headsSchema,
-    /** A new id begins a session; `n` counts its messages from 0. */
+    /** A new session ID begins a session, and `n` counts its messages from 0. */
     session,
     n: count,
     part: count,
@@ -52,15 +56,19 @@ export const syncRequest = z.discriminatedUnion("kind", [
 export type SyncRequest = z.infer<typeof syncRequest>;
 
 /**
- * cluster, epoch: the documents must not meet. busy: too many requests, later. session: not known (any more),
- * begin a new one. damaged: the message cannot be merged. request: not understood.
+ * The reasons for refusing a sync request.
+ * - `cluster`, `epoch`: the documents differ in that respect, and must not be merged.
+ * - `busy`: too many requests, so retry later.
+ * - `session`: the session is unknown, so begin a new one.
+ * - `damaged`: the message cannot be merged.
+ * - `request`: the request is invalid.
  */
 export const refusals = ["cluster", "epoch", "busy", "session", "damaged", "request"] as const;
 export type Refusal = (typeof refusals)[number];
 
 export const syncReply = z.discriminatedUnion("kind", [
   z.looseObject({ v: z.literal(1), kind: z.literal("heads"), heads: headsSchema, refetching: z.boolean() }),
-  /** A part arrived, send the next. */
+  /** Acknowledges a part, and asks for the next. */
   z.looseObject({ v: z.literal(1), kind: z.literal("part") }),
   z.looseObject({
     v: z.literal(1),
@@ -79,7 +87,7 @@ export const syncReply = z.discriminatedUnion("kind", [
     of: z.int().min(1).max(maxParts),
     data,
   }),
-  /** A refusal for the epoch names the responder's own. */
+  /** A refusal with the reason `epoch` includes the responder's epoch. */
   z.looseObject({
     v: z.literal(1),
     kind: z.literal("refused"),
@@ -89,7 +97,7 @@ export const syncReply = z.discriminatedUnion("kind", [
 ]);
 export type SyncReply = z.infer<typeof syncReply>;
 
-/** A sync message as base64 in parts; throws RangeError when it is longer than the other side would take. */
+/** Encodes a sync message as base64 parts. Throws RangeError if it is longer than the other side accepts. */
 export function split(message: Uint8Array): string[] {
   const text = Buffer.from(message).toString("base64");
   const parts: string[] = [];

@@ -1,13 +1,13 @@
 import type { PeerId } from "../../ids/ids.ts";
 
-/** Peers to sync with: this many neighbours, and as many others as make up the limit. */
+/** A node syncs with this many ring neighbours, and with random other peers up to `syncPeerLimit`. */
 export const neighbourCount = 4;
 export const syncPeerLimit = 6;
 
 /**
- * With whom to sync: all connected peers if they are few, else the next two and the previous two of us in the
- * order of their ids (the same ring seen from everywhere), and random others, drawn anew by the caller from
- * time to time, so that every link is used at some time and no split of the ring lasts. `random` gives [0, 1).
+ * Chooses the peers to sync with. If few peers are connected, it chooses all. Otherwise it chooses the two successors
+ * and two predecessors in the ring of sorted PeerIds, plus random peers. The caller repeats the choice periodically, so
+ * that every link is eventually used and no split of the ring lasts. `random` returns a number in [0, 1).
  */
 export function chooseSyncPeers(self: PeerId, connected: readonly PeerId[], random: () => number): PeerId[] {
   const others = [...new Set(connected)].filter((peer) => peer !== self).sort();
@@ -26,7 +26,9 @@ export function chooseSyncPeers(self: PeerId, connected: readonly PeerId[], rand
   return [...chosen];
 }
 
-/** Milliseconds before the next try after so many failures: 1 s, doubled up to 30 s, half of it by chance. */
+/**
+ * The retry delay in milliseconds: 1 s, doubling with each failure up to 30 s, and shortened at random by up to a half.
+ */
 export function retryDelay(failures: number, random: () => number): number {
   const full = Math.min(30_000, 1_000 * 2 ** Math.max(0, Math.min(failures, 10) - 1));
   return full / 2 + (full / 2) * random();

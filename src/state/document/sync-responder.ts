@@ -6,7 +6,7 @@ import { differingBuckets } from "./observation-sync.ts";
 import { join, type Refusal, type SyncReply, type SyncRequest, split, syncRequest } from "./sync-messages.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** A burst of edits asks for some tens of requests a second; each costs about half a millisecond. */
+/** A burst of edits causes some tens of requests per second, and each costs about half a millisecond. */
 const perPeerLimit = { perSecond: 100, burst: 200 } as const;
 const totalLimit = { perSecond: 400, burst: 800 } as const;
 
@@ -19,7 +19,7 @@ interface Inbound {
   outbox: string[];
 }
 
-/** Answers the sync requests of other members: one session for each of them, all of it synchronous. */
+/** Answers the sync requests of other members, synchronously and with one session per member. */
 export class SyncResponder {
   readonly #document: DocumentStore;
   readonly #now: () => number;
@@ -50,7 +50,7 @@ export class SyncResponder {
     this.#onHeads = deps.onHeads;
   }
 
-  /** Throws what the store throws (DISK_FULL); everything else is answered. */
+  /** Throws only errors of the store (DISK_FULL). Any other problem is answered with a refusal. */
   handle(from: PeerId, body: Json): SyncReply {
     const bucket = this.#buckets.get(from) ?? new TokenBucket(perPeerLimit);
     this.#buckets.set(from, bucket);
@@ -68,7 +68,7 @@ export class SyncResponder {
     return reply;
   }
 
-  /** Free what is kept for a peer. */
+  /** Discards the session and the rate limit of a peer. */
   forget(peer: PeerId): void {
     this.#inbound.delete(peer);
     this.#buckets.delete(peer);

@@ -1,4 +1,4 @@
-/** Lets through `perSecond` on average and `burst` at once; times in milliseconds. */
+/** A rate limiter that allows `perSecond` on average and `burst` at once. Times are in milliseconds. */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;

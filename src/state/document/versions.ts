@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Fields, MergeRule } from "./merge-rule.ts";
 
-// Each stored value says which earlier edits of its entry its writer had seen. Two copies of an entry can therefore be
-// merged without Automerge's history, and that is what allows the history to be discarded.
+// Each stored value records which earlier edits of its entry its writer had seen. Two copies of an entry can therefore
+// be merged without Automerge's history, which allows the history to be discarded.
 
-/** Names one edit as `COUNTER@ACTOR`. An actor is one run of one daemon, and its counter only grows. */
+/** Identifies one edit as `COUNTER@ACTOR`. An actor is one run of one daemon, and its counter only increases. */
 const editId = z.string().regex(/^\d{1,15}@[0-9a-f]{1,32}$/);
 
 const versionSchema = z.object({
@@ -20,7 +20,7 @@ const versionSchema = z.object({
   at: z.int().min(0).max(8e15),
   /** The writer's PeerId; null for an edit from before the document had versions. */
   by: z.string().nullable(),
-  /** Null in a removal. */
+  /** The entry's text, or null if the entry was removed. */
   text: z.string().nullable(),
 });
 export type Version = z.output<typeof versionSchema>;
@@ -34,16 +34,16 @@ export interface KeyRule {
   format(value: unknown): string;
   /** If set, concurrent values are not merged. Readers get all of them, the highest rank first. */
   rank?(value: unknown, all: readonly unknown[]): number;
-  /** True for a value that a daemon has written by itself. Its loss is of no interest to the owner. */
+  /** True for a value that a daemon wrote automatically. Its loss is not reported to the owner. */
   isAutomatic?(value: unknown): boolean;
-  /** True if every write states the entry afresh, so that a concurrent removal does not cancel it. */
+  /** True if every write counts as creating the entry, so that a concurrent removal does not cancel it. */
   readonly recreates?: boolean;
 }
 
 /** An edit that a concurrent edit has overruled. */
 export interface Loss {
   readonly version: Version;
-  /** The fields that the merged value does not have as they were set; null if the entry was removed. */
+  /** The fields of this edit that the merged value does not reflect, or null if the entry was removed. */
   readonly fields: Fields | null;
   /** The merged value; empty if the entry was removed. */
   readonly inEffect: Fields;
@@ -182,14 +182,14 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
   return { texts: [text], losses };
 }
 
-/** Omits removals, and the edits of an entry whose creation another writer had seen and has undone. */
+/** Omits removals, and edits of an entry that another writer removed after having seen its creation. */
 function liveVersions(current: readonly Version[]): Version[] {
   const isUndone = (creation: string): boolean =>
     current.some((other) => hasSeen(other, creation) && !other.created.includes(creation));
   return current.filter(({ text, created }) => text !== null && !created.some(isUndone));
 }
 
-/** The versions whose value of a field no other version has knowingly replaced. */
+/** The versions whose value of a field has not been replaced by a writer that had seen that value. */
 function lastWriters(name: string, versions: readonly Version[]): Version[] {
   const last = versions.filter(
     (one) => !versions.some((other) => knowsField(other, name, one) && !knowsField(one, name, other)),
@@ -197,7 +197,7 @@ function lastWriters(name: string, versions: readonly Version[]): Version[] {
   return last.length > 0 ? last : [...versions];
 }
 
-/** Whether the writer of `reader` had seen the edit from which `source` has its value of a field. */
+/** Whether the writer of `reader` had seen the edit that gave `source` its value of the field. */
 function knowsField(reader: Version, name: string, source: Version): boolean {
   const edit = source.edited[name];
   return (edit === undefined ? source.created : [edit]).some((id) => hasSeen(reader, id));

@@ -6,7 +6,7 @@ import { type Entries, keyOf } from "./entries.ts";
 
 export type TimeIndependentView = Omit<ClusterDocument, "admission" | "approvals">;
 
-/** What the valid entries mean at a moment (ms since the epoch). */
+/** Resolves the valid entries for a given time (epoch milliseconds). */
 export function resolveView(
   entries: Entries,
   now: number,
@@ -32,7 +32,10 @@ export function resolveView(
   return { view, problems };
 }
 
-/** Of concurrent words those that tell of a use, the earliest first; else the one that won. */
+/**
+ * For each token, keeps the concurrent values that record a use, earliest first. If there is no use, keeps the winning
+ * value.
+ */
 function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToken[]> {
   const resolved = new Map<string, readonly JoinToken[]>();
   for (const [id, values] of tokens) {
@@ -44,7 +47,10 @@ function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToke
   return resolved;
 }
 
-/** What of a view does not change with time. Worth keeping: planners ask for views several times for each member. */
+/**
+ * The part of a view that does not change with time. Callers should cache it, because planners request several views
+ * per member.
+ */
 export function timeIndependentView(entries: Entries): TimeIndependentView {
   return {
     settings: record(entries.settings),
@@ -56,7 +62,7 @@ export function timeIndependentView(entries: Entries): TimeIndependentView {
   };
 }
 
-/** Without a prototype: a name such as `constructor` is absent unless somebody set it. */
+/** Builds an object without a prototype, so that a key such as `constructor` is absent unless it was set. */
 function record<K extends string, V>(entries: ReadonlyMap<K, V>): Readonly<Record<K, V>> {
   return Object.assign(Object.create(null) as Record<K, V>, Object.fromEntries(entries));
 }

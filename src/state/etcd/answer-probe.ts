@@ -5,9 +5,10 @@ const probe = /^GET \/raft\/probing HTTP\/1\.1\r\n(.+\r\n)*\r\n$/;
 const maxProbeBytes = 512;
 
 /**
- * etcd probes each peer twice in four seconds, over a new connection each time, for its log and metrics alone (rafthttp,
- * `probing_status.go`). Their tunnels took more packets than Raft's heartbeats.
- * @returns whether the request on this socket was a probe, and has been answered; any other is left unread
+ * Answers etcd's health probe of a peer locally. etcd probes each peer twice in four seconds, each time over a new
+ * connection, and uses the result only for its log and metrics (rafthttp, `probing_status.go`). Tunnelling the probes
+ * took more packets than Raft's heartbeats.
+ * @returns whether the request was a probe and has been answered. Any other request is left unread.
  */
 export async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {
   await once(socket, "readable", { signal });

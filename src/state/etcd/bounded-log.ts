@@ -2,13 +2,13 @@ import { copyFile, open, truncate } from "node:fs/promises";
 
 export interface BoundedLogOptions {
   readonly path: string;
-  /** Above this size the content moves to `<path>.1` and the file begins anew. */
+  /** Above this size, the content is moved to `<path>.1` and the file is truncated. */
   readonly maxBytes: number;
 }
 
 /**
- * A log file that a child writes by itself (append mode), so that a stopped parent never blocks it, and that
- * is kept within twice `maxBytes` by copying and truncating it.
+ * A log file that a child process appends to directly, so that a stopped parent never blocks the child. It is rotated
+ * by copying and truncating, which keeps the total within twice `maxBytes`.
  */
 export class BoundedLog {
   readonly #options: BoundedLogOptions;
@@ -17,7 +17,7 @@ export class BoundedLog {
     this.#options = options;
   }
 
-  /** Run `use` with a descriptor in append mode, 0600, and close it afterwards. */
+  /** Opens the file for appending with mode 0600, calls `use` with the descriptor, and closes it. */
   async withDescriptor<T>(use: (descriptor: number) => T): Promise<T> {
     await this.bound();
     const file = await open(this.#options.path, "a", 0o600);
@@ -35,7 +35,7 @@ export class BoundedLog {
     await truncate(path, 0);
   }
 
-  /** In bytes; 0 when there is no file. */
+  /** The size in bytes, or 0 if the file does not exist. */
   async size(): Promise<number> {
     const file = await open(this.#options.path, "r").catch(() => undefined);
     if (!file) return 0;
@@ -46,7 +46,7 @@ export class BoundedLog {
     }
   }
 
-  /** The last bytes written at or after an offset, at most `bytes` of them. */
+  /** Reads at most `bytes` from the end of the file, but nothing before `fromOffset`. */
   async tail(bytes: number, fromOffset = 0): Promise<string> {
     const file = await open(this.#options.path, "r").catch(() => undefined);
     if (!file) return "";

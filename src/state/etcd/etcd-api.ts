@@ -1,10 +1,10 @@
-/** One key as etcd holds it. Revisions are etcd's own and count every write to any key. */
+/** One key–value pair in etcd. The revisions are etcd's own, and count every write to any key. */
 export interface Kv {
   readonly key: string;
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Decimal text of the 64-bit id of the TTL lease that the key is bound to, "0" for none. */
+  /** The 64-bit ID, in decimal, of the TTL lease that the key is bound to. "0" means no lease. */
   readonly lease: string;
 }
 
@@ -15,16 +15,18 @@ export interface CallOptions {
 }
 
 export interface RangeOptions extends CallOptions {
-  /** All keys that start with `key`. */
+  /** Reads all keys that start with `key`. */
   readonly prefix?: boolean;
-  /** With `prefix`: begin at this key instead of the first. */
+  /** With `prefix`, starts at this key instead of the first. */
   readonly from?: string;
-  /** From the local member without asking a majority: possibly old, but answered in a minority too. */
+  /**
+   * Reads from the local member without asking a majority. The result may be stale, but is available without a quorum.
+   */
   readonly serializable?: boolean;
   readonly limit?: number;
 }
 
-/** A key's create or mod revision compared with a number; 0 is the revision of a key that does not exist. */
+/** Compares a key's create or mod revision with a number. A key that does not exist has revision 0. */
 export interface Compare {
   readonly key: string;
   readonly target: "create" | "mod";
@@ -46,18 +48,18 @@ export interface Transaction {
 export interface TransactionResult {
   readonly succeeded: boolean;
   readonly revision: number;
-  /** One for each operation of the branch that was taken; empty `kvs` for puts and deletes. */
+  /** One response for each operation of the branch that was taken. `kvs` is empty for puts and deletes. */
   readonly responses: readonly { readonly kvs: readonly Kv[] }[];
 }
 
 export interface WatchEvent {
   readonly type: "put" | "delete";
-  /** A deletion has an empty value; its `modRevision` is that of the deletion. */
+  /** For a deletion, the value is empty and `modRevision` is the revision of the deletion. */
   readonly kv: Kv;
 }
 
 export interface EtcdMember {
-  /** Decimal text of the 64-bit member id. */
+  /** The 64-bit member ID in decimal. */
   readonly id: string;
   /** Empty until the member has started once. */
   readonly name: string;
@@ -67,22 +69,22 @@ export interface EtcdMember {
 
 export interface EtcdStatus {
   readonly version: string;
-  /** Member id of the one that answers, and of the leader it knows ("0": none). */
+  /** The member ID of the responding etcd, and that of the Raft leader that it knows ("0" for none). */
   readonly member: string;
   readonly leader: string;
-  /** Of Raft: it has one leader at most. */
+  /** The Raft term. Each term has at most one leader. */
   readonly term: number;
   readonly learner: boolean;
   readonly databaseBytes: number;
 }
 
 /**
- * The few calls of etcd that the product uses. The real client and the simulated etcd both have this face.
+ * The part of etcd's API that the product uses. The real client and the simulated etcd both implement it.
  *
- * Errors (MicrocephError): NO_QUORUM (no majority, no leader, or the local etcd does not answer),
- * DEADLINE_EXCEEDED, CANCELLED, NOT_READY (a membership change that must be tried again), NOT_FOUND (lease
- * or member), DISK_FULL, STATE_CORRUPT, INTERNAL. A write that failed with anything but NOT_FOUND and
- * NOT_READY may have been applied, or may be later: its outcome is unknown until it is read.
+ * Errors (MicrocephError): NO_QUORUM (no majority, no leader, or the local etcd does not answer), DEADLINE_EXCEEDED,
+ * CANCELLED, NOT_READY (a membership change that must be retried), NOT_FOUND (lease or member), DISK_FULL,
+ * STATE_CORRUPT, INTERNAL. A write that failed with any error except NOT_FOUND and NOT_READY may have been applied, or
+ * may still be applied. Its outcome is unknown until it is read back.
  */
 export interface EtcdApi {
   range(
@@ -92,14 +94,14 @@ export interface EtcdApi {
   txn(transaction: Transaction, options?: CallOptions): Promise<TransactionResult>;
   /** @returns the id of a new TTL lease */
   leaseGrant(ttlSeconds: number, options?: CallOptions): Promise<{ readonly id: string }>;
-  /** @returns seconds until it ends; 0: the lease has ended */
+  /** @returns the seconds until the lease expires, or 0 if it has already ended */
   leaseKeepAlive(id: string, options?: CallOptions): Promise<{ readonly ttlSeconds: number }>;
-  /** Ends the lease and deletes its keys. NOT_FOUND when there is no such lease. */
+  /** Ends the lease and deletes its keys. Throws NOT_FOUND if the lease does not exist. */
   leaseRevoke(id: string, options?: CallOptions): Promise<void>;
   /**
-   * Changes to keys that start with `prefix`, in order, from a revision on; goes on after a lost connection.
-   * Resolves when the signal is aborted; rejects with WatchCompacted when history from there on is gone, and
-   * with what `onEvents` throws.
+   * Reports the changes to keys that start with `prefix`, in order, starting at a revision. Reconnects after a lost
+   * connection. Resolves when the signal is aborted. Rejects with WatchCompacted if that history is gone, and with any
+   * error that `onEvents` throws.
    */
   watch(
     prefix: string,
@@ -118,7 +120,7 @@ export interface EtcdApi {
   status(options?: CallOptions): Promise<EtcdStatus>;
 }
 
-/** The revisions asked for are no longer kept: read the current state and watch from its revision on. */
+/** etcd no longer has the requested revisions. Read the current state, and watch from its revision. */
 export class WatchCompacted extends Error {
   readonly compactRevision: number;
 

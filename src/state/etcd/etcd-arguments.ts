@@ -7,43 +7,43 @@ export interface EtcdVersion {
   readonly text: string;
 }
 
-/** Heartbeat and election timeout in milliseconds; etcd wants five heartbeats or more in a timeout. */
+/** Raft's heartbeat interval and election timeout. etcd requires the timeout to be at least five heartbeats. */
 export interface EtcdTimers {
   readonly heartbeatMs: number;
   readonly electionMs: number;
 }
 
-/** Each heartbeat wakes the leader's daemon and each follower's twice: they are most of a voter's work at rest. */
+/** Each heartbeat wakes the leader's daemon and each follower's daemon twice, which is most of an idle voter's work. */
 export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 1000 };
 
-/** Size of the database, in bytes, above which etcd refuses writes. The journal is small: 2 GiB is etcd's default. */
+/** The database size above which etcd refuses writes. The journal is small, so etcd's default of 2 GiB is enough. */
 const quotaBytes = 2 * 1024 * 1024 * 1024;
-/** Bytes of a Unix socket path that Linux takes, without the final NUL. */
+/** The maximum length of a Unix socket path on Linux, in bytes without the final NUL. */
 const socketPathLimit = 107;
 
 /**
- * What `--listen-client-urls` calls `unix://client:1` is the file `client:1` in etcd's working directory. An
- * absolute path is refused there.
+ * etcd interprets `unix://client:1` in `--listen-client-urls` as the file `client:1` in its working directory. It
+ * refuses an absolute path.
  */
 export const clientSocketName = "client:1";
 export const dataDirectoryName = "data";
 
-/** A voter's peer URL: its handle never changes, so neither does the URL. */
+/** A voter's peer URL. It never changes, because the handle never does. */
 export function peerUrlOf(handle: Handle): string {
   return `unix://${handle}:0`;
 }
 
-/** The file that the peer URL names in every voter's etcd directory. */
+/** The name of the socket file that a peer URL refers to, in every voter's etcd directory. */
 export function peerSocketName(handle: Handle): string {
   return `${handle}:0`;
 }
 
-/** The handle in a peer URL of ours, or undefined. */
+/** The handle in a URL from `peerUrlOf`, or undefined for any other URL. */
 export function handleOfPeerUrl(url: string): string | undefined {
   return /^unix:\/\/([a-z0-9-]+):0$/.exec(url)?.[1];
 }
 
-/** Throws PATH_TOO_LONG when a socket in this directory could not be bound or reached. */
+/** Returns the path, or throws PATH_TOO_LONG if it is too long for a Unix socket. */
 export function checkSocketPath(path: string): string {
   const length = Buffer.byteLength(path);
   if (length > socketPathLimit) {
@@ -54,7 +54,7 @@ export function checkSocketPath(path: string): string {
   return path;
 }
 
-/** From the output of `etcd --version`. Throws MISSING_PROGRAM when it is older than 3.4, which has no learners. */
+/** Parses the output of `etcd --version`. Throws MISSING_PROGRAM for versions before 3.4, which have no learners. */
 export function parseVersion(output: string): EtcdVersion {
   const match = /^etcd Version: ((\d+)\.(\d+)\.\S+)/m.exec(output);
   const version = { major: Number(match?.[2]), minor: Number(match?.[3]), text: match?.[1] ?? "unknown" };
@@ -72,13 +72,13 @@ export interface EtcdArguments {
   readonly peers: readonly { readonly name: Handle }[];
   readonly mode: "new" | "existing";
   readonly timers: EtcdTimers;
-  /** Keeps members of different clusters from ever talking to each other. */
+  /** etcd's cluster token, which prevents members of different clusters from communicating. */
   readonly token: string;
-  /** Only for the guided recovery: make the data of this one member a cluster of its own. */
+  /** Turns this member's data into a single-member cluster. Used only by the guided recovery. */
   readonly forceNewCluster?: boolean;
 }
 
-/** etcd's command line; relative socket names, so the working directory must be the etcd directory. */
+/** etcd's command line. The socket names are relative, so the working directory must be the etcd directory. */
 export function etcdArguments(options: EtcdArguments, version: EtcdVersion): string[] {
   const { name, peers, mode, timers } = options;
   const client = `unix://${clientSocketName}`;
@@ -98,12 +98,12 @@ export function etcdArguments(options: EtcdArguments, version: EtcdVersion): str
     "auto-compaction-mode": "periodic",
     "auto-compaction-retention": "1h",
     "quota-backend-bytes": quotaBytes,
-    // A member that comes back from a pause or a cut must not depose a leader that all others hear.
+    // A member that returns from a pause or a partition must not depose a leader that all others still hear.
     "pre-vote": true,
     logger: "zap",
     "log-outputs": "stderr",
     "log-level": "info",
-    // 3.6 has no second API any more, nor the flag.
+    // etcd 3.6 has removed the v2 API and this flag.
     ...(version.major === 3 && version.minor < 6 ? { "enable-v2": false } : {}),
     ...(options.forceNewCluster ? { "force-new-cluster": true } : {}),
   };

@@ -34,16 +34,16 @@ import { readLines } from "./read-lines.ts";
 export interface EtcdClientOptions {
   /** Absolute path of etcd's client socket. */
   readonly socketPath: string;
-  /** Milliseconds for a call that names no deadline. etcd itself gives up after 5 s and two election timeouts. */
+  /** The default deadline of a call. etcd itself gives up after 5 s plus two election timeouts. */
   readonly deadlineMs?: number;
 }
 
-/** Longest reply, and longest line of a watch, in bytes. etcd refuses requests above 1.5 MiB. */
+/** The maximum size of a reply, or of one line of a watch, in bytes. etcd refuses requests above 1.5 MiB. */
 const replyLimit = 32 * 1024 * 1024;
-/** Milliseconds before a broken watch is taken up again: first, and longest. */
+/** The initial and maximum delay before a broken watch is reconnected. */
 const watchPauseMs = { first: 50, longest: 1000 };
 
-/** Calls that come every few seconds and change nothing: only these use a connection again, which may just have ended. */
+/** Only these frequent, idempotent calls reuse a connection, because a reused connection may just have been closed. */
 const keepAliveCalls: ReadonlySet<string> = new Set([
   "kv/range",
   "lease/keepalive",
@@ -51,7 +51,10 @@ const keepAliveCalls: ReadonlySet<string> = new Set([
   "maintenance/status",
 ]);
 
-/** etcd's v3 JSON gateway on a Unix socket. Calls never share a connection, so none waits behind another. */
+/**
+ * A client for etcd's v3 JSON gateway on a Unix socket. Concurrent calls never share a connection, so none waits for
+ * another.
+ */
 export class EtcdClient implements EtcdApi {
   readonly #socketPath: string;
   readonly #deadlineMs: number;
@@ -150,7 +153,7 @@ export class EtcdClient implements EtcdApi {
     const statusError = httpError(stream);
     const lines = readLines(stream, replyLimit);
     while (true) {
-      // Only what the connection does is an error of the connection; what a listener throws is the caller's.
+      // Convert only read errors into connection errors. An error that a listener throws is passed to the caller.
       const line = await lines.next().catch((error: unknown) => {
         throw connectionError(error, "watch");
       });
@@ -172,7 +175,7 @@ export class EtcdClient implements EtcdApi {
     decode: (reply: unknown) => T,
   ): Promise<T> {
     const deadlineMs = options.deadlineMs ?? this.#deadlineMs;
-    // AbortSignal.timeout would wake the daemon after every call.
+    // AbortSignal.timeout cannot be cancelled, and would wake the daemon after every call.
     const ended = new AbortController();
     const end = (): void => ended.abort();
     const timer = setTimeout(end, Math.ceil(deadlineMs)).unref();
@@ -180,7 +183,7 @@ export class EtcdClient implements EtcdApi {
     try {
       options.signal?.throwIfAborted();
       const response = await this.#post(path, body, ended.signal);
-      // A stream of one line (keepalive) or a whole reply: both are one JSON text.
+      // A keepalive reply is a stream with one line, so it parses as one JSON text like any other reply.
       const value = parseReply(await readAll(response, path), path);
       const message = decodeError(value) ?? httpError(response);
       if (message !== undefined) throw gatewayError(message, path);
@@ -201,7 +204,7 @@ export class EtcdClient implements EtcdApi {
     }
   }
 
-  /** Send a request; the response as soon as its head has arrived. */
+  /** Sends a request, and resolves as soon as the response's headers have arrived. */
   #post(path: string, body: unknown, signal: AbortSignal): Promise<IncomingMessage> {
     const payload = JSON.stringify(body);
     return new Promise((resolve, reject) => {
@@ -226,7 +229,7 @@ export class EtcdClient implements EtcdApi {
   }
 }
 
-/** Whatever its body looks like, a reply with another status than 200 is no answer. */
+/** Any status other than 200 is an error, whatever the body contains. */
 function httpError({ statusCode }: IncomingMessage): string | undefined {
   return statusCode === 200 ? undefined : `HTTP status ${statusCode}`;
 }

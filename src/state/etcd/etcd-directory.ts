@@ -9,18 +9,20 @@ import {
 import { dataDirectoryName } from "./etcd-arguments.ts";
 import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 
-/** What etcd says of itself. */
+/** etcd's own log. */
 export const logFile = "etcd.log";
 const identityFile = "etcd.pid";
 /**
- * Says that this directory has held a member's data: its absence later is a loss, not a first start. In it stands the
- * version that ran with them last; earlier versions of this product left it empty.
+ * This file marks that the directory has held a member's data, so missing data later means a loss and not a first
+ * start. It contains the etcd version that last used the data. Earlier versions of this product left it empty.
  */
 const startedFile = "started";
-/** Milliseconds to wait for a killed process to be gone. */
+/** How long to wait for a killed process to exit. */
 const killDeadlineMs = 3000;
 
-/** What earlier runs left in the etcd directory: the process, the data, and the sign that there was data. */
+/**
+ * Tracks what earlier runs have left in the etcd directory: the process, the data, and the marker that there was data.
+ */
 export class EtcdDirectory {
   readonly #dir: string;
 
@@ -33,8 +35,8 @@ export class EtcdDirectory {
   }
 
   /**
-   * Kill the etcd of an earlier run, should its parent-death signal have come too early. It is not adopted:
-   * nobody reads its exit any more, and a new start costs less than half a second.
+   * Kills an etcd that survived an earlier run, as it can if the daemon died before the parent-death signal was set.
+   * The process is not adopted, because its exit could not be observed, and a restart takes less than half a second.
    */
   async killProcess(): Promise<boolean> {
     const text = await readFileIfPresent(join(this.#dir, identityFile));
@@ -43,9 +45,9 @@ export class EtcdDirectory {
   }
 
   /**
-   * `unfinished`: data of a first start that never ended well; a lone etcd killed between making its log and
-   * writing its first entry waits for ever for a leader. `lost`: there was good data here and it is gone; a
-   * new etcd in its place would be one that forgot its votes.
+   * The state of the data. `unfinished` is the data of a first start that never completed: a single etcd that is killed
+   * between creating its log and writing its first entry waits for a leader forever. `lost` means that valid data has
+   * disappeared. A new etcd in its place would have forgotten its votes.
    */
   async data(): Promise<"none" | "unfinished" | "present" | "lost"> {
     const files = await readdir(join(this.#dir, dataDirectoryName, "member", "wal")).catch(() => []);
@@ -55,14 +57,14 @@ export class EtcdDirectory {
     return started ? "lost" : "none";
   }
 
-  /** To be called once etcd has answered, and before anybody is told so. */
+  /** Call once etcd has answered, and before reporting that it has started. */
   async recordStarted(version: string): Promise<void> {
     if ((await readFileIfPresent(join(this.#dir, startedFile))) !== version) {
       await writeFileAtomic(join(this.#dir, startedFile), version);
     }
   }
 
-  /** Which version ran with the data last; undefined where neither the record nor etcd's log says so. */
+  /** The etcd version that last used the data, or undefined if neither the marker file nor etcd's log records it. */
   async lastVersion(): Promise<string | undefined> {
     const recorded = await readFileIfPresent(join(this.#dir, startedFile));
     if (recorded !== undefined && recorded !== "") return recorded;
@@ -70,7 +72,9 @@ export class EtcdDirectory {
     return [...log.matchAll(/"etcd-version":"([^"]{1,40})"/g)].at(-1)?.[1];
   }
 
-  /** Nobody was ever told that this data exists; one earlier lot of it is kept. */
+  /**
+   * Moves the data of an unfinished first start aside. No caller has used that data, so only the latest copy is kept.
+   */
   async setUnfinishedAside(): Promise<void> {
     const aside = join(this.#dir, `${dataDirectoryName}.unfinished`);
     await rm(aside, { recursive: true, force: true });
@@ -78,7 +82,7 @@ export class EtcdDirectory {
     await syncDirectory(this.#dir);
   }
 
-  /** Move what is left of the data aside, never delete it, so that the next start is a first one. */
+  /** Moves any remaining data aside without deleting it, so that the next start is a first start. */
   async setDataAside(suffix: string): Promise<void> {
     await mkdir(this.#dir, { recursive: true, mode: 0o700 });
     await rename(join(this.#dir, dataDirectoryName), join(this.#dir, `${dataDirectoryName}.${suffix}`)).catch(

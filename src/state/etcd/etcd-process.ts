@@ -26,21 +26,24 @@ import { servesPeers } from "./serves-peers.ts";
 import { etcdUpgradeObstacle } from "./upgrade-check.ts";
 
 export interface EtcdProcessOptions {
-  /** Absolute path of the private directory: data, sockets, log. Made with mode 0700. */
+  /** The absolute path of the private directory for data, sockets and the log. It is created with mode 0700. */
   readonly dir: string;
   readonly name: Handle;
-  /** All members of etcd, this one included or not. Used at the very first start only. */
+  /** All members of etcd, with or without this one. Used only at the first start. */
   readonly peers: readonly { readonly name: Handle }[];
-  /** `new`: the first member of a new cluster; `existing`: added as a learner before. First start only. */
+  /**
+   * `new` for the first member of a new cluster, or `existing` for a member that was added as a learner. Used only at
+   * the first start.
+   */
   readonly mode: "new" | "existing";
-  /** Keeps clusters apart: the cluster id. */
+  /** The cluster ID, which prevents members of different clusters from communicating. */
   readonly token: string;
   readonly timers?: EtcdTimers;
-  /** Milliseconds before a crashed etcd is started again: first, doubling up to longest. */
+  /** The delay before a crashed etcd is restarted. It starts at `first` and doubles up to `longest`. */
   readonly restartMs?: { readonly first: number; readonly longest: number };
-  /** Bytes of log kept, twice. */
+  /** The size at which the log is rotated. One rotated file is kept. */
   readonly logBytes?: number;
-  /** Only for the guided recovery: make this member's data a cluster of its own. */
+  /** Turns this member's data into a single-member cluster. Used only by the guided recovery. */
   readonly forceNewCluster?: boolean;
 }
 
@@ -48,17 +51,17 @@ export interface ExitReport {
   readonly cause: ExitCause;
   readonly code: number | null;
   readonly signal: string | null;
-  /** Milliseconds until it is started again, null: it will not be. */
+  /** The delay until etcd is restarted, or null if it will not be. */
   readonly restartInMs: number | null;
-  /** etcd's own last words. */
+  /** The fatal lines of etcd's log. */
   readonly detail: string;
 }
 
 const defaultRestartMs = { first: 250, longest: 15_000 };
-/** A run this long counts as good: the next restart is quick again. */
+/** A run of this length resets the restart delay. */
 const stableRunMs = 60_000;
 const versionDeadlineMs = 10_000;
-/** Milliseconds that `start` waits for it to run, and `stop` before it kills. */
+/** How long `start` waits for etcd to be running. */
 const runDeadlineMs = 10_000;
 const probeMs = 1000;
 const bootstrapDeadlineMs = 15_000;
@@ -66,9 +69,9 @@ const stopDeadlineMs = 5_000;
 const checkMs = 30_000;
 
 /**
- * A real etcd as a child process. It listens only on Unix sockets in a private directory, dies with this
- * process (parent-death signal), and is started again with growing pauses when it crashes. It never starts
- * empty where there was data: that is reported, for the caller to leave and join again as a learner.
+ * Runs etcd as a child process. etcd listens only on Unix sockets in a private directory, dies with this process
+ * (parent-death signal), and is restarted with increasing delays if it crashes. It never starts empty where it had data
+ * before. That is reported instead, so that the caller can leave the etcd cluster and rejoin as a learner.
  */
 export class EtcdProcess {
   readonly clientSocket: string;
@@ -110,22 +113,25 @@ export class EtcdProcess {
     return this.#version?.text ?? null;
   }
 
-  /** Where this member's etcd looks for a member's peer socket, and listens on its own. */
+  /**
+   * The socket through which the local etcd reaches a member. For this member, it is the socket on which etcd listens.
+   */
   peerSocketPath(name: Handle): string {
     return join(this.#options.dir, peerSocketName(name));
   }
 
-  /** @returns the way to stop listening */
+  /** @returns a function that removes the listener */
   onExit(listener: (report: ExitReport) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   /**
-   * Resolves when it has read its data and runs (it answers calls once it knows a leader), or when that takes
-   * longer than 10 s while it is being tried again; the first member of a new cluster must answer. Throws
-   * MISSING_PROGRAM, PATH_TOO_LONG, and STATE_CORRUPT with `data.cause` "data-lost" or "removed" when it
-   * cannot go on with the data it has, UPGRADE_BLOCKED when the installed version would spoil them.
+   * Starts etcd, and resolves when it has read its data. It answers calls only once it knows a leader. After 10 s this
+   * resolves anyway while the restarts continue, except that the first member of a new cluster must answer.
+   *
+   * Throws MISSING_PROGRAM, PATH_TOO_LONG, UPGRADE_BLOCKED if the installed version could damage the data, and
+   * STATE_CORRUPT with `data.cause` "data-lost" or "removed" if etcd cannot continue with its data.
    */
   async start(): Promise<void> {
     const { dir, name } = this.#options;
@@ -163,7 +169,7 @@ export class EtcdProcess {
     }
   }
 
-  /** Ask it to end, kill it after 5 s; resolves when it is gone. Idempotent. */
+  /** Sends SIGTERM, and SIGKILL after 5 s. Resolves when etcd has exited. Idempotent. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#restartTimer) clearTimeout(this.#restartTimer);
@@ -177,7 +183,7 @@ export class EtcdProcess {
     await this.#check();
   }
 
-  /** Move the data away, so that the next start joins anew. Only while stopped. */
+  /** Moves the data aside, so that the next start joins as a new member. etcd must be stopped. */
   async setDataAside(now: Date): Promise<void> {
     if (!this.#stopping) throw new Error("etcd still runs");
     await this.#directory.setDataAside(`lost-${now.toISOString().replaceAll(":", "")}`);
@@ -188,22 +194,23 @@ export class EtcdProcess {
     const version = this.#version;
     if (!version) throw new Error("the version of etcd is not known yet");
     const args = etcdArguments({ ...this.#options, timers: this.#options.timers ?? defaultTimers }, version);
-    // A socket file that nobody listens on makes the bind fail. Those of other members are not ours.
+    // A stale socket file would make the bind fail. The other members' sockets belong to `PeerSockets`.
     for (const path of [this.clientSocket, this.peerSocketPath(name)]) {
       await unlink(path).catch(() => undefined);
     }
     const logStart = await this.#file.size();
-    // Stopped meanwhile: nobody would end what is started now.
+    // If `stop` was called in the meantime, nothing would end a process that is started now.
     if (this.#stopping) return;
     const startedAt = performance.now();
     const child = await this.#file.withDescriptor((descriptor) =>
-      // Node cannot set a parent-death signal; setpriv (util-linux) does and then becomes etcd.
+      // Node cannot set a parent-death signal. setpriv (util-linux) sets it, and then executes etcd.
       spawn("setpriv", ["--pdeathsig", "KILL", "--", "etcd", ...args], {
         cwd: dir,
-        // A group of its own: a terminal's Ctrl-C must reach the daemon only, which stops etcd in order.
+        // Use a separate process group, so that Ctrl-C in a terminal reaches only the daemon, which then stops etcd
+        // cleanly.
         detached: true,
         stdio: ["ignore", descriptor, descriptor],
-        // With one processor Go wakes no further threads to look for work at each heartbeat.
+        // With GOMAXPROCS=1, Go does not wake additional threads at each heartbeat.
         env: { PATH: process.env.PATH ?? "", GOMAXPROCS: "1", ...unsupportedArchitecture(version) },
       }),
     );
@@ -254,7 +261,10 @@ export class EtcdProcess {
     this.#restartTimer.unref();
   }
 
-  /** Housekeeping, now and then: the log within its bound; that there is data, so that a loss shows, and of which version. */
+  /**
+   * Periodic maintenance. Rotates the log, and records that data exists and which version uses it, so that a later loss
+   * is detected.
+   */
   async #check(): Promise<void> {
     try {
       await this.#file.bound();
@@ -266,7 +276,10 @@ export class EtcdProcess {
     }
   }
 
-  /** A new cluster's first member answers once its first entry is on disk; before that nothing is lost with it. */
+  /**
+   * Waits until a new cluster's first member answers, which means that its first entry is on disk. Until then, its data
+   * is disposable.
+   */
   async #untilBootstrapped(): Promise<void> {
     const status = await new EtcdClient({ socketPath: this.clientSocket }).status({
       deadlineMs: bootstrapDeadlineMs,
@@ -305,7 +318,7 @@ function unusable(cause: "data-lost" | "removed", detail: string): MicrocephErro
   return new MicrocephError("STATE_CORRUPT", `etcd ${what}: ${detail}`, { data: { cause } });
 }
 
-/** Debian 12's etcd 3.4 refuses to run on arm64 without this; 3.5 supports it. */
+/** Debian 12's etcd 3.4 refuses to run on arm64 without this variable. etcd 3.5 supports arm64. */
 function unsupportedArchitecture(version: EtcdVersion): Record<string, string> {
   return process.arch === "arm64" && version.minor < 5 ? { ETCD_UNSUPPORTED_ARCH: "arm64" } : {};
 }

@@ -1,6 +1,7 @@
 /**
- * Why etcd ended. `crashed`: start it again. `removed`: the cluster has removed this member. `data-lost`: it
- * cannot go on with the data it has (none, torn, or another cluster's): leave, and join again as a learner.
+ * Why etcd exited. After `crashed`, it is restarted. `removed` means that the cluster has removed this member.
+ * `data-lost` means that its data is missing, torn or from another cluster, so the member must leave and rejoin as a
+ * learner.
  */
 export type ExitCause = "stopped" | "crashed" | "removed" | "data-lost";
 
@@ -13,18 +14,18 @@ const dataLost = [
   /\bwal: |failed to (read WAL|open WAL|recover)|failed to find.*snap|db file/i,
   /snap: |snapshot (file|db)|backend/i,
   /unmarshal|proto: |unexpected EOF/i,
-  // A log whose first record says nothing of its owner.
+  // The first record of the write-ahead log has no member ID.
   /cannot use none as id/,
   /freelist|freepages|invalid page|page \d+/i,
   /found data inconsistency|corrupt/i,
   /out of range/i,
 ];
-/** What the machine lacks for now: the data are as they were. */
+/** Errors that are caused by a temporary problem of the host, and leave the data intact. */
 const transient =
   /no space left on device|disk quota exceeded|input\/output error|read-only file system|too many open files|cannot allocate memory|permission denied|operation not permitted|resource temporarily unavailable/i;
 
 /**
- * From the last lines of etcd's log (zap JSON and Go's own panics). Only lines that ended the process count:
+ * Classifies an exit by the last lines of etcd's log (zap JSON, and Go panics). Only fatal lines count, because
  * warnings about other members use the same words.
  */
 export function exitCauseOf(log: string): Exclude<ExitCause, "stopped"> {
@@ -37,12 +38,12 @@ export function exitCauseOf(log: string): Exclude<ExitCause, "stopped"> {
   return dataLost.some((pattern) => pattern.test(fatal)) ? "data-lost" : "crashed";
 }
 
-/** The lines that tell why the process ended, or "" when none does. */
+/** The fatal lines of the log, or "" if there are none. */
 export function fatalLines(lines: readonly string[]): string {
   return (
     lines
       .filter((line) => /"level":"(fatal|panic|dpanic)"|^(panic|fatal error): /.test(line))
-      // Names of etcd's own source files say nothing of its data.
+      // Remove the names of etcd's source files, which could match the patterns for damaged data.
       .map((line) => line.replace(/"stacktrace":".*$/, "").replace(/"caller":"[^"]*",?/, ""))
       .join("\n")
       .slice(-4000)

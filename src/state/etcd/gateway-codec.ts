@@ -12,19 +12,19 @@ import type {
 } from "./etcd-api.ts";
 
 /**
- * etcd's v3 JSON gateway as 3.4 to 3.6 speak it: keys and values in base64, 64-bit numbers as decimal text,
- * default values left out (https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/).
+ * The encoding of etcd's v3 JSON gateway in versions 3.4 to 3.6: keys and values are base64, 64-bit numbers are decimal
+ * strings, and default values are omitted (https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/).
  */
 type Body = Readonly<Record<string, unknown>>;
 
 const base64 = z.string().default("");
-/** 64-bit number that we count with: refused above 2^53, which no cluster reaches. */
+/** A 64-bit counter, parsed as a number. Values above 2^53 are refused, but no cluster reaches them. */
 const counter = z
   .union([z.string().regex(/^\d{1,20}$/), z.number()])
   .default("0")
   .transform(Number)
   .pipe(z.int().min(0));
-/** 64-bit number that only names something: stays text. */
+/** A 64-bit identifier, which stays a string. */
 const id = z
   .union([z.string().regex(/^-?\d{1,20}$/), z.number()])
   .default("0")
@@ -47,7 +47,7 @@ const kv = z
       lease: raw.lease,
     }),
   );
-/** Every reply that is no error has one: what has none says nothing, and least of all that nothing is there. */
+/** Every successful reply has a header. Requiring it prevents a malformed reply from being read as "no keys". */
 const header = z.object({ revision: counter, member_id: id });
 const kvs = z.array(kv).default([]);
 
@@ -57,7 +57,7 @@ const txnReply = z.object({
   succeeded: z.boolean().default(false),
   responses: z.array(z.object({ response_range: z.object({ kvs }).optional() })).default([]),
 });
-/** Lease 0 is none: a key with it would stay for ever. */
+/** The ID 0 means "no lease", and a key that was bound to it would never expire. */
 const grantReply = z.object({ header, ID: id.refine((lease) => lease !== "0") });
 const keepAliveReply = z.object({ result: z.object({ TTL: counter }) });
 const member = z
@@ -90,8 +90,8 @@ const watchReply = z.object({
   }),
 });
 /**
- * An error of one call, or in the middle of a stream. With the second generation of etcd's gateway, as in Debian 13's
- * etcd 3.5, the former has no field `error`.
+ * The error of a call, or an error within a stream. With version 2 of the gateway, as in Debian 13's etcd 3.5, the
+ * error of a call has no field `error`.
  */
 const errorReply = z.union([
   z
@@ -108,7 +108,7 @@ function text(value: string): string {
   return Buffer.from(value, "base64").toString("utf8");
 }
 
-/** The first key that does not start with the prefix (our keys are ASCII). */
+/** The first key after all keys with the prefix. Our keys are ASCII, so the last byte cannot overflow. */
 function endOf(prefix: string): string {
   const raw = Buffer.from(prefix, "utf8");
   const last = raw.length - 1;
@@ -218,9 +218,9 @@ export function decodeWatchLine(line: unknown): WatchLine {
   return { events, canceled };
 }
 
-/** etcd's own words when the reply, or a line of a stream, is an error; else undefined. */
+/** etcd's error message if the reply or stream line is an error, or else undefined. */
 export function decodeError(reply: unknown): string | undefined {
-  // A schema that fails costs more than the rest of a call.
+  // Check cheaply first, because a failed schema parse costs more than the rest of a call.
   const mayBe = typeof reply === "object" && reply !== null && ("error" in reply || "code" in reply);
   return mayBe ? errorReply.safeParse(reply).data : undefined;
 }

@@ -1,12 +1,12 @@
 import type { ErrorCode } from "../../errors/codes.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 
-/** etcd's messages (api/v3rpc/rpctypes/error.go, 3.4 to 3.6) and what they mean to us, first match first. */
+/** Maps etcd's messages (api/v3rpc/rpctypes/error.go, 3.4 to 3.6) to our error codes. The first match wins. */
 const meanings: readonly (readonly [RegExp, ErrorCode])[] = [
   [/lease not found|member not found/, "NOT_FOUND"],
   [/database space exceeded/, "DISK_FULL"],
   [/corrupt/, "STATE_CORRUPT"],
-  // A membership change that etcd refuses for now: the caller tries again until its deadline.
+  // etcd temporarily refuses a membership change. The caller retries until its deadline.
   [/unhealthy cluster|can only promote a learner|too many learner|not enough started members/, "NOT_READY"],
   [/not supported for learner/, "NOT_READY"],
   [
@@ -15,7 +15,7 @@ const meanings: readonly (readonly [RegExp, ErrorCode])[] = [
   ],
 ];
 
-/** An error reply of etcd as one of ours; `data.etcd` has its own words. */
+/** Converts an error reply of etcd into a MicrocephError. `data.etcd` holds the original message. */
 export function gatewayError(message: string, call: string): MicrocephError {
   const code = meanings.find(([pattern]) => pattern.test(message))?.[1] ?? "INTERNAL";
   return new MicrocephError(code, `etcd ${call}: ${message.slice(0, 300)}`, {
@@ -23,7 +23,7 @@ export function gatewayError(message: string, call: string): MicrocephError {
   });
 }
 
-/** A connection to the local etcd that could not be made, or broke. */
+/** The error for a connection to the local etcd that failed or broke. */
 export function connectionError(error: unknown, call: string): MicrocephError {
   const cause = error as NodeJS.ErrnoException;
   const message = cause.code ?? cause.message;

@@ -1,14 +1,14 @@
 import type { Duplex } from "node:stream";
 
 /**
- * Carry bytes both ways until both sides have ended, with back-pressure. An end travels as an end; an error
- * or a close before the end destroys the other side too. Resolves when both are closed; never rejects.
+ * Pipes two streams into each other, with back-pressure, until both have ended. The end of one stream ends the other.
+ * An error or an early close destroys the other too. Resolves when both are closed, and never rejects.
  */
 export function joinStreams(a: Duplex, b: Duplex): Promise<void> {
   const propagateClose = (from: Duplex, to: Duplex): Promise<void> =>
     new Promise((resolve) => {
       const ended = (): void => {
-        // After both directions have ended there is nothing to cut short.
+        // If both directions have ended normally, the other stream need not be destroyed.
         if (!to.destroyed && !(from.readableEnded && to.readableEnded)) to.destroy();
         resolve();
       };

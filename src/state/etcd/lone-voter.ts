@@ -2,19 +2,21 @@ import { type IncomingMessage, request } from "node:http";
 import { z } from "zod";
 import { readBody } from "./read-body.ts";
 
-/** Milliseconds for all of it; etcd elects itself in a second anyway. */
+/** The deadline for the whole attempt. etcd elects itself after about a second anyway. */
 const deadlineMs = 500;
 const replyLimit = 64 * 1024;
-/** `MessageType` of etcd's raftpb: start an election without waiting (Raft dissertation, 3.10: TimeoutNow). */
+/**
+ * The `MessageType` in etcd's raftpb that starts an election immediately (TimeoutNow, Raft dissertation section 3.10).
+ */
 const timeoutNow = 14;
 
-/** 64-bit ids stay text: a number of JavaScript would be another member. */
+/** 64-bit IDs are kept as strings, because a JavaScript number would round them. */
 const members = z.array(z.object({ id: z.string().regex(/^\d{1,20}$/) }));
 
 /**
- * Let the only member of an etcd elect itself now instead of at the end of its random election timeout. It is sent the
- * message with which a leader hands over, at its own peer socket; a candidate that nobody else votes for can harm no
- * term. Does nothing where there are others, learners included. Throws what went wrong: the election comes later then.
+ * Makes the only member of an etcd cluster elect itself now, instead of after its random election timeout. It sends the
+ * message for a leadership transfer to the member's own peer socket. That is safe, because no other member votes. Does
+ * nothing if there are other members, including learners. If it throws, the normal election happens later.
  */
 export async function electLoneVoter(socketPath: string, version: string): Promise<boolean> {
   const signal = AbortSignal.timeout(deadlineMs);
@@ -42,7 +44,7 @@ export async function electLoneVoter(socketPath: string, version: string): Promi
   return true;
 }
 
-/** A number in protobuf: the field's tag and a varint. */
+/** Encodes an integer field in protobuf: the tag and a varint. */
 function field(number: number, value: bigint): number[] {
   const bytes = [number << 3];
   let left = value;

@@ -10,16 +10,16 @@ import { checkSocketPath, peerSocketName } from "./etcd-arguments.ts";
 import { joinStreams } from "./join-streams.ts";
 import { RaftSocket } from "./raft-socket.ts";
 
-/** Another voter or learner: etcd knows it by its handle, the mesh by its PeerId. */
+/** Another voter or learner. etcd identifies it by its handle, and the mesh by its PeerId. */
 export interface Voter {
   readonly handle: Handle;
   readonly peer: PeerId;
 }
 
 export interface PeerSocketsDeps {
-  /** A byte stream to that member's own `connectOwn()`. May throw; etcd tries again by itself. */
+  /** Opens a byte stream that ends at that member's `connectOwn()`. It may throw, because etcd retries by itself. */
   readonly openTunnel: (peer: PeerId, signal: AbortSignal) => Promise<Duplex>;
-  /** Whether this member votes, or is being given a vote: the etcd here speaks with no other. */
+  /** Whether the member is a voter or is becoming one. The local etcd accepts connections from no other member. */
   readonly isVoter: (peer: PeerId) => boolean;
   readonly log: Logger;
 }
@@ -31,8 +31,8 @@ interface PeerSocket {
 }
 
 /**
- * The sockets through which the local etcd reaches the others: for each other voter one in the etcd
- * directory, named as its peer URL says. What connects there is carried over a tunnel of the mesh.
+ * The Unix sockets through which the local etcd reaches the other voters. There is one per voter in the etcd directory,
+ * named after its peer URL. Each connection to such a socket is forwarded through a mesh tunnel.
  */
 export class PeerSockets {
   readonly #options: { readonly dir: string; readonly self: Handle };
@@ -49,14 +49,14 @@ export class PeerSockets {
     this.#deps = deps;
   }
 
-  /** To be called before etcd starts, which looks for the others at once. */
+  /** Call before starting etcd, which connects to the other voters immediately. */
   async start(voters: readonly Voter[]): Promise<void> {
     this.#stop = new AbortController();
     await mkdir(this.#options.dir, { recursive: true, mode: 0o700 });
     await this.setVoters(voters);
   }
 
-  /** Offer exactly these (our own is left out): connections to and from one that is gone are cut. */
+  /** Provides sockets for exactly these voters, except this node. Connections to and from former voters are closed. */
   setVoters(voters: readonly Voter[]): Promise<void> {
     const change = this.#change.then(() => this.#apply(voters));
     this.#change = change.catch(() => undefined);
@@ -64,8 +64,8 @@ export class PeerSockets {
   }
 
   /**
-   * A connection to the local etcd's own peer socket: what a tunnel from another voter ends at.
-   * Throws PEER_UNREACHABLE when etcd does not run here, USAGE for a member without a vote.
+   * Connects to the local etcd's peer socket, as the end of a tunnel from another voter. Throws PEER_UNREACHABLE if
+   * etcd is not running here, and USAGE if the member is not a voter.
    */
   connectOwn(from: PeerId): Promise<Duplex> {
     const path = join(this.#options.dir, peerSocketName(this.#options.self));
@@ -151,7 +151,8 @@ export class PeerSockets {
     socket.once("close", () => gone.abort());
     try {
       const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
-      // Raft's streams stay open only while the other etcd writes to them, which is all that a probe would find.
+      // Raft's streams stay open only while the other etcd writes to them. If one is open, a probe would succeed, so
+      // answer it locally.
       const isPeerSending = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
       if (isPeerSending && (await answerProbe(socket, signal))) return;
       const tunnel = await this.#deps.openTunnel(voter.peer, signal);

@@ -1,18 +1,18 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** A process that cannot be mistaken for a later one with the same number. */
+/** Identifies a process, even if its PID is reused later. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Clock ticks between boot and its start: field 22 of /proc/PID/stat (proc(5)). */
+  /** The start time in clock ticks since boot: field 22 of /proc/PID/stat (proc(5)). */
   readonly startTime: number;
 }
 
-/** The identity of a live process, or undefined when there is none (a zombie is none). */
+/** The identity of a live process, or undefined if the process does not exist or is a zombie. */
 export async function identify(pid: number): Promise<ProcessIdentity | undefined> {
   const stat = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => undefined);
   if (stat === undefined) return undefined;
-  // The command name, in brackets, may hold anything, brackets and blanks included.
+  // The command name in parentheses may contain any character, including parentheses and spaces.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const state = fields[0];
   const startTime = Number(fields[19]);
@@ -23,7 +23,10 @@ export async function isAlive(identity: ProcessIdentity): Promise<boolean> {
   return (await identify(identity.pid))?.startTime === identity.startTime;
 }
 
-/** SIGKILL it, if it is still that process, and wait until it is gone. @returns whether there was one to kill */
+/**
+ * Sends SIGKILL if the PID still belongs to that process, and waits until it has exited.
+ * @returns whether there was a process to kill
+ */
 export async function killProcess(identity: ProcessIdentity, deadlineMs: number): Promise<boolean> {
   if (!(await isAlive(identity))) return false;
   process.kill(identity.pid, "SIGKILL");

@@ -1,17 +1,17 @@
 import { Socket } from "node:net";
 
-/** How each request of one etcd to another begins: HTTP/1, and never anything but these two methods. */
+/** Every request between etcd peers begins like this: they use HTTP/1, and only these two methods. */
 const allowedPrefixes = ["GET /", "POST /"];
 
 type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncoding };
 
 /**
- * A connection to etcd's peer socket that carries only what etcds ask of each other. Up to 3.5 etcd serves its whole
- * API there too (keys and values, leases, members), by gRPC, to any connection that begins as HTTP/2 (`servePeers` in
- * its `embed/etcd.go`); one that has begun otherwise never gets to it.
+ * A connection to etcd's peer socket that allows only requests between etcd peers. Up to version 3.5, etcd also serves
+ * its whole API there (keys, leases and members) by gRPC, to any connection that begins as HTTP/2 (`servePeers` in
+ * `embed/etcd.go`). A connection that begins as HTTP/1 can never reach that API.
  */
 export class RaftSocket extends Socket {
-  /** What has been written, until it is known to be a request among etcds. */
+  /** The bytes written so far, or null once they are known to begin an allowed request. */
   #written: string | null = "";
 
   constructor() {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 
-/** The whole body of a response, as text. Throws when it breaks off or has more than `limit` bytes. */
+/** Reads the whole body of a response as text. Throws if the response is interrupted or exceeds `limit` bytes. */
 export async function readBody(response: IncomingMessage, limit: number): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;

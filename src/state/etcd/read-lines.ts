@@ -1,7 +1,4 @@
-/**
- * The lines of a byte stream, empty ones left out, each at most `limit` bytes. Ends with the stream; throws
- * when it breaks off or a line is longer.
- */
+/** Yields the non-empty lines of a byte stream. Throws if the stream is interrupted or a line exceeds `limit` bytes. */
 export async function* readLines(
   stream: AsyncIterable<unknown>,
   limit: number,

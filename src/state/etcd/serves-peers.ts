@@ -1,8 +1,8 @@
 import { request } from "node:http";
 
 /**
- * Whether etcd has read its data and runs: its own peer socket then answers, with or without a majority. (The
- * sockets take connections earlier than that, and the client socket answers only once there is a leader.)
+ * Whether etcd has read its data and is running. Its peer socket then answers, even without a quorum. The sockets
+ * accept connections before that, and the client socket answers only once there is a leader.
  */
 export function servesPeers(socketPath: string, deadlineMs: number): Promise<boolean> {
   return new Promise((resolve) => {

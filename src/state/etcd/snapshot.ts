@@ -12,7 +12,7 @@ import { EtcdDirectory } from "./etcd-directory.ts";
 const snapshotMs = 120_000;
 const api = { ETCDCTL_API: "3" };
 
-/** The whole database of the etcd that runs in this directory, with a checksum, as `etcdctl snapshot save` writes it. */
+/** Saves the whole database of the etcd in this directory with `etcdctl snapshot save`, which includes a checksum. */
 export async function saveSnapshot(dir: string, signal?: AbortSignal): Promise<Buffer> {
   const file = join(dir, `snapshot-${randomUUID().slice(0, 8)}`);
   try {
@@ -27,12 +27,12 @@ export async function saveSnapshot(dir: string, signal?: AbortSignal): Promise<B
   }
 }
 
-/** Where restored data waits until it is put in the place of the directory. */
+/** The staging directory for restored data, until `placeRestored` moves it into place. */
 export const restoredDirectory = (dir: string): string => `${dir}.restored`;
 
 /**
- * Make of a snapshot the data of an etcd of one member, beside this directory; `placeRestored` puts it in its place.
- * Keys keep their revisions. Throws PROGRAM_FAILED when its checksum does not fit.
+ * Restores a snapshot as a single-member etcd in the staging directory. `placeRestored` then moves it into place. Keys
+ * keep their revisions. Throws PROGRAM_FAILED if the snapshot's checksum does not match.
  */
 export async function restoreSnapshot(
   dir: string,
@@ -51,20 +51,20 @@ export async function restoreSnapshot(
   ];
   const options: RunOptions = { deadlineMs: snapshotMs, cwd: work, env: api };
   try {
-    // Of etcd 3.6 only this one can restore; before 3.5 there was only the other.
+    // In etcd 3.6, only etcdutl can restore. Before 3.5, only etcdctl existed.
     await runProgram("etcdutl", args, options);
   } catch (error) {
     if (!isMicrocephError(error, "MISSING_PROGRAM")) throw error;
     await runProgram("etcdctl", args, options);
   }
   await rm(file, { force: true });
-  // It has held a member's data: should that be gone one day, it is a loss and no first start.
+  // Mark that the directory has held data, so that missing data later counts as a loss and not as a first start.
   await new EtcdDirectory(work).recordStarted("");
-  // The tool does not promise to have synced what it wrote.
+  // The restore tool does not guarantee that its files are synced to disk.
   await runProgram("sync", ["--file-system", work], { deadlineMs: snapshotMs });
 }
 
-/** Idempotent: without restored data the directory is left as it is. */
+/** Replaces the directory with the restored data. Idempotent: it does nothing if there is no restored data. */
 export async function placeRestored(dir: string): Promise<void> {
   const work = restoredDirectory(dir);
   if (!(await exists(work))) return;

@@ -1,10 +1,10 @@
 const upgradeAdvice = "install etcd 3.5.26, or a later 3.5, and start microcephd once with that version";
 
 /**
- * Why the installed version must not take over data that `before` ran with last; null when nothing is against it, or
- * that is not known. etcd goes one minor version at a time, and never back; and with 3.6, voters that were learners once
- * may come back as learners where 3.5.26 has not mended their record (etcd.io, "How to prevent a common failure when
- * upgrading etcd v3.5 to v3.6"). Here all voters but the first were.
+ * Why the installed etcd must not run on data that the version `before` last used. Returns null if it may, or if a
+ * version is unknown. etcd upgrades one minor version at a time, and never downgrades. With 3.6, voters that were once
+ * learners may become learners again unless 3.5.26 has repaired their record (etcd.io, "How to prevent a common failure
+ * when upgrading etcd v3.5 to v3.6"). In our clusters, every voter except the first was once a learner.
  */
 export function etcdUpgradeObstacle(before: string | undefined, installed: string): string | null {
   const [from, to] = [numbersOf(before ?? ""), numbersOf(installed)];

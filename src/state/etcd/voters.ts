@@ -5,19 +5,21 @@ import type { EtcdApi, EtcdMember } from "./etcd-api.ts";
 import { handleOfPeerUrl, peerUrlOf } from "./etcd-arguments.ts";
 
 export interface ChangeOptions {
-  /** Milliseconds in all, tries included. */
+  /** The total deadline, including all retries. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
-  /** Milliseconds between tries. etcd's "unhealthy cluster" after a change lasts up to 5 s. */
+  /** The delay between retries. After a change, etcd answers "unhealthy cluster" for up to 5 s. */
   readonly retryMs?: number;
 }
 
 const defaultRetryMs = 200;
-/** Milliseconds that all voters must have been connected before etcd takes a further member (its HealthInterval). */
+/** How long all voters must have been connected before etcd accepts another member (its HealthInterval). */
 const healthMs = 5_000;
 const callMs = 5000;
 
-/** The handle that a member of etcd has by its peer URL: its name is empty until it has started. */
+/**
+ * The handle of an etcd member. It is taken from the peer URL, because the name is empty until the member has started.
+ */
 export function handleOf(member: EtcdMember): string | undefined {
   return member.peerUrls.map(handleOfPeerUrl).find((handle) => handle !== undefined);
 }
@@ -27,8 +29,9 @@ function find(members: readonly EtcdMember[], handle: Handle): EtcdMember | unde
 }
 
 /**
- * Make the node a learner, unless it is one, or a voter, already. Its etcd is to be started afterwards, in
- * mode `existing`. @returns all members afterwards
+ * Adds the node as a learner, unless it is already a learner or voter. The node must then start its etcd in the mode
+ * `existing`.
+ * @returns all members after the change
  */
 export async function addLearner(
   etcd: EtcdApi,
@@ -43,9 +46,9 @@ export async function addLearner(
 }
 
 /**
- * Make the learner a voter once it has caught up; a voter is left as it is. NOT_FOUND when it is neither. One that
- * makes the number of voters even costs tolerance until the next one votes, so it waits as a learner, which costs none,
- * until etcd would take that next one at once.
+ * Promotes a learner to a voter once it has caught up, and does nothing for a voter. Throws NOT_FOUND for a non-member.
+ * An even number of voters reduces fault tolerance, but a learner does not. A promotion that makes the number even is
+ * therefore delayed until etcd would accept the next member immediately.
  */
 export async function promoteLearner(etcd: EtcdApi, handle: Handle, options: ChangeOptions): Promise<void> {
   const what = `promote ${handle}`;
@@ -62,21 +65,21 @@ export async function promoteLearner(etcd: EtcdApi, handle: Handle, options: Cha
   });
 }
 
-/** Take the node out of etcd, learner or voter; done when etcd no longer lists it. */
+/** Removes a learner or voter from etcd, and resolves when etcd no longer lists it. */
 export async function removeMember(etcd: EtcdApi, handle: Handle, options: ChangeOptions): Promise<void> {
   await untilDone(`remove ${handle}`, options, async (call) => {
     const member = find(await etcd.memberList(call), handle);
     if (!member) return;
     await etcd.memberRemove(member.id, call).catch((error: unknown) => {
-      // The list may be older than the answer.
+      // The member may have been removed since the list was read.
       if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     });
   });
 }
 
 /**
- * Take all but this one out of etcd. Before 3.5.25 and 3.6.6 `--force-new-cluster` leaves learners in it, and they would
- * stand in the way of the next one.
+ * Removes all other members from etcd. Before 3.5.25 and 3.6.6, `--force-new-cluster` keeps learners, which would block
+ * the next learner.
  */
 export async function removeOthers(etcd: EtcdApi, self: Handle, options: ChangeOptions): Promise<void> {
   await untilDone("remove the others", options, async (call) => {
@@ -87,8 +90,8 @@ export async function removeOthers(etcd: EtcdApi, self: Handle, options: ChangeO
 }
 
 /**
- * Try until it succeeds, the deadline or a refusal that waiting does not mend. A try whose outcome is unknown
- * is simply made again: each begins by reading the members.
+ * Retries until the attempt succeeds, the deadline passes, or the error is permanent. An attempt with an unknown
+ * outcome is simply repeated, because each attempt begins by reading the members.
  */
 async function untilDone<T>(
   what: string,
@@ -106,7 +109,8 @@ async function untilDone<T>(
         isMicrocephError(error, "NOT_READY") ||
         isMicrocephError(error, "NO_QUORUM") ||
         isMicrocephError(error, "DEADLINE_EXCEEDED") ||
-        // "member ID already exist": added by an earlier try whose answer was lost; the next one reads it.
+        // "member ID already exist" means that an earlier attempt succeeded, but its reply was lost. The next attempt
+        // finds the member.
         (isMicrocephError(error, "INTERNAL") && /already exist/.test(error.message));
       const pauseMs = options.retryMs ?? defaultRetryMs;
       if (!again || end - performance.now() < pauseMs) throw error;

@@ -4,7 +4,7 @@ import type { Json } from "../../ids/json.ts";
 import { compareNumbers } from "./numbers.ts";
 import type { DecisionNumber } from "./types.ts";
 
-/** What the fence needs of the node's durable store; a write that returned survives power loss. */
+/** The part of the local store that the fence uses. A write that has returned survives a power loss. */
 export interface FenceStore {
   get<T extends Json>(key: string): T | undefined;
   put(key: string, value: Json): void;
@@ -13,9 +13,9 @@ export interface FenceStore {
 
 export type Verdict =
   | { readonly verdict: "obey" }
-  /** Overtaken by a later number, or cancelled. */
+  /** The task was superseded by a higher number, or was cancelled. */
   | { readonly verdict: "stale" }
-  /** Carried out before: this is what came of it. */
+  /** The task was executed before, with this result. */
   | { readonly verdict: "done"; readonly result: Json };
 
 type EntryState = {
@@ -29,8 +29,8 @@ const highestKey = "fence/highest";
 const entryStatePrefix = "fence/entry/";
 
 /**
- * The agent's durable memory of what it was told: the highest number obeyed, and for each entry what came of
- * it. The agent runs one step of an entry at a time and asks here before it, and cancels only between.
+ * The agent's durable record of its tasks: the highest number that it has accepted, and the outcome of each entry. The
+ * agent must consult the fence before each step, run one step of an entry at a time, and cancel only between steps.
  */
 export class AgentFence {
   readonly #store: FenceStore;
@@ -39,7 +39,7 @@ export class AgentFence {
     this.#store = deps.store;
   }
 
-  /** Whether an order may be carried out; when it may, its number is remembered before this returns. */
+  /** Decides whether a task may be executed (`obey`). If so, its number is stored before this returns. */
   check(entry: EntryId, number: DecisionNumber): Verdict {
     return this.#store.transaction((): Verdict => {
       const stored = this.#stateOf(entry);
@@ -50,7 +50,7 @@ export class AgentFence {
     });
   }
 
-  /** Remember what came of an entry: an order given again is answered with it. */
+  /** Stores the result of an entry. If the task is sent again, it is answered with this result. */
   finish(entry: EntryId, number: DecisionNumber, result: Json): void {
     this.#store.transaction(() => {
       const stored = this.#stateOf(entry);
@@ -62,9 +62,9 @@ export class AgentFence {
   }
 
   /**
-   * Promise, durably, never to carry the entry out. @returns false when it has been carried out already, unless that
-   * has been reverted
-   * @throws STALE_DECISION when the entry has been obeyed under a later number: the asker is overtaken
+   * Durably promises never to execute the entry.
+   * @returns false if the entry has already been executed and was not reverted
+   * @throws STALE_DECISION if the entry was accepted under a higher number, which means that the caller is outdated
    */
   acknowledgeCancel(entry: EntryId, number: DecisionNumber, reverted = false): boolean {
     return this.#store.transaction(() => {
@@ -84,7 +84,7 @@ export class AgentFence {
     });
   }
 
-  /** Highest number obeyed, null before the first. */
+  /** The highest number that the agent has accepted, or null if it has accepted none. */
   highest(): DecisionNumber | null {
     return this.#store.get<{ generation: number; revision: number }>(highestKey) ?? null;
   }

@@ -1,7 +1,7 @@
 import { hashOf } from "./record.ts";
 import type { JournalRecord } from "./types.ts";
 
-/** The record that the next one has to continue. */
+/** The last record of the chain, which the next record must continue. */
 export interface Tail {
   readonly generation: number;
   readonly revision: number;
@@ -15,8 +15,9 @@ export function tailOf(record: JournalRecord): Tail {
 }
 
 /**
- * Whether a record continues the chain. `gap`: records between are missing. `forked`: it contradicts what is
- * there. `replaced` is the stored record with the same revision, which only a later generation may take over.
+ * Checks whether a record continues the chain. `gap` means that records are missing before it, and `forked` that it
+ * contradicts the stored records. `replaced` is the stored record with the same revision, which only a later generation
+ * may replace.
  */
 export function checkChain(
   tail: Tail | null,
@@ -29,7 +30,8 @@ export function checkChain(
     return "forked";
   if (tail === null) return "continues";
   if (record.generation < tail.generation) return "forked";
-  // Within a generation leases follow each other; a recovered etcd counts its revisions anew.
+  // Within a generation, lease epochs only increase. After a recovery, etcd's revisions and thus the epochs start
+  // again.
   if (record.generation === tail.generation && record.epoch < tail.epoch) return "forked";
   return "continues";
 }

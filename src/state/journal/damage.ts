@@ -10,7 +10,7 @@ export interface Damage {
   readonly key: string;
   /** Writes the right value through Raft, so every voter gets it. Null if the right value is unknown. */
   readonly repair: (() => Promise<unknown>) | null;
-  /** The value was committed like this, so it does not show that this voter's database is faulty. */
+  /** The value was committed in this form, so it is no evidence that this voter's database is faulty. */
   readonly isCommitted?: true;
 }
 

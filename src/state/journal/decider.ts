@@ -18,7 +18,7 @@ import type { DecisionNumber, Draft, Entry, JournalRecord } from "./types.ts";
 
 export interface DeciderOptions {
   readonly cluster: ClusterId;
-  /** At least this one; what the journal in etcd says wins when it is higher. 1 at founding. */
+  /** The minimum generation, which is 1 in a new cluster. A higher generation in etcd's journal takes precedence. */
   readonly generation: number;
 }
 
@@ -26,11 +26,14 @@ export interface DeciderDeps<Key> {
   readonly etcd: EtcdApi;
   readonly lease: { held(): Lease | null };
   readonly clusterKey: () => Key;
-  /** `signWithClusterKey` of the mesh. */
+  /** The mesh's `signWithClusterKey`. */
   readonly sign: Sign<Key>;
-  /** By the key that took the place of the cluster's first one; null, as when it is absent, while none did. */
+  /**
+   * Seals a record with the successor of the cluster's first key. It is absent, or returns null, while there is no
+   * successor.
+   */
   readonly seal?: (text: string) => Promise<string | null>;
-  /** The own copy of the journal: it has every record of ours before the call that wrote it returns. */
+  /** This node's copy of the journal. Each record is added to it before the call that wrote the record returns. */
   readonly copy: RecordSink;
   /** Epoch milliseconds. */
   readonly now: () => number;
@@ -40,27 +43,27 @@ export interface DeciderDeps<Key> {
 export interface CloseOptions {
   readonly result?: Json;
   readonly reason: string;
-  /** The agent has durably promised not to carry it out. */
+  /** The agent has durably promised not to execute the entry. */
   readonly cancelAcknowledged?: boolean;
-  /** The agent was removed, or is away and declared dead or lost: no promise of it is needed. */
+  /** The agent was removed, or is unreachable and has been declared dead or lost, so its promise is not required. */
   readonly agentGone?: boolean;
 }
 
-/** How often a write begins again because the head had moved; only our own calls move it under our lease. */
+/** The maximum number of attempts for a write if the head has moved. Under our lease, only our own calls move it. */
 const maxWriteAttempts = 5;
 
 /**
- * Writes decisions while we hold the lease, one record after the other. Throws LEASE_LOST without it,
- * NOT_READY before `restampOpen` has been done under it, NO_QUORUM or DEADLINE_EXCEEDED with the outcome
- * unknown: the same call made again then finds out, and does it only once.
+ * Writes decisions to the journal, one record at a time, while this node is the leader. Its methods throw LEASE_LOST
+ * without the lease, and NOT_READY until `restampOpen` has run under the current lease. After NO_QUORUM or
+ * DEADLINE_EXCEEDED the outcome is unknown: repeating the same call resolves it, and the call takes effect only once.
  */
 export class Decider<Key = unknown> {
   readonly #deps: DeciderDeps<Key>;
   readonly #writer: JournalWriter;
   readonly #secrets: Secrets;
-  /** Epoch under which all open entries have been re-stamped. */
+  /** The lease epoch in which all open entries have been renumbered. */
   #readyEpoch: number | null = null;
-  /** The last decision that turned out to have been made after its call had given up. */
+  /** The last `open` record that turned out to have been written after its call had failed. */
   #openedLate: JournalRecord | null = null;
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -74,13 +77,15 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Decide something. After an unknown outcome the same draft returns the entry that the first call made, and
-   * another draft is refused with STALE_DECISION: it was planned without knowing of that entry. With `epoch`,
-   * that of the lease under which it was planned, it is refused with LEASE_LOST under any other: a plan that
-   * was made before the lease went to somebody and came back is out of date.
+   * Opens a decision. After an unknown outcome, the same draft returns the entry that the first call created. A
+   * different draft is refused with STALE_DECISION, because it was planned without knowledge of that entry.
+   *
+   * `planned.epoch` is the lease epoch in which the draft was planned. In any other epoch the draft is refused with
+   * LEASE_LOST, because another leader may have made decisions in between.
    */
   open(draft: Draft, planned: { readonly epoch?: number } = {}): Promise<Entry> {
-    // Now, not in its turn: a call before it in the queue may find what its planner could not know.
+    // Read this before queueing, because an earlier call in the queue may find a record that this draft's planner did
+    // not know.
     const known = this.#openedLate;
     return this.#enqueue(async () => {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
@@ -98,12 +103,12 @@ export class Decider<Key = unknown> {
     });
   }
 
-  /** Record, before it is sent, that the entry's agent may have it. Idempotent. */
+  /** Records that the entry's agent may have received the task. Call before sending the task. Idempotent. */
   handed(id: EntryId): Promise<Entry> {
     return this.#change(id, (entry) => (entry.handed ? null : change(entry, "handed", null, "")));
   }
 
-  /** Give one open entry a new number: its agent has obeyed a later one. */
+  /** Gives an open entry a new number, because its agent has already accepted a higher one. */
   restamp(id: EntryId): Promise<Entry> {
     return this.#change(id, (entry) =>
       change(
@@ -116,8 +121,9 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * End an entry. Idempotent; STALE_DECISION when it has ended the other way. Throws CANCEL_NOT_ACKNOWLEDGED
-   * for abandoning a handed entry without its agent's promise, unless that agent is gone for good.
+   * Closes an entry. Idempotent, but throws STALE_DECISION if the entry was closed with the other state. Abandoning an
+   * entry that was handed to its agent throws CANCEL_NOT_ACKNOWLEDGED, unless the agent has promised not to execute it
+   * or is permanently gone.
    */
   close(id: EntryId, state: "done" | "abandoned", closing: CloseOptions): Promise<Entry> {
     return this.#enqueue(() =>
@@ -146,8 +152,9 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * First thing under a new lease: bring the copy up to date and give every open entry a new number, so that
-   * what an earlier holder has sent is overtaken. @returns the open entries, oldest first
+   * Must be called first under a new lease. It updates the copy and gives every open entry a new number, which
+   * supersedes all tasks that an earlier leader has sent.
+   * @returns the open entries, oldest first
    */
   restampOpen(): Promise<Entry[]> {
     return this.#enqueue(async () => {
@@ -158,7 +165,7 @@ export class Decider<Key = unknown> {
       const before = await this.#openEntries();
       const entries: Entry[] = [];
       for (const stored of before) entries.push(await this.#restampUnder(lease, stored));
-      // Even with nothing to stamp the lease must have been ours when the entries were read.
+      // Even if no entry was renumbered, check that this node still held the lease when the entries were read.
       await this.#writer.read(lease, null);
       this.#readyEpoch = lease.epoch;
       return entries;
@@ -166,8 +173,8 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Linearizable: is the entry open under exactly this number? Any voter may ask, with or without the lease.
-   * Throws without a majority, and then nothing irreversible may be done.
+   * Checks with a linearizable read whether the entry is open under exactly this number. Any voter may call it, with or
+   * without the lease. It throws without a quorum, and the caller must then do nothing irreversible.
    */
   async confirm(id: EntryId, number: DecisionNumber, signal?: AbortSignal): Promise<boolean> {
     const { etcd, copy } = this.#deps;
@@ -187,17 +194,20 @@ export class Decider<Key = unknown> {
     throw damagedError(entryKey(id));
   }
 
-  /** Fenced by the lease as decisions are. */
+  /** Stores a secret. Like a decision, the write succeeds only while this node holds the lease. */
   putSecret(name: string, value: Json): Promise<void> {
     return this.#secrets.put(name, value);
   }
 
-  /** The secret as it is, or, when there is none, as `make` makes it now; made once, whoever asks. */
+  /**
+   * Returns the secret, and first creates it with `make` if it does not exist. Concurrent callers all get the same
+   * value.
+   */
   ensureSecret(name: string, make: () => Json | Promise<Json>): Promise<Json> {
     return this.#secrets.ensure(name, make);
   }
 
-  /** Linearizable, with or without the lease. */
+  /** Reads a secret with a linearizable read. The lease is not required. */
   getSecret(name: string): Promise<Json | undefined> {
     return this.#secrets.get(name);
   }
@@ -214,7 +224,10 @@ export class Decider<Key = unknown> {
     );
   }
 
-  /** Read, plan, write; again while the head moves. The plan may find that there is nothing to write. */
+  /**
+   * Reads the journal, plans a record and writes it, and repeats that if the head has moved. If `plan` returns an
+   * entry, nothing is written.
+   */
   async #write(
     id: EntryId | null,
     plan: (view: View) => RecordDraft | Entry | Promise<Entry>,
@@ -228,7 +241,8 @@ export class Decider<Key = unknown> {
     }
     for (let round = 0; round < maxWriteAttempts; round += 1) {
       const view = await this.#writer.read(lease, id);
-      // After the read: a record that was given up is then either found here, or moves the head under the write.
+      // Settle after the read. A record with an unknown outcome is then either found here, or moves the head and makes
+      // the write fail.
       const late = await this.#writer.settle();
       if (late?.event === "open") this.#openedLate = late;
       if (late) continue;

@@ -7,7 +7,7 @@ export type Folded =
   | { readonly ok: true; readonly entry: Entry }
   | { readonly ok: false; readonly problem: string };
 
-/** An entry after one more of its records; `before` is undefined for the first. */
+/** Applies one record to an entry. `before` is undefined for the entry's first record. */
 export function entryAfter(before: Entry | undefined, record: JournalRecord): Folded {
   if (record.event === "open") return opened(before, record);
   if (before === undefined) return refused(record, "refers to an entry that was never opened");
@@ -27,12 +27,15 @@ export function entryAfter(before: Entry | undefined, record: JournalRecord): Fo
   }
 }
 
-/** An agent may be carrying it out: it ends early only with that agent's durable promise not to, or without the agent. */
+/**
+ * Whether an agent may be executing the entry. It can then be abandoned only with the agent's durable promise not to
+ * execute it, or if the agent is gone.
+ */
 export function mustBeAcknowledged(entry: Pick<Entry, "handed" | "agent">): boolean {
   return entry.handed && entry.agent !== null;
 }
 
-/** All entries that the records come to, in the order of their opening. */
+/** Folds records into entries, in the order in which the entries were opened. */
 export function foldRecords(records: Iterable<JournalRecord>): {
   entries: Map<EntryId, Entry>;
   problems: string[];
@@ -77,7 +80,7 @@ function closed(before: Entry, record: JournalRecord, state: "done" | "abandoned
   return { ...before, state, result: record.result, reason: record.reason, closedAt: record.at };
 }
 
-/** The agent has promised not to carry it out, or an operator has declared it gone for good. */
+/** Whether the agent has promised not to execute the entry, or an operator has declared the agent permanently gone. */
 function releases({ result }: JournalRecord): boolean {
   return (
     result !== null &&

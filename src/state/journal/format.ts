@@ -2,7 +2,7 @@ import { fieldsOf } from "../../ids/json.ts";
 import { initialFormat } from "../../version/formats.ts";
 import type { Entry } from "./types.ts";
 
-/** The kind of the decision that switches the cluster to the format in its body. */
+/** The kind of decision that switches the cluster to a new format. The entry's body names the format. */
 export const formatKind = "cluster.format";
 
 /** The format that members may store and send. It is the cluster's first format until a switch has completed. */

@@ -80,14 +80,18 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
     repair: () =>
       etcd.txn({
         compare: [{ key: nextKey, target: "create", result: "equal", revision: 0 }],
-        // With a put, etcd's revision rises on every voter, including those that have nothing to delete.
+        // Add a put to a delete, so that etcd's revision increases on every voter, including those that have nothing to
+        // delete.
         success: operation.do === "delete" ? [operation, putHead] : [operation],
         failure: [],
       }),
   }));
 }
 
-/** The entries are held in memory, where a bit can flip too. A repair would copy that damage to every voter. */
+/**
+ * Checks the entries against the records. The entries are held in memory, where a bit can flip too, and a repair would
+ * copy that damage to every voter.
+ */
 function matchesRecords(entries: readonly Entry[], copy: RecordSink, revision: number): boolean {
   const records = Array.from({ length: revision }, (_, index) => copy.recordAt(index + 1) ?? []).flat();
   return isDeepStrictEqual([...foldRecords(records).entries.values()], entries);
@@ -108,7 +112,7 @@ async function compareHistory(
     if (!page.has(key)) page = new Map((await readPage(recordPrefix, key)).map((kv) => [kv.key, kv]));
     const record = copy.recordAt(each);
     if (record === undefined || isRecordIntact(page.get(key), record)) continue;
-    // The copy's file can be the damaged one.
+    // Check the signature, because the damage may be in the copy instead of etcd.
     if (copy.isSigned(record)) wrong.push(putRecord(record));
   }
   const closed = entries.filter(({ state }) => state !== "open");

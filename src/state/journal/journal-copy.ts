@@ -20,27 +20,30 @@ import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
 export interface JournalCopyOptions {
   readonly cluster: ClusterId;
-  /** Base64 of the cluster's first raw public key. */
+  /** The cluster's first raw public key in base64. */
   readonly clusterKey: string;
 }
 
 export interface JournalCopyDeps {
   readonly store: LocalStore;
-  /** `verifyWithClusterKey` of the mesh. */
+  /** The mesh's `verifyWithClusterKey`. */
   readonly verify: Verify;
   readonly proofs: MemberProofs;
   /**
-   * Public key of who admitted this node, where it seals the journal: what an empty copy is filled with goes back from a
-   * record of that one. Null, as when it is absent, where nobody has sealed anything.
+   * The public key that sealed this node's admission, if that key also seals the journal. An empty copy accepts only
+   * records that lead up to one sealed with this key. Absent or null if the journal has no seals.
    */
   readonly trustedSealKey?: () => string | null;
   readonly log: Logger;
 }
 
-/** What came of records that somebody gave. */
+/** The result of offering records to the copy. */
 export interface TakeResult {
   readonly taken: number;
-  /** Some continue the copy and are not vouched for: only a later one that is sealed can do that. */
+  /**
+   * True if further records continue the copy but are not covered by a seal. Only a later sealed record can vouch for
+   * them.
+   */
   readonly unsealed: boolean;
 }
 
@@ -52,9 +55,9 @@ interface TakeOptions {
 const clusterRow = "journal/cluster";
 
 /**
- * This node's signed, ordered copy of the journal: what it knows of the cluster without asking anybody. Takes
- * only records that the cluster's key has signed and that continue the chain. Once that key was replaced, whoever was
- * removed knows it still: then records count that are sealed by its successor, or come from who decides.
+ * This node's signed, ordered copy of the journal, which is readable without contacting other members. It accepts only
+ * records that are signed with the cluster's key and continue the chain. A removed member may still know that key. Once
+ * the key has a successor, records must therefore be sealed with the successor, or come from a voter.
  */
 export class JournalCopy implements RecordSink {
   readonly #options: JournalCopyOptions;
@@ -85,8 +88,8 @@ export class JournalCopy implements RecordSink {
   }
 
   /**
-   * Read what is stored. From the first damaged record on it is dropped: other members have it.
-   * @throws STATE_CORRUPT when the copy is another cluster's
+   * Loads the stored records. The first damaged record and all later ones are dropped, because other members have them.
+   * @throws STATE_CORRUPT if the copy belongs to another cluster
    */
   open(): void {
     const { store, log } = this.#deps;
@@ -108,7 +111,7 @@ export class JournalCopy implements RecordSink {
     this.#refold();
   }
 
-  /** Forget everything, for a node that leaves its cluster. */
+  /** Deletes all records, for a node that leaves its cluster. */
   clear(): void {
     const { store } = this.#deps;
     store.transaction(() => {
@@ -122,12 +125,12 @@ export class JournalCopy implements RecordSink {
     return this.#last ? numberOf(this.#last) : null;
   }
 
-  /** Newest record: its time is the age of what is known here. */
+  /** The newest record. Its time shows how recent this copy is. */
   last(): JournalRecord | null {
     return this.#last;
   }
 
-  /** Hash of the record with this revision, "" for 0 and for one that is not here. */
+  /** The hash of the record with this revision, or "" for revision 0 and for a record that the copy lacks. */
   hashAt(revision: number): string {
     return this.#table.hashAt(revision) ?? "";
   }
@@ -137,7 +140,10 @@ export class JournalCopy implements RecordSink {
     return revision < 1 ? undefined : this.#table.read(revision - 1, 1)[0];
   }
 
-  /** Take what the own etcd has, as `take` does. @returns how many were taken; they are durable */
+  /**
+   * Like `take`, for records from the local etcd.
+   * @returns the number of records that were accepted and durably stored
+   */
   append(records: readonly unknown[]): number {
     return this.take(records, { fromVoter: true }).taken;
   }
@@ -158,15 +164,17 @@ export class JournalCopy implements RecordSink {
   }
 
   /**
-   * Take records that continue the copy, in order; ones it has are skipped, others are counted and left. A
-   * record of a later generation replaces what an older one has from its revision on: the cluster was
-   * recovered without those. `fromVoter`: a voter gave them, which knows every key there is.
+   * Accepts records that continue the copy, in order. Known records are skipped, and an invalid record is counted and
+   * ends the batch. A record of a later generation replaces the older generation's records from its revision onwards,
+   * because the cluster was recovered without them. `fromVoter` means that a voter supplied the records. They then need
+   * no seal, because voters know every key.
    */
   take(records: readonly unknown[], { fromVoter, replacesRival = false }: TakeOptions): TakeResult {
     const taken: JournalRecord[] = [];
     const { verify } = this.#deps;
     const { clusterKey } = this.#options;
-    // Also for what replaces earlier records: a former key must not undo its own replacement.
+    // The current rule also applies to records that replace earlier ones, so that a former key cannot undo its own
+    // replacement.
     let rule = this.#rule;
     let trustedKey = fromVoter ? null : this.#trustedSealKey();
     let proven = 0;
@@ -191,7 +199,7 @@ export class JournalCopy implements RecordSink {
       tail = tailOf(record);
       const needsNoSeal =
         trustedKey === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
-      // A seal covers the hash of the record before, and so all of them.
+      // A seal covers the hash of the previous record, and thereby all earlier records.
       if (fromVoter || needsNoSeal || isSealed(record, trustedKey ?? rule.key, verify)) {
         proven = taken.length;
         trustedKey = null;
@@ -214,12 +222,12 @@ export class JournalCopy implements RecordSink {
     return { taken: proven, unsealed };
   }
 
-  /** Whether who has this key wrote the newest record. */
+  /** Whether the newest record is sealed with this key. */
   isSealedBy(key: string): boolean {
     return this.#last !== null && isSealed(this.#last, key, this.#deps.verify);
   }
 
-  /** Whether a record may vouch for others that were not taken. */
+  /** Whether a record has a seal that could vouch for earlier, unsealed records. */
   mayVouch(value: unknown): boolean {
     const trustedKey = this.#trustedSealKey();
     if (trustedKey === null) return typeof value === "object" && value !== null && "seal" in value;
@@ -232,7 +240,7 @@ export class JournalCopy implements RecordSink {
     return this.#table.read(after, limit);
   }
 
-  /** All entries, in the order of their opening. */
+  /** All entries, in the order in which they were opened. */
   entries(): Entry[] {
     return [...this.#entries.values()];
   }
@@ -253,7 +261,7 @@ export class JournalCopy implements RecordSink {
     return this.#members().tombstones;
   }
 
-  /** @returns the way to stop listening */
+  /** @returns a function that removes the listener */
   on(_event: "change", listener: (head: DecisionNumber) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -263,7 +271,10 @@ export class JournalCopy implements RecordSink {
     return { ...this.#counters };
   }
 
-  /** When the record's revision is stored already: the same record, or what it would replace. */
+  /**
+   * If the record's revision is already stored, returns the stored record and whether it is the same. Otherwise returns
+   * null.
+   */
   #storedBefore(record: JournalRecord): { same: boolean; tail: Tail | null; replaced: JournalRecord } | null {
     if (this.#tail === null || record.revision > this.#tail.revision) return null;
     const [replaced] = this.#table.read(record.revision - 1, 1);
@@ -312,7 +323,7 @@ export class JournalCopy implements RecordSink {
       const after = entryAfter(this.#entries.get(record.entry), record);
       if (after.ok) this.#entries.set(record.entry, after.entry);
       else this.#badFold(after.problem);
-      // Finding the members anew verifies the certificate of each.
+      // Invalidate the members only when necessary, because recomputing them verifies every certificate.
       if (after.ok && changesMembers(after.entry)) this.#membership = null;
       this.#last = record;
     }

@@ -9,15 +9,15 @@ export interface JournalFeedDeps {
   readonly etcd: EtcdApi;
   readonly copy: RecordSink;
   readonly log: Logger;
-  /** The copy has no room for what etcd has; called at each try, for as long as it is so. */
+  /** Called at each attempt while the disk is too full to store etcd's new records in the copy. */
   readonly onFull?: () => void;
-  /** Resolves after that many milliseconds, or early when aborted. Default: timers. */
+  /** Resolves after the delay, or earlier if the signal aborts. Default: real timers. */
   readonly sleep?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
 
 const retryMs = { first: 200, longest: 5000 };
 
-/** On voters: keeps the copy of the journal up with the local etcd, by a watch. Works in a minority too. */
+/** On voters, keeps the copy of the journal up to date by watching the local etcd. It also works without a quorum. */
 export class JournalFeed {
   readonly #deps: JournalFeedDeps;
   #stop = new AbortController();
@@ -71,7 +71,8 @@ export class JournalFeed {
         const newest = copy.head()?.revision ?? 0;
         copy.append(values.map((text) => JSON.parse(text)));
         const after = copy.head()?.revision ?? 0;
-        // Ours came in by the writer already; anything else that does not fit must be read anew.
+        // The writer has already added this node's own records. If any other record was not accepted, throw, so that
+        // `catchUp` reads it again.
         const last = Number(events.at(-1)?.kv.key.slice(recordPrefix.length));
         if (after === newest && last > after)
           throw new Error(

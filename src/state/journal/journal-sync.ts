@@ -9,20 +9,20 @@ import { hashOf, parseRecord } from "./record.ts";
 import type { DecisionNumber } from "./types.ts";
 
 export interface JournalSyncOptions {
-  /** Milliseconds between questions to a member at random, against lost hints. */
+  /** The interval between pulls from a random member, in case a hint was lost. */
   readonly everyMs?: number;
 }
 
 export interface JournalSyncDeps {
   readonly copy: JournalCopy;
-  /** Ask a member; ends in its `handle`. */
+  /** Sends a request to a member, which answers it with `JournalSync.handle`. */
   readonly request: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   readonly connected: () => readonly PeerId[];
-  /** Whether a member votes, as far as is known here: from others only records count that are vouched for. */
+  /** Whether this node knows the member as a voter. Records from any other member need a seal that vouches for them. */
   readonly isVoter: (peer: PeerId) => boolean;
-  /** Whether this member votes: of many members some listen to no other voter. Default: no. */
+  /** Whether this node is a voter. In a large cluster, some members are linked to no other voter. Default: false. */
   readonly votes?: () => boolean;
-  /** Tell all members, as a hint, how far this copy is. */
+  /** Broadcasts the number of this copy's newest record to all members, as a hint. */
   readonly publishHead: (head: DecisionNumber) => void;
   /** Uniform in [0, 1). Default: Math.random. */
   readonly random?: () => number;
@@ -30,10 +30,16 @@ export interface JournalSyncDeps {
 }
 
 const defaultEveryMs = 30_000;
-/** Most records in a reply, and the size in characters after which a reply ends early; a message holds 4 MiB. */
+/**
+ * The maximum number of records in a reply, and the length in characters at which a reply ends early. An RPC frame
+ * holds 4 MiB.
+ */
 export const maxRecordsPerReply = 200;
 const maxReplyLength = 1_000_000;
-/** Replies that are kept until a later record vouches for what is in them; a new member may need the whole journal. */
+/**
+ * How many replies are buffered while waiting for a later sealed record to vouch for them. A new member may need to
+ * buffer the whole journal.
+ */
 const maxBufferedReplies = { first: 256, later: 32 };
 
 const count = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
@@ -41,19 +47,19 @@ const numberSchema = z.object({ generation: count, revision: count });
 const pullSchema = z.object({ after: count, hash: z.string().max(64), limit: count });
 export const pullReplySchema = z.object({
   head: numberSchema.nullable(),
-  /** The answerer has another record at `after`. */
+  /** The responder has a different record at the revision `after`. */
   diverged: z.boolean(),
   records: z.array(z.unknown()).max(maxRecordsPerReply),
 });
 
 /**
- * Brings the copy of the journal up to that of any other member: on a hint, on a new connection and now and
- * then. What arrives is checked by the copy, so it does not matter whom we ask.
+ * Updates the copy of the journal from other members: after a hint, on a new connection, and periodically. The copy
+ * verifies every record, so any member can be asked.
  */
 export class JournalSync {
   readonly #options: JournalSyncOptions;
   readonly #deps: JournalSyncDeps;
-  /** Who is to be asked, and the record that its hint told of; null: in any case. */
+  /** The members to pull from, each with the record that its hint announced. Null means an unconditional pull. */
   readonly #pullQueue = new Map<PeerId, DecisionNumber | null>();
   readonly #heardFrom = new Set<PeerId>();
   #stop = new AbortController();
@@ -70,8 +76,8 @@ export class JournalSync {
 
   start(): void {
     this.#stop = new AbortController();
-    // What was pulled is known elsewhere; what came from etcd, or from ourselves, is news. A voter's pull may overtake
-    // its etcd, whose record is no change then.
+    // Announce records from etcd and from this node, but not pulled records, which other members already know. A voter
+    // announces pulled records too, because its pull may overtake its etcd, whose record then causes no change event.
     this.#unsubscribe = this.#deps.copy.on("change", (head) => {
       if (!this.#pulling || this.#deps.votes?.()) this.#deps.publishHead(head);
     });
@@ -87,7 +93,7 @@ export class JournalSync {
     await this.#worker;
   }
 
-  /** Answer another member's question. Throws ZodError for what is none. */
+  /** Answers another member's pull request. Throws ZodError for an invalid request. */
   handle(_from: PeerId, body: Json): Json {
     const { after, hash, limit } = pullSchema.parse(body);
     const { copy } = this.#deps;
@@ -104,7 +110,7 @@ export class JournalSync {
     return { head: head && { ...head }, diverged, records };
   }
 
-  /** A member says how far its copy is. Anything else is dropped. */
+  /** Handles a member's hint with the number of its newest record. An invalid hint is ignored. */
   onHead(from: PeerId, hint: Json): void {
     const parsed = numberSchema.safeParse(hint);
     if (!parsed.success) return;
@@ -112,26 +118,26 @@ export class JournalSync {
     if (!this.#has(parsed.data)) this.#enqueue(from, parsed.data);
   }
 
-  /** Highest revision that a member has told of. */
+  /** The highest revision that any member has announced. */
   get heard(): number {
     return this.#heard;
   }
 
-  /** Whether all that a member knew was pulled from it at least once since the start. */
+  /** Whether a pull from this member has completed since startup. */
   hasHeard(peer: PeerId): boolean {
     return this.#heardFrom.has(peer);
   }
 
   /**
-   * Have the copy reach a record that this member must have, without waiting for others that are being asked. It may
-   * not be there all the same. Throws as the request does.
+   * Pulls immediately, bypassing the queue, unless the copy already has the record. The peer should have the record,
+   * but the copy may still lack it afterwards. Throws if the request fails.
    */
   async reach(peer: PeerId, number: DecisionNumber, signal: AbortSignal): Promise<void> {
     if (this.#has(number)) return;
     await this.#pull(peer, AbortSignal.any([signal, this.#stop.signal]));
   }
 
-  /** Pull what a connected member knows: it is new here, or there is a reason to think that something was decided. */
+  /** Queues a pull from a connected member. Call it for a new connection, or if there may be new decisions. */
   ask(peer: PeerId): void {
     this.#enqueue(peer, null);
   }
@@ -148,7 +154,7 @@ export class JournalSync {
     if (!stays) this.#pullQueue.set(peer, hinted);
     this.#worker ??= this.#work(this.#stop.signal).finally(() => {
       this.#worker = null;
-      // Asked for in the last moment.
+      // A pull may have been queued just as the worker finished.
       const [next] = this.#pullQueue;
       if (next !== undefined) this.#enqueue(...next);
     });
@@ -167,7 +173,7 @@ export class JournalSync {
         this.#pullQueue.clear();
         return;
       }
-      // It has come meanwhile, with an earlier pull or from the own etcd.
+      // The record has arrived in the meantime, from an earlier pull or from the local etcd.
       if (hinted !== null && this.#has(hinted)) continue;
       try {
         await this.#pull(peer, signal);
@@ -197,7 +203,7 @@ export class JournalSync {
       const own = copy.head();
       const recovered = records.length === 0 && head && own && compareNumbers(head, own) > 0;
       if (diverged || recovered) {
-        // One of the two copies misses a recovery: look for the common beginning, from the start.
+        // One of the two copies has missed a recovery. Read again from the first record to find where they diverge.
         if (fromStart) return;
         fromStart = true;
         after = 0;
@@ -221,14 +227,15 @@ export class JournalSync {
       if (taken > 0 && head !== null && this.#has(head)) return;
       const now = copy.head()?.revision ?? 0;
       const last = after + records.length;
-      // Behind the head: these are records we have too, on the way to where the copies part.
+      // If the head has not moved, these were records that both copies share. Continue towards the point where they
+      // diverge.
       const next = now !== before ? now : last;
       if (next <= after || (now === before && last > now)) return;
       after = next;
     }
   }
 
-  /** What a member that does not vote has cannot be told from a forgery yet. */
+  /** Unsealed records from a non-voter cannot be distinguished from forgeries, so pull them from a voter. */
   #pullFromVoter(asked: PeerId): void {
     const { connected, isVoter } = this.#deps;
     const voter = connected().find((peer) => peer !== asked && isVoter(peer));

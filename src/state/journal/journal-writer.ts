@@ -13,17 +13,17 @@ import { hashOf, maxRecordBytes, parseRecord, parseRecordText, signedText, witho
 import { decodeEntry, decodeHead, encodeEntry, encodeHead, type Head, headOf } from "./stored.ts";
 import type { DecisionNumber, Entry, JournalRecord, RecordEvent } from "./types.ts";
 
-/** What the journal says, in one linearizable read under our lease. */
+/** The state of the journal, from one linearizable read under our lease. */
 export interface View {
   readonly head: Head | null;
-  /** etcd's revision of the head key: the next record is written only if it is still this. */
+  /** The mod revision of the head key. The next record is written only if it is unchanged. */
   readonly headRevision: number;
   readonly entry: Entry | null;
-  /** Epoch under which the entry got its number. */
+  /** The lease epoch in which the entry got its number. */
   readonly stampedUnder: number | null;
 }
 
-/** A record to be written; for `open` the entry gets its id from the record's number. */
+/** A record to be written. For `open`, the entry's ID is derived from the record's number. */
 export interface RecordDraft {
   readonly event: RecordEvent;
   readonly entry: Entry | null;
@@ -37,7 +37,7 @@ export interface RecordDraft {
 export interface JournalWriterDeps {
   readonly etcd: EtcdApi;
   readonly signRecord: (text: string) => string;
-  /** By the key that took the place of the cluster's first one; null while none did. */
+  /** Seals a record with the successor of the cluster's first key. Returns null while there is no successor. */
   readonly sealRecord: (text: string) => Promise<string | null>;
   readonly copy: RecordSink;
   /** Epoch milliseconds. */
@@ -45,18 +45,20 @@ export interface JournalWriterDeps {
   readonly log: Logger;
 }
 
-/** Tries of one and the same record whose outcome stays unknown, before the caller is told so. */
+/** How often the same record is sent before an unknown outcome is reported to the caller. */
 const maxAttemptsPerRecord = 2;
 
 /**
- * Writes one record at a time by a transaction that succeeds only if the lease key is exactly ours and the
- * head is the one that was read. A record whose outcome is unknown is looked up before anything else is
- * written; written again it is the same bytes under the same number, so it can take effect only once.
+ * Writes one record at a time, in a transaction that succeeds only if this node still holds the same lease and the head
+ * is unchanged. A record with an unknown outcome is looked up before anything else is written. A retry sends the same
+ * bytes under the same number, so the record takes effect at most once.
  */
 export class JournalWriter {
   readonly #options: { readonly cluster: ClusterId; readonly generation: number };
   readonly #deps: JournalWriterDeps;
-  /** Given up with unknown outcome: all continue the same head, so at most one can still be applied. */
+  /**
+   * The records whose outcome is unknown. They all continue the same head, so at most one of them can still be applied.
+   */
   #unsettled: JournalRecord[] = [];
 
   constructor(options: { cluster: ClusterId; generation: number }, deps: JournalWriterDeps) {
@@ -64,7 +66,7 @@ export class JournalWriter {
     this.#deps = deps;
   }
 
-  /** Throws LEASE_LOST when the lease is no longer the given one, STATE_CORRUPT for another cluster's journal. */
+  /** Throws LEASE_LOST if the given lease has ended, and STATE_CORRUPT if etcd holds another cluster's journal. */
   async read(lease: Lease, id: EntryId | null): Promise<View> {
     const { responses } = await this.#deps.etcd.txn({
       compare: [],
@@ -98,8 +100,9 @@ export class JournalWriter {
   }
 
   /**
-   * @returns the entry afterwards, or "overtaken" when the head has moved since the view: read again
-   * @throws LEASE_LOST; or, with the outcome unknown, what the last try threw
+   * @returns the updated entry, or "overtaken" if the head has moved since `view` was read, in which case the caller
+   *   must read again
+   * @throws LEASE_LOST, or the last attempt's error if the outcome is unknown
    */
   async write(lease: Lease, view: View, draft: RecordDraft): Promise<Entry | "overtaken"> {
     const record = await this.#record(lease, view, draft);
@@ -126,8 +129,8 @@ export class JournalWriter {
   }
 
   /**
-   * Look up what was given up with unknown outcome. @returns the record that turns out to have been written
-   * after all; null: none was (so far)
+   * Looks up the records whose outcome is unknown.
+   * @returns the record that was written after all, or null if none has been written so far
    */
   async settle(): Promise<JournalRecord | null> {
     const [first] = this.#unsettled;
@@ -163,7 +166,7 @@ export class JournalWriter {
     };
     const { etcd, copy } = this.#deps;
     await this.#assertNotRolledBack(view, number);
-    // The copy says which key is in use.
+    // The copy must be up to date, because it determines which key seals the record.
     if ((copy.head()?.revision ?? 0) < number.revision - 1) {
       await catchUp(etcd, copy);
       if (event === "open") {
@@ -197,7 +200,10 @@ export class JournalWriter {
     return record;
   }
 
-  /** The next record takes its number and the previous hash from the head. The copy must have caught up. */
+  /**
+   * The next record takes its number and the previous hash from the head, so verify the head. The copy must be up to
+   * date.
+   */
   #assertHeadIntact({ head }: View): void {
     if (head === null) return;
     const { copy } = this.#deps;
@@ -217,7 +223,10 @@ export class JournalWriter {
     }
   }
 
-  /** The copy would refuse the record, so the decision would be carried out unrecorded, again and again. */
+  /**
+   * Refuses to write to a rolled-back etcd. The copy would reject the record, so the decision would be executed
+   * repeatedly without being recorded.
+   */
   async #assertNotRolledBack(view: View, number: DecisionNumber): Promise<void> {
     const { copy } = this.#deps;
     const known = copy.head();
@@ -239,7 +248,7 @@ export class JournalWriter {
   async #try(lease: Lease, view: View, record: JournalRecord, entry: Entry): Promise<boolean> {
     const { revision, epoch } = record;
     const head = headOf(this.#options.cluster, record);
-    // Handing over or ending an entry leaves its number, and so the epoch of that number, as they are.
+    // A `handed` record does not change the entry's number, so the entry keeps the epoch of that number.
     const stampedUnder = record.event === "handed" ? (view.stampedUnder ?? epoch) : epoch;
     const value = encodeEntry({ epoch: stampedUnder, entry });
     const put: Operation[] =
@@ -266,7 +275,7 @@ export class JournalWriter {
     });
     if (result.succeeded) return true;
     const [leaseKv, recordKv] = result.responses.map((response) => response.kvs[0]);
-    // An earlier try of the same record, taken for lost, counts as this one.
+    // An earlier attempt to write the same record has succeeded after all.
     if (recordKv && isSameRecord(record, recordKv.value)) return true;
     requireLease(leaseKv, lease);
     return false;
@@ -283,7 +292,7 @@ export class JournalWriter {
     return kvs[0] ? parseRecordText(kvs[0].value) : undefined;
   }
 
-  /** The own copy knows what we wrote before our caller does; should that fail, the watch brings it. */
+  /** Adds the record to the local copy before the write returns. If that fails, the etcd watch adds it later. */
   async #written(record: JournalRecord): Promise<void> {
     this.#unsettled = [];
     const { etcd, copy, log } = this.#deps;
@@ -299,7 +308,7 @@ export class JournalWriter {
   }
 }
 
-/** True exactly while this very lease is held: a key made anew has another create revision. */
+/** The transaction condition that exactly this lease is still held. A recreated key has a different create revision. */
 export function leaseIsHeld(lease: Lease): Compare[] {
   return [{ key: leaseKey, target: "create", result: "equal", revision: lease.epoch }];
 }

@@ -1,9 +1,12 @@
 import type { EntryId } from "../../ids/ids.ts";
 
-/** Newest record's number and hash. Every record is written by comparing this key's mod revision. */
+/** The key with the newest record's number and hash. Every write of a record compares this key's mod revision. */
 export const headKey = "/microceph/head";
 export const recordPrefix = "/microceph/record/";
-/** Open entries only, so that a new holder reads them all at once; closed ones move to `closedPrefix`. */
+/**
+ * This prefix holds only open entries, so that a new leader can read them all at once. Closed entries move to
+ * `closedPrefix`.
+ */
 export const entryPrefix = "/microceph/entry/";
 export const closedPrefix = "/microceph/closed/";
 export const secretPrefix = "/microceph/secret/";
@@ -22,7 +25,7 @@ export function closedKey(entry: EntryId): string {
   return `${closedPrefix}${entry}`;
 }
 
-/** Throws TypeError when the name is not letters, digits, dots, dashes and underscores. */
+/** Throws TypeError unless the name consists of letters, digits, dots, hyphens and underscores. */
 export function secretKey(name: string): string {
   if (!/^[\w.-]{1,100}$/.test(name)) throw new TypeError(`not a name of a secret: ${name.slice(0, 100)}`);
   return `${secretPrefix}${name}`;

@@ -7,7 +7,7 @@ import type { DecisionNumber, Entry } from "./types.ts";
 export const admitKind = "member.admit";
 export const removeKind = "member.remove";
 
-/** A member as the journal has it. */
+/** A member as the journal records it. */
 export interface JournalMember {
   readonly peer: PeerId;
   readonly handle: Handle;
@@ -18,7 +18,7 @@ export interface JournalMember {
   readonly openedNumber: DecisionNumber;
 }
 
-/** `verifyCertificate` and `verifyTombstone` of the mesh, for this cluster. */
+/** The mesh's `verifyCertificate` and `verifyTombstone`, bound to this cluster. */
 export interface MemberProofs {
   certificate(value: unknown): MemberCertificate | undefined;
   tombstone(value: unknown): Tombstone | undefined;
@@ -41,7 +41,10 @@ export function changesMembers({ state, kind }: Entry): boolean {
   return state === "done" && (kind === admitKind || kind === removeKind);
 }
 
-/** Who belongs to the cluster by the decisions that are done: admitted, and not removed later. */
+/**
+ * Derives the members and tombstones from the completed decisions. A member was admitted, and has not been removed
+ * since.
+ */
 export function membershipOf(entries: Iterable<Entry>, proofs: MemberProofs): Membership {
   const members = new Map<PeerId, JournalMember>();
   const tombstones = new Map<PeerId, Tombstone>();

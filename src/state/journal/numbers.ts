@@ -1,7 +1,7 @@
 import { type EntryId, entryId } from "../../ids/ids.ts";
 import type { DecisionNumber } from "./types.ts";
 
-/** Below 0: `a` comes before `b`; 0: they are the same number. */
+/** Returns a negative value if `a` comes before `b`, and 0 if they are equal. */
 export function compareNumbers(a: DecisionNumber, b: DecisionNumber): number {
   return a.generation - b.generation || a.revision - b.revision;
 }
@@ -10,12 +10,12 @@ export function sameNumber(a: DecisionNumber, b: DecisionNumber): boolean {
   return compareNumbers(a, b) === 0;
 }
 
-/** More revisions than one generation can ever have. */
+/** An upper bound on the number of revisions in one generation. */
 const revisionsPerGeneration = 1_000_000_000_000;
 
 /**
- * The id of the entry that a record with this number opens. A later generation may use a revision again that
- * was lost in a disaster: its ids start a million million higher, so they never mean an older entry.
+ * The ID of the entry that the record with this number opens. A later generation may reuse a revision that was lost in
+ * a disaster. Each generation's IDs therefore start 10^12 higher, so that they never collide with older entries.
  */
 export function entryIdOf(number: DecisionNumber, kind: string): EntryId {
   const { generation, revision } = number;

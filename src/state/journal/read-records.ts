@@ -4,7 +4,7 @@ import type { EtcdApi } from "../etcd/etcd-api.ts";
 import { recordKey, recordPrefix } from "./keys.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
-/** Where records are kept beside etcd: the node's copy of the journal. */
+/** The interface of the node's copy of the journal, which stores the records outside etcd. */
 export interface RecordSink {
   head(): DecisionNumber | null;
   /** The hash of the record with this revision; "" if there is none. */
@@ -13,15 +13,19 @@ export interface RecordSink {
   entry(id: EntryId): Entry | undefined;
   /** Whether the record has a valid signature by the cluster's key. */
   isSigned(record: JournalRecord): boolean;
-  /** Takes the records that continue what is there, in order; others are left. @returns how many it took */
+  /**
+   * Appends the records that continue the copy, in order, and ignores the others.
+   * @returns how many were appended
+   */
   append(records: readonly unknown[]): number;
 }
 
 const recordsPerRead = 200;
 
 /**
- * Bring the copy up to what etcd has. @returns etcd's revision of the last read, from which a watch goes on
- * @throws STATE_CORRUPT when the records in etcd do not continue the copy
+ * Appends etcd's newer records to the copy.
+ * @returns etcd's revision at the last read, from which a watch can continue
+ * @throws STATE_CORRUPT if the records in etcd do not continue the copy
  */
 export async function catchUp(
   etcd: EtcdApi,
@@ -38,7 +42,7 @@ export async function catchUp(
     });
     if (kvs.length === 0) return revision;
     copy.append(kvs.map((kv) => parsed(kv.value)));
-    // Another writer of the copy (a watch) may have been faster: what counts is that it moved.
+    // A watch may have appended the same records first, so check only that the head has advanced.
     if ((copy.head()?.revision ?? 0) <= after) {
       throw new MicrocephError(
         "STATE_CORRUPT",

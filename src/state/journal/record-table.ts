@@ -3,7 +3,9 @@ import { withStoreErrors } from "../store/store-errors.ts";
 import { hashOf, parseRecordText } from "./record.ts";
 import type { JournalRecord } from "./types.ts";
 
-/** The table of records in the node's store: one row each, with its hash, which is the checksum too. */
+/**
+ * The table of journal records in the local store. Each row has the record's hash, which also serves as its checksum.
+ */
 export class RecordTable {
   readonly #store: LocalStore;
 
@@ -49,7 +51,9 @@ export class RecordTable {
     });
   }
 
-  /** Drop everything from the first record on that is missing, unreadable or not the one its hash names. */
+  /**
+   * Finds the first record that is missing, unreadable or does not match its hash, and drops all rows from there on.
+   */
   dropDamaged(): { dropped: number } {
     const rows = this.#run(() =>
       this.#store.db.prepare("SELECT revision, hash, record FROM journal ORDER BY revision").all(),

@@ -5,14 +5,17 @@ import { type EntryId, isEntryId, isPeerId, type PeerId } from "../../ids/ids.ts
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, JournalRecord } from "./types.ts";
 
-/** Longest record in bytes of canonical JSON: a reply of many still fits into one message of the mesh. */
+/**
+ * The maximum size of a record in bytes of canonical JSON. It is small enough for several records to fit into one RPC
+ * frame.
+ */
 export const maxRecordBytes = 128 * 1024;
-/** What a record's signature is for; a signature made for anything else proves nothing here. */
+/** The signature domain of records. A signature made for any other domain is invalid here. */
 export const recordDomain = "journal-record";
 
-/** Signs with the cluster's private key; as `signWithClusterKey` of the mesh. */
+/** Signs with the cluster's private key. The mesh's `signWithClusterKey` implements it. */
 export type Sign<Key> = (key: Key, domain: string, data: string) => string;
-/** Whether the signature is by the cluster's key; as `verifyWithClusterKey` of the mesh. */
+/** Verifies a signature by the cluster's key. The mesh's `verifyWithClusterKey` implements it. */
 export type Verify = (publicKey: string, domain: string, data: string, signature: string) => boolean;
 
 const count = z.int().min(1);
@@ -36,18 +39,18 @@ const recordSchema = z.looseObject({
   signature: z.string().max(200),
 });
 
-/** A record from outside, or undefined when it is not one. Fields that this version does not know are kept. */
+/** Parses an untrusted record, and returns undefined if it is invalid. Unknown fields are preserved. */
 export function parseRecord(value: unknown): JournalRecord | undefined {
   try {
     const parsed = recordSchema.safeParse(value);
     return parsed.success ? (parsed.data as JournalRecord) : undefined;
   } catch {
-    // Nested so deep that the stack ends.
+    // The value is nested so deeply that the stack overflowed.
     return undefined;
   }
 }
 
-/** A record as text of JSON, under the same checks. */
+/** Like `parseRecord`, for JSON text. */
 export function parseRecordText(text: string): JournalRecord | undefined {
   try {
     return parseRecord(JSON.parse(text));
@@ -60,19 +63,19 @@ export function numberOf(record: JournalRecord): DecisionNumber {
   return { generation: record.generation, revision: record.revision };
 }
 
-/** What the signature covers: every field but the signature itself. */
+/** The text that the signature covers: every field except the signature. */
 export function signedText(record: Omit<JournalRecord, "signature">): string {
   const { signature: _, ...rest } = record as JournalRecord;
   return canonicalJson(rest as unknown as Json);
 }
 
-/** What the seal covers: what the signature covers, but for the seal itself. */
+/** The text that the seal covers: every field except the signature and the seal. */
 export function withoutSeal(record: Omit<JournalRecord, "signature">): string {
   const { seal: _, ...rest } = record;
   return signedText(rest);
 }
 
-/** SHA-256 in hex: what the next record calls `previous`. */
+/** The record's SHA-256 in hex, which the next record stores in `previous`. */
 export function hashOf(record: JournalRecord): string {
   return createHash("sha256")
     .update(canonicalJson(record as unknown as Json))

@@ -16,7 +16,10 @@ export interface OtherHistory {
   readonly records: readonly JournalRecord[];
 }
 
-/** Reads where a member's copy differs from this node's. Returns null for a copy that a recovery has superseded. */
+/**
+ * Reads the part of a member's copy that differs from this node's. Returns null if that copy is empty or a recovery has
+ * superseded it.
+ */
 export async function readOtherHistory(
   own: OwnHistory,
   request: (body: Json) => Promise<Json>,

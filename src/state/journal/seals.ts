@@ -2,34 +2,37 @@ import { z } from "zod";
 import { type Verify, withoutSeal } from "./record.ts";
 import type { JournalRecord } from "./types.ts";
 
-/** Kind of the decision that replaces the cluster's key, after somebody who knew it was removed. */
+/** The kind of decision that replaces the cluster's key, after a member that knew the key was removed. */
 export const replaceKeyKind = "cluster.key";
-/** What a seal is for. */
+/** The signature domain of seals. */
 export const sealDomain = "journal-record-seal";
-/** What the former key signs the next one for; as `succeed` of the mesh. */
+/** The domain in which a key signs its successor. It must match `mesh/identity/succession.ts`. */
 const successionDomain = "cluster-key-succession";
 
 const replaced = z.object({
   step: z.object({ key: z.string().max(64), before: z.string().max(64), signature: z.string().max(128) }),
 });
 
-/** By what the next record has to be sealed. */
+/** Determines which key must seal the next record. */
 export interface SealRule {
-  /** Public key in use; null while the cluster has its first, which signs every record. */
+  /** The current sealing key. Null while the cluster has only its first key, which signs every record. */
   readonly key: string | null;
-  /** Whether a record has been sealed since the first replacement: members of the release before seal none. */
+  /**
+   * Whether any record has been sealed since the first replacement. Members of the previous release do not seal
+   * records.
+   */
   readonly begun: boolean;
 }
 
 export const noSeals: SealRule = { key: null, begun: false };
 
-/** Whether who has this key wrote it. */
+/** Whether the record has a valid seal by this key. */
 export function isSealed(record: JournalRecord, key: string | null, verify: Verify): boolean {
   if (key === null || record.seal === undefined) return false;
   return verify(key, sealDomain, withoutSeal(record), record.seal);
 }
 
-/** The rule for what follows this record. A key counts only by the signature of the one before it. */
+/** The seal rule for the records after this one. A new key is accepted only if the previous key has signed it. */
 export function ruleAfter(
   rule: SealRule,
   record: JournalRecord,

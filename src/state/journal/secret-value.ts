@@ -21,12 +21,12 @@ export function decodeSecret(text: string): StoredSecret | undefined {
     const { checksum, ...value } = parsed;
     return checksum === checksumOf(value) ? { value, hasChecksum: true } : undefined;
   } catch {
-    // The parser's message would quote the secret.
+    // Do not pass on the parser's error, because its message would quote the secret.
     return undefined;
   }
 }
 
-/** Every ASCII text that one flipped bit can have turned into `text`. A secret has only a few thousand of them. */
+/** Yields every ASCII text that differs from `text` in one bit. For a secret, there are only a few thousand. */
 export function* oneBitAway(text: string): Generator<string> {
   const singleBits = [1, 2, 4, 8, 16, 32, 64];
   for (let index = 0; index < text.length; index += 1) {

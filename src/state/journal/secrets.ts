@@ -8,8 +8,8 @@ import { secretKey } from "./keys.ts";
 import { decodeSecret, encodeSecret } from "./secret-value.ts";
 
 /**
- * What the journal must not hold: keys of the cluster and of Ceph. Only on voters, in etcd; written only
- * while the lease is exactly ours.
+ * Stores the cluster's keys and Ceph's keys, which must not be in the journal. They exist only in the voters' etcd, and
+ * are written only while this node holds the lease.
  */
 export class Secrets {
   readonly #deps: { readonly etcd: EtcdApi; readonly lease: () => Lease };
@@ -27,7 +27,7 @@ export class Secrets {
     const key = secretKey(name);
     const lease = this.#deps.lease();
     const text = encodeSecret(value);
-    // Writing the same value again changes nothing, so an unknown outcome is answered by a second try.
+    // The write is idempotent, so it can be retried after an unknown outcome.
     const result = await twice(() =>
       this.#deps.etcd.txn({
         compare: leaseIsHeld(lease),
@@ -56,7 +56,7 @@ export class Secrets {
     );
     if (result.succeeded) return value;
     const [leaseKv, secretKv] = result.responses.map((response) => response.kvs[0]);
-    // Somebody's, or our own first try: either way the one that counts.
+    // The secret already exists, from another writer or from our own first attempt. The stored value wins.
     if (secretKv) return verifiedValue(secretKv);
     requireLease(leaseKv, lease);
     throw new MicrocephError("INTERNAL", `the secret ${name} could not be stored in etcd`);

@@ -11,15 +11,15 @@ import type { Json } from "../../ids/json.ts";
 import { hashOf } from "./record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
-/** Newest record: what the next one continues. */
+/** Identifies the newest record, which the next record must continue. */
 export interface Head extends DecisionNumber {
   readonly cluster: ClusterId;
-  /** `hashOf` the newest record. */
+  /** The hash of the newest record. */
   readonly hash: string;
   readonly epoch: number;
 }
 
-/** An entry as etcd holds it, with the epoch under which it got its number. */
+/** An entry as it is stored in etcd, with the lease epoch in which it got its number. */
 export interface StoredEntry {
   readonly epoch: number;
   readonly entry: Entry;
@@ -64,7 +64,7 @@ export function encodeHead(head: Head): string {
   return JSON.stringify({ v: 1, ...head });
 }
 
-/** Throws for anything that `encodeHead` has not made. */
+/** Throws unless the text has the form that `encodeHead` produces. */
 export function decodeHead(text: string): Head {
   return headSchema.parse(JSON.parse(text));
 }

@@ -6,7 +6,7 @@ import { sameNumber } from "./numbers.ts";
 import { numberOf } from "./record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
-/** An order, or the request that it be cancelled, as another member gives it to this node's agent. */
+/** A task, or a request to cancel it, that another member has sent to this node's agent. */
 export interface ReceivedTask {
   readonly entry: EntryId;
   readonly kind: string;
@@ -17,16 +17,17 @@ export interface ReceivedTask {
 export interface TaskFacts {
   readonly self: PeerId;
   readonly from: PeerId;
-  /** The entry that the order names, as this node's copy of the journal has it. */
+  /** The task's entry in this node's copy of the journal. */
   readonly entry: Entry | undefined;
-  /** The record with the order's revision. */
+  /** The record with the task's revision. */
   readonly record: JournalRecord | undefined;
 }
 
 /**
- * Throws unless the journal, which the cluster's key has signed, says the same: the entry is open under this number,
- * the sender gave it that number, and it is for this node. NOT_READY when this copy does not reach as far,
- * STALE_DECISION when the order was overtaken, USAGE when nobody ever decided it so.
+ * Checks a task against the signed journal: the entry must be open under this number, the sender must have assigned
+ * that number, and the task must be for this node.
+ * @throws NOT_READY if the copy lacks the record, STALE_DECISION if the task was superseded, and USAGE if the journal
+ *   has no such decision
  */
 export function checkTask(task: ReceivedTask, { self, from, entry, record }: TaskFacts): void {
   const { number } = task;

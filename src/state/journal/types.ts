@@ -2,8 +2,8 @@ import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 
 /**
- * Number of a decision, a total order: the generation first (it rises only in recovery and restore), then
- * the journal's own gap-free count of records.
+ * The number of a decision. Numbers are totally ordered: first by generation, which increases only in a recovery or
+ * restore, and then by the journal's gapless count of records.
  */
 export interface DecisionNumber {
   readonly generation: number;
@@ -11,65 +11,69 @@ export interface DecisionNumber {
 }
 
 /**
- * What a record does to its entry. `restamp` gives it a new number under a new holder; `handed` says that
- * an agent may have it from now on; `done` and `abandoned` end it.
+ * What a record does to its entry. `restamp` gives the entry a new number, as a new leader does. `handed` records that
+ * an agent may have received the task. `done` and `abandoned` close the entry.
  */
 export type RecordEvent = "open" | "restamp" | "handed" | "done" | "abandoned";
 
-/** One line of the journal, as it is stored, sent and signed. */
+/** One record of the journal, as it is stored, sent and signed. */
 export interface JournalRecord {
   readonly v: 1;
   readonly generation: number;
   readonly revision: number;
-  /** Create revision of the lease under which it was written. */
+  /** The epoch (create revision) of the lease under which the record was written. */
   readonly epoch: number;
-  /** RFC 3339, the writer's clock: for people only. */
+  /** The writer's clock in RFC 3339, for display only. */
   readonly at: string;
   readonly by: PeerId;
   readonly entry: EntryId;
   readonly event: RecordEvent;
   readonly kind: string;
-  /** What was decided; null in all but the `open` record. */
+  /** What was decided. Null in all records except `open`. */
   readonly body: Json;
-  /** The node that carries the entry out; null: the lease holder itself. */
+  /** The node that executes the entry, or null if the leader itself does. */
   readonly agent: PeerId | null;
-  /** What came of it (`done`); on `abandoned` `{cancelAcknowledged, agentGone?}`. */
+  /** The result in a `done` record, and `{cancelAcknowledged, agentGone?}` in an `abandoned` record. */
   readonly result: Json;
   readonly reason: string;
-  /** SHA-256 (hex) of the canonical JSON of the record before, "" in the first. */
+  /** The SHA-256 (hex) of the previous record's canonical JSON, or "" in the first record. */
   readonly previous: string;
   /**
-   * Base64, by the key that took the place of the cluster's first one, over the canonical JSON of all fields but this and
-   * `signature`. Absent before the first replacement, and in what members of the release before have written.
+   * A signature in base64 by the successor of the cluster's first key. It covers the canonical JSON of all fields
+   * except `seal` and `signature`. Absent before the first key replacement, and in records written by the previous
+   * release.
    */
   readonly seal?: string;
-  /** Base64, by the cluster's first key, over the canonical JSON of all other fields. */
+  /** A signature in base64 by the cluster's first key. It covers the canonical JSON of all other fields. */
   readonly signature: string;
 }
 
 export type EntryState = "open" | "done" | "abandoned";
 
-/** A decision: what the records of one entry come to. */
+/** A decision: the state that results from all records of one entry. */
 export interface Entry {
   readonly id: EntryId;
   readonly kind: string;
   readonly body: Json;
   readonly agent: PeerId | null;
   readonly state: EntryState;
-  /** Of its latest `open` or `restamp` record: the number under which it is carried out. */
+  /** The number of the entry's latest `open` or `restamp` record. The entry is executed under this number. */
   readonly number: DecisionNumber;
-  /** An agent may have it, so that only the agent's acknowledgement (or removal) can end it early. */
+  /**
+   * An agent may have received the task, so the entry can be abandoned only with that agent's acknowledgement or after
+   * its removal.
+   */
   readonly handed: boolean;
   readonly result: Json;
   readonly reason: string;
   /** RFC 3339. */
   readonly openedAt: string;
   readonly closedAt: string | null;
-  /** Of its `open` record; never changes. */
+  /** The number of the entry's `open` record. It never changes. */
   readonly openedNumber: DecisionNumber;
 }
 
-/** What a holder of the lease asks to be decided. */
+/** A decision that the leader is about to open. */
 export interface Draft {
   readonly kind: string;
   readonly body: Json;

@@ -9,7 +9,7 @@ import { untilDeleted } from "./until-deleted.ts";
 
 export interface LeaseKeeperOptions {
   readonly self: PeerId;
-  /** Seconds after which etcd ends the lease of a holder that is not heard of. */
+  /** etcd ends the lease if the leader has not renewed it for this many seconds. */
   readonly ttlSeconds: number;
 }
 
@@ -20,38 +20,40 @@ export interface LeaseKeeperDeps {
   readonly log: Logger;
   /** This node does not take a free lease while this returns false. Default: true. */
   readonly mayLead?: () => boolean;
-  /** Wall clock in milliseconds; only its progress beside `now` is used. Default: Date.now. */
+  /**
+   * The wall clock in milliseconds. It is only compared with the progress of `now`, to detect jumps. Default: Date.now.
+   */
   readonly wall?: () => number;
-  /** Resolves after that many milliseconds, or early when aborted. Default: timers. */
+  /** Resolves after the delay, or earlier if the signal aborts. Default: real timers. */
   readonly sleep?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
 
 export interface LeaseEvents {
-  /** We hold it from now on. */
+  /** This node has acquired the lease. */
   readonly taken: (lease: Lease) => void;
-  /** We no longer hold it: revoked, expired, or given up. */
+  /** This node no longer holds the lease, because it was revoked, has expired or was released. */
   readonly lost: (lease: Lease) => void;
-  /** We may still hold it, but what was begun under it must end: see `shaky()`. */
+  /** This node may still hold the lease, but must abort the work that it began under it. See `shaky()`. */
   readonly shaky: (lease: Lease) => void;
-  /** It was shaky, and has been renewed. */
+  /** The lease was shaky, and has now been renewed. */
   readonly steady: (lease: Lease) => void;
-  /** Whoever holds it, as far as is known here. */
+  /** The lease holder has changed, as far as this node knows. */
   readonly holder: (lease: Lease | null) => void;
 }
 
 const retryMs = { first: 200, longest: 2000 };
-/** Pause between tries to renew after one has failed. */
+/** The delay before a failed renewal is retried. */
 const renewRetryMs = 100;
-/** Milliseconds for a read before the lease of a holder that has failed is ended, and between two tries. */
+/** When a failed leader's lease is revoked: the deadline for reading the lease, and the delay between attempts. */
 const revokeReadMs = 1000;
 const revokeRetryMs = 50;
-/** After giving the lease up: others, who wait for it, have it long before. */
+/** After resigning, this node does not campaign for this long, which lets another voter take the lease. */
 const yieldMs = 3_000;
 const resignDeadlineMs = 1000;
 
 /**
- * Campaigns for the leader lease for ever and keeps it while it can. What it says of the lease is a hint for
- * when to stop; safety rests on the journal's transactions, which compare the lease key's create revision.
+ * Continuously campaigns for the leader lease, and renews it while it can. Its view of the lease only tells the leader
+ * when to stop working. Safety depends on the journal's transactions, which compare the lease key's create revision.
  */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
@@ -84,13 +86,13 @@ export class LeaseKeeper {
     this.#loop = this.#campaign(this.#stop.signal);
   }
 
-  /** Gives the lease up, so that another voter takes it at once. */
+  /** Stops campaigning and releases the lease, so that another voter can take it immediately. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#loop;
   }
 
-  /** Give the lease up, and let the others have it first. */
+  /** Releases the lease, and lets the other voters campaign first. */
   resign(): void {
     if (this.#own === null) return;
     this.#yieldsUntil = this.#deps.now() + yieldMs;
@@ -98,36 +100,37 @@ export class LeaseKeeper {
     this.#resigned = new AbortController();
   }
 
-  /** The lease while we hold it, by all we know here. */
+  /** The lease if this node believes that it holds it, or else null. */
   held(): Lease | null {
     return this.remaining() > 0 ? (this.#own?.lease ?? null) : null;
   }
 
-  /** Whoever holds it, as last heard; may be out of date without a majority. */
+  /** The last known lease of any holder. It may be out of date while there is no quorum. */
   holder(): Lease | null {
     return this.#holder;
   }
 
-  /** Milliseconds until our lease may end without a further renewal; 0 when we do not hold it. */
+  /** The milliseconds until this node's lease may expire unless it is renewed, or 0 if this node does not hold it. */
   remaining(): number {
     return this.#own ? remainingMs(this.#own.renewal, this.#deps.now()) : 0;
   }
 
-  /** Whether acts under the lease must be broken off and the world be read again; true without the lease. */
+  /** Whether work under the lease must be aborted, and the state be read again. Also true if this node has no lease. */
   shaky(): boolean {
     return this.#own === null || isShaky(this.#own.renewal, this.#deps.now(), this.#wall());
   }
 
-  /** @returns the way to stop listening */
+  /** @returns a function that removes the listener */
   on<Event extends keyof LeaseEvents>(event: Event, listener: LeaseEvents[Event]): () => void {
     this.#listeners[event].add(listener);
     return () => this.#listeners[event].delete(listener);
   }
 
   /**
-   * End the lease of a holder that has failed, so that the next one need not wait for its TTL. Exactly that
-   * lease: one taken meanwhile, by whomever, is not touched. Tried again until the TTL is over: with the holder etcd may
-   * have lost its leader, too. @returns false when the peer is not the holder
+   * Revokes the lease of a failed leader, so that its successor need not wait for the TTL. A lease that any voter has
+   * taken in the meantime is not affected. Failures are retried for one TTL, because etcd may have lost its Raft leader
+   * too.
+   * @returns false if the peer does not hold the lease
    */
   async revokeHolder(peer: PeerId): Promise<boolean> {
     const known = this.#holder;
@@ -165,7 +168,7 @@ export class LeaseKeeper {
     }
   }
 
-  /** Wait until the lease is free, take it, keep it until it is lost; or return early to look again. */
+  /** One round of the campaign: either waits until the lease is free, or takes it and renews it until it is lost. */
   async #round(signal: AbortSignal): Promise<void> {
     const { etcd } = this.#deps;
     const { kvs, revision } = await etcd.range(leaseKey, { signal });
@@ -174,7 +177,7 @@ export class LeaseKeeper {
       const lease = decodeLease(kv);
       this.#setHolder(lease);
       if (lease.holder === this.#options.self) {
-        // Of an earlier run, or taken by a transaction whose answer was lost: nobody keeps it alive.
+        // The lease is from an earlier run, or from a transaction whose reply was lost. Nothing is renewing it.
         await this.#revoke(lease.leaseId, signal);
       } else {
         await untilDeleted(etcd, leaseKey, revision + 1, signal);
@@ -206,7 +209,8 @@ export class LeaseKeeper {
       taken = true;
       await this.#keep({ holder: self, epoch: revision, leaseId: id }, renewal, signal);
     } finally {
-      // Also after an unknown outcome: without its TTL lease the key cannot stay, or come later.
+      // Revoke the TTL lease even if the outcome is unknown. Without it, the key can neither remain nor be created
+      // later.
       if (!taken) await this.#revoke(id).catch(() => undefined);
     }
   }
@@ -221,7 +225,7 @@ export class LeaseKeeper {
     const watching = untilDeleted(this.#deps.etcd, leaseKey, lease.epoch + 1, either).then(
       () => ended.abort(),
       (error: unknown) => {
-        // Without the watch the next renewal tells.
+        // Without the watch, the next renewal still detects a lost lease.
         this.#deps.log.warn(
           { error: messageOf(error) },
           "could not watch the leader lease in etcd for changes",
@@ -235,7 +239,7 @@ export class LeaseKeeper {
     this.#setHolder(null);
     this.#deps.log.info({ epoch: lease.epoch }, "leader lease lost");
     this.#emit("lost", lease);
-    // Our own key, in case it is still there: given up on stop, or no longer renewed in time.
+    // Revoke the lease in case it still exists, after a stop or a late renewal.
     await this.#revoke(lease.leaseId, undefined, resignDeadlineMs).catch(() => undefined);
   }
 
@@ -245,7 +249,7 @@ export class LeaseKeeper {
     while (!signal.aborted) {
       const own = this.#own;
       if (!own || now() >= own.renewal.sentAt + own.renewal.ttlMs) return;
-      // Whatever made it shaky: ask etcd at once how the lease stands.
+      // Whatever made the lease shaky, renew it immediately to find out whether it still exists.
       if (this.#becameShaky()) nextTry = now();
       const wakeAt = own.shakyEmitted ? nextTry : Math.min(nextTry, shakyAt(own.renewal));
       const restMs = wakeAt - now();
@@ -268,7 +272,7 @@ export class LeaseKeeper {
     const own = this.#own;
     if (!own) return "gone";
     const sending = this.#sendingNow(this.#options.ttlSeconds);
-    // So that the half of the TTL, and its end, are noticed while a call hangs.
+    // Limit the call, so that the half and the end of the TTL are noticed even if it hangs.
     const until = own.shakyEmitted ? own.renewal.sentAt + own.renewal.ttlMs : shakyAt(own.renewal);
     const deadlineMs = Math.max(1, Math.ceil(until - sending.sentAt));
     try {

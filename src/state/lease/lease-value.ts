@@ -2,15 +2,15 @@ import { z } from "zod";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Kv } from "../etcd/etcd-api.ts";
 
-/** The one key that says who may decide. */
+/** The etcd key that names the leader. */
 export const leaseKey = "/microceph/lease";
 
-/** The leader lease as somebody holds it. */
+/** The leader lease and its holder. */
 export interface Lease {
   readonly holder: PeerId;
-  /** etcd revision that created the key: no two leases ever have the same. */
+  /** The etcd revision that created the key. No two leases have the same epoch. */
   readonly epoch: number;
-  /** Id of the TTL lease that the key is bound to, decimal text. */
+  /** The ID, in decimal, of the TTL lease that the key is bound to. */
   readonly leaseId: string;
 }
 
@@ -23,7 +23,7 @@ export function encodeLease(holder: PeerId, leaseId: string): string {
   return JSON.stringify({ holder, leaseId });
 }
 
-/** Whether the value names a voter, and the TTL lease that the key is bound to. */
+/** Whether the value names a voter, and also names the TTL lease that the key is actually bound to. */
 export function isLeaseIntact(kv: Kv, isVoter: (peer: PeerId) => boolean): boolean {
   try {
     const { holder, leaseId } = decodeLease(kv);
@@ -33,7 +33,7 @@ export function isLeaseIntact(kv: Kv, isVoter: (peer: PeerId) => boolean): boole
   }
 }
 
-/** The lease in a key; throws when the value is not one of ours. */
+/** Parses the lease key. Throws if the value is invalid. */
 export function decodeLease(kv: Kv): Lease {
   const { holder, leaseId } = leaseValue.parse(JSON.parse(kv.value));
   return { holder, leaseId, epoch: kv.createRevision };

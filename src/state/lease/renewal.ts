@@ -1,4 +1,4 @@
-/** When the lease was last known to be good, on two clocks, in milliseconds. Times are those of sending. */
+/** When the last successful renewal was sent, in milliseconds on the monotonic clock and on the wall clock. */
 export interface Renewal {
   readonly sentAt: number;
   readonly wallAt: number;
@@ -6,22 +6,25 @@ export interface Renewal {
 }
 
 /**
- * Difference in milliseconds between the progress of the two clocks that counts as a gap: a suspended
- * machine, a restored snapshot, a clock set by hand. A clock that is being slewed stays far below.
+ * If the two clocks diverge by more than this, time has jumped: the machine was suspended or restored from a snapshot,
+ * or its clock was set. Slewing by NTP stays far below this limit.
  */
 export const clockGapMs = 1000;
 
-/** Milliseconds until the lease may have ended by its TTL; etcd never ends it earlier. */
+/** The milliseconds until the lease's TTL may expire. etcd never expires it earlier. */
 export function remainingMs(renewal: Renewal, now: number): number {
   return Math.max(0, renewal.sentAt + renewal.ttlMs - now);
 }
 
-/** Milliseconds at which the lease turns shaky without another renewal. */
+/** The monotonic time at which the lease becomes shaky unless it is renewed. */
 export function shakyAt(renewal: Renewal): number {
   return renewal.sentAt + renewal.ttlMs / 2;
 }
 
-/** No renewal for half of the TTL, or a gap between the clocks: what is being done under the lease must end. */
+/**
+ * Whether half of the TTL has passed without a renewal, or the clocks have diverged. Work under the lease must then
+ * stop.
+ */
 export function isShaky(renewal: Renewal, now: number, wall: number): boolean {
   const gap = wall - renewal.wallAt - (now - renewal.sentAt);
   return now >= shakyAt(renewal) || Math.abs(gap) > clockGapMs;

@@ -1,8 +1,8 @@
 import { type EtcdApi, WatchCompacted } from "../etcd/etcd-api.ts";
 
 /**
- * Resolves when the key is deleted at or after a revision, when etcd no longer knows what happened since
- * (the caller then reads the key), or when the signal is aborted.
+ * Resolves when the key is deleted at or after a revision, or when the signal aborts. It also resolves if etcd has
+ * compacted that history, so the caller must read the key again.
  */
 export async function untilDeleted(
   etcd: EtcdApi,

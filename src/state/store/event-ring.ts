@@ -1,11 +1,11 @@
 import type { LocalStore } from "./local-store.ts";
 
-/** A kept event: its number in this node's stream and its line, as readers get it. */
+/** A stored event: its sequence number in this node's stream, and its line as readers receive it. */
 export interface StoredEvent {
   readonly seq: number;
-  /** JSON. */
+  /** The event as JSON. */
   readonly line: string;
-  /** This node tells the others of it. */
+  /** Whether this node publishes the event to the other members. `told` is also the name of the stored column. */
   readonly told: boolean;
 }
 
@@ -13,7 +13,7 @@ export interface RingBatch {
   readonly events: readonly StoredEvent[];
   /** How far each source of events has been read, by name. */
   readonly cursors: ReadonlyMap<string, number>;
-  /** No number up to this one is given out by a later run. */
+  /** A later run assigns only sequence numbers above this one. */
   readonly reserved: number;
 }
 
@@ -21,8 +21,8 @@ const reservedKey = "events/reserved";
 const cleanKey = "events/clean";
 
 /**
- * The newest events of this node on disk. It is written in batches, so a crash may lose the last ones; their
- * numbers are reserved beforehand, so none is ever used twice.
+ * Stores this node's most recent events on disk. They are written in batches, so a crash may lose the last few. Their
+ * sequence numbers are reserved in advance, so no number is ever used twice.
  */
 export class EventRing {
   readonly #store: LocalStore;
@@ -33,7 +33,10 @@ export class EventRing {
     this.#store = deps.store;
   }
 
-  /** Make the tables; the last reserved number, and whether the run before ended in order. */
+  /**
+   * Creates the tables. Returns the last reserved and the last stored number, and whether the previous run shut down
+   * cleanly.
+   */
   open(): { readonly reserved: number; readonly clean: boolean; readonly last: number } {
     const { db } = this.#store;
     db.exec(
@@ -53,7 +56,7 @@ export class EventRing {
       for (const { seq, told, line } of batch.events) insert.run(seq, told ? 1 : 0, line);
       const cursor = db.prepare("INSERT OR REPLACE INTO event_cursors (name, value) VALUES (?, ?)");
       for (const [name, value] of batch.cursors) cursor.run(name, value);
-      // By rank, not by number: numbers may have gaps.
+      // Trim by count instead of by sequence number, because the numbers may have gaps.
       db.prepare(
         "DELETE FROM events WHERE seq <= (SELECT seq FROM events ORDER BY seq DESC LIMIT 1 OFFSET ?)",
       ).run(this.#limit);
@@ -62,7 +65,7 @@ export class EventRing {
     });
   }
 
-  /** The run ended in order: what was reserved beyond `last` is free again. */
+  /** Records a clean shutdown, which frees the reserved numbers above `last`. */
   close(last: number): void {
     this.#store.transaction(() => {
       this.#store.put(reservedKey, last);
@@ -70,23 +73,23 @@ export class EventRing {
     });
   }
 
-  /** Lines after a number, oldest first. */
+  /** The events after a sequence number, oldest first. */
   read(after: number, limit: number): StoredEvent[] {
     return this.#rows("SELECT seq, told, line FROM events WHERE seq > ? ORDER BY seq LIMIT ?", after, limit);
   }
 
-  /** Those after a number that this node tells the others. */
+  /** Like `read`, but returns only the events that this node publishes to the other members. */
   readPublished(after: number, limit: number): StoredEvent[] {
     const sql = "SELECT seq, told, line FROM events WHERE told = 1 AND seq > ? ORDER BY seq LIMIT ?";
     return this.#rows(sql, after, limit);
   }
 
-  /** Number of the oldest that is kept; null when none is. */
+  /** The sequence number of the oldest stored event, or null if there is none. */
   oldest(): number | null {
     return this.#number("SELECT min(seq) AS n FROM events");
   }
 
-  /** Number of the newest that this node tells the others; null when none is kept. */
+  /** The sequence number of the newest published event, or null if none is stored. */
   newestPublished(): number | null {
     return this.#number("SELECT max(seq) AS n FROM events WHERE told = 1");
   }

@@ -10,17 +10,17 @@ import { corrupt, withStoreErrors } from "./store-errors.ts";
 /** The schema version of a new file. `requireFormat` raises it to the number of a format. */
 const firstSchemaVersion = 1;
 
-/** Milliseconds a statement waits for another process that holds the file's write lock. */
+/** How long a statement waits for another process that holds the file's write lock. */
 const busyTimeoutMs = 2_000;
 
 /** Companion files that SQLite keeps beside a database in WAL mode. */
 export const companionSuffixes = ["-wal", "-shm"] as const;
 
 /**
- * The node's own durable state: one SQLite file. When a call that writes returns, its content survives
- * `kill -9` and power loss (WAL, synchronous=FULL). Other rooms keep tables of their own in `db`.
+ * The node's own durable state, in one SQLite file. Once a write has returned, it survives `kill -9` and a power loss
+ * (WAL, synchronous=FULL). Other modules create their own tables in `db`.
  *
- * Throws MicrocephError STATE_CORRUPT (naming the file), DISK_FULL, STATE_TOO_NEW.
+ * Throws MicrocephError STATE_CORRUPT (naming the file), DISK_FULL or STATE_TOO_NEW.
  */
 export class LocalStore {
   readonly db: DatabaseSync;
@@ -32,7 +32,7 @@ export class LocalStore {
     this.db = db;
   }
 
-  /** Open or create the file, mode 0600, and check all of it. */
+  /** Opens the file, or creates it with mode 0600, and checks its integrity. */
   static open(path: string): LocalStore {
     return withStoreErrors(path, () => {
       makePrivate(path);
@@ -42,7 +42,8 @@ export class LocalStore {
         checkPages(path, db);
         const store = new LocalStore(path, db);
         store.transaction(() => migrate(path, db));
-        // SQLite has no checksums of its own: a flipped bit inside a value passes quick_check.
+        // Read all values to verify their checksums. SQLite has none of its own, so a flipped bit inside a value passes
+        // quick_check.
         store.list("");
         return store;
       } catch (error) {
@@ -83,8 +84,8 @@ export class LocalStore {
   }
 
   /**
-   * All of it or nothing. `fn` is synchronous; an inner transaction is part of the outer one, and one that
-   * throws undoes only its own writes.
+   * Runs the synchronous function `fn` atomically. A nested transaction is part of the outer one, but if it throws,
+   * only its own writes are undone.
    */
   transaction<T>(fn: () => T): T {
     return withStoreErrors(this.path, () => {
@@ -98,7 +99,7 @@ export class LocalStore {
         this.db.exec(inner ? `RELEASE ${name}` : "COMMIT");
         return result;
       } catch (error) {
-        // SQLite itself may have rolled back already (a full disk, for one).
+        // SQLite may already have rolled back, for example on a full disk.
         if (this.db.isTransaction) this.db.exec(inner ? `ROLLBACK TO ${name}; RELEASE ${name}` : "ROLLBACK");
         throw error;
       } finally {
@@ -138,7 +139,7 @@ function checksumOf(key: string, text: string): number {
   return crc32(`${key}\0${text}`);
 }
 
-/** The file has its mode before it has content; SQLite gives -wal and -shm the mode of the database. */
+/** Sets mode 0600 before the file has any content. SQLite gives the -wal and -shm files the database's mode. */
 function makePrivate(path: string): void {
   const file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
   try {

@@ -3,16 +3,16 @@ import { dirname } from "node:path";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { companionSuffixes, LocalStore } from "./local-store.ts";
 
-/** A store that is open, and what had to be moved out of its way. */
+/** An open store, and the damaged file that was moved aside to open it, if any. */
 export interface OpenedStore {
   readonly store: LocalStore;
-  /** Set when the file was damaged: where it is now, and what was wrong with it. */
+  /** The damaged file's new path, and what was wrong with it. Null if the file was intact. */
   readonly setAside: { readonly path: string; readonly reason: string } | null;
 }
 
 /**
- * Open the store; a damaged file is moved to `<path>.corrupt-<time>` and a new one begun. Nothing is deleted.
- * Throws what LocalStore.open throws for any other reason (DISK_FULL, STATE_TOO_NEW, EACCES).
+ * Opens the store. A damaged file is moved to `<path>.corrupt-<time>` and a new one is created, so nothing is deleted.
+ * Other errors of `LocalStore.open` (DISK_FULL, STATE_TOO_NEW, EACCES) are passed on.
  */
 export function openOrSetAside(path: string, now: () => Date = () => new Date()): OpenedStore {
   try {
@@ -28,8 +28,8 @@ function setAside(path: string, at: Date): string {
   const stamp = at.toISOString().replaceAll(/[-:]/g, "");
   let aside = `${path}.corrupt-${stamp}`;
   for (let n = 2; existsSync(aside); n += 1) aside = `${path}.corrupt-${stamp}-${n}`;
-  // The database first: an older state without its log could look whole. A log that a crash leaves behind
-  // here meets an empty database, and SQLite drops it (pagerOpenWalIfPresent).
+  // Move the database first, because without its write-ahead log it could look intact but be outdated. If a crash
+  // leaves the log behind, SQLite finds it beside an empty database and discards it (pagerOpenWalIfPresent).
   renameSync(path, aside);
   for (const suffix of companionSuffixes) {
     if (existsSync(path + suffix)) renameSync(path + suffix, aside + suffix);

@@ -12,7 +12,10 @@ function primaryCode(error: unknown): number | undefined {
   return typeof code === "number" ? code & 0xff : undefined;
 }
 
-/** What SQLite or the file system threw, as an error with a code: STATE_CORRUPT, DISK_FULL, STATE_READ_ONLY, or unchanged. */
+/**
+ * Converts an error of SQLite or the file system into STATE_CORRUPT, DISK_FULL or STATE_READ_ONLY. Other errors are
+ * returned unchanged.
+ */
 export function storeError(error: unknown, path: string): unknown {
   if (isMicrocephError(error)) return error;
   const code = primaryCode(error);
@@ -29,7 +32,10 @@ export function storeError(error: unknown, path: string): unknown {
   return isOnReadOnlyFileSystem(dirname(path)) ? readOnly(dirname(path), error) : error;
 }
 
-/** For a directory that does not exist yet, its nearest parent decides. */
+/**
+ * Whether a directory is on a read-only file system. For a directory that does not exist yet, its nearest parent is
+ * checked.
+ */
 export function isOnReadOnlyFileSystem(directory: string): boolean {
   try {
     accessSync(directory, constants.W_OK);
@@ -48,7 +54,7 @@ export function readOnly(directory: string, cause?: unknown): MicrocephError {
   });
 }
 
-/** The error that says which file of the state is damaged, and how. */
+/** The STATE_CORRUPT error that names the damaged file and the damage. */
 export function corrupt(path: string, detail: string, cause?: unknown): MicrocephError {
   return new MicrocephError("STATE_CORRUPT", `${path} is damaged: ${detail}`, {
     data: { path },
@@ -56,7 +62,7 @@ export function corrupt(path: string, detail: string, cause?: unknown): Microcep
   });
 }
 
-/** Run a synchronous piece of work on the store and give its errors their codes. */
+/** Runs a synchronous operation on the store, and converts its errors with `storeError`. */
 export function withStoreErrors<T>(path: string, work: () => T): T {
   try {
     return work();
