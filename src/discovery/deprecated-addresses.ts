@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import { addressBytes } from "./core/addresses.ts";
 
-/** IFA_F_DEPRECATED of linux/if_addr.h: new connections are to leave from another address (RFC 4862 section 5.5.4). */
+/** IFA_F_DEPRECATED in linux/if_addr.h: new connections should use another source address (RFC 4862 section 5.5.4). */
 const deprecatedFlag = 0x20;
 /** IFA_F_TEMPORARY: a privacy address, which the kernel replaces every day (RFC 8981). */
 const temporaryFlag = 0x01;
 
-/** Tells whether an address (IPv6) of an interface is deprecated. */
+/** Returns whether an IPv6 address of an interface is deprecated. */
 export type IsDeprecated = (interfaceName: string, address: string) => boolean;
 
 const table = "/proc/net/if_inet6";
@@ -15,12 +15,14 @@ export function readDeprecated(file = table): IsDeprecated {
   return readFlagged(deprecatedFlag, file);
 }
 
-/** The same for addresses that are deprecated or soon will be. */
+/** Like `readDeprecated`, but also matches temporary addresses, which will soon be deprecated. */
 export function readExpiring(file = table): IsDeprecated {
   return readFlagged(deprecatedFlag | temporaryFlag, file);
 }
 
-/** By the kernel's table (`if6_seq_show`): address, index, prefix length, scope, flags, name. */
+/**
+ * Parses the kernel's table (`if6_seq_show`), whose columns are address, index, prefix length, scope, flags and name.
+ */
 function readFlagged(mask: number, file: string): IsDeprecated {
   const found = new Set<string>();
   try {

@@ -9,24 +9,26 @@ import { LinkSocket } from "./link-socket.ts";
 import { OwnPackets } from "./packet-gate.ts";
 import type { DiscoveredInstance, DiscoveryEvent, ServiceAnnouncement } from "./service.ts";
 
-/** Milliseconds between two looks at the interfaces. */
 const interfacePollMs = 2_000;
-/** Milliseconds that a goodbye may take to leave when we stop. */
+/** How long `stop` waits for the goodbye packets to be sent. */
 const goodbyeTimeoutMs = 500;
 
 export interface DiscoveryOptions {
   /** DNS-SD service type without domain; default `_microceph._tcp`. */
   readonly serviceType?: string;
-  /** Names of interfaces; default all but loopback. One that does not exist yet is used when it comes. */
+  /**
+   * The names of the interfaces to use. Default: all except loopback. An interface that does not exist yet is used once
+   * it appears.
+   */
   readonly interfaces?: readonly string[];
   readonly browseOnly?: boolean;
 }
 
 export interface DiscoveryDeps {
   readonly log: Logger;
-  /** Milliseconds since the epoch that never go back; by default the monotonic clock from the start time on. */
+  /** Epoch milliseconds that never decrease. Default: the process's start time plus the monotonic clock. */
   readonly now?: () => number;
-  /** 0 ≤ n < 1 */
+  /** Returns a number in [0, 1). */
   readonly random?: () => number;
   readonly readInterfaces?: () => NetworkInterfaces;
   readonly readDeprecated?: () => IsDeprecated;
@@ -34,16 +36,17 @@ export interface DiscoveryDeps {
 }
 
 export interface DiscoveryReport {
-  /** Names in use, other than announced after a conflict; null before the first announcement. */
+  /** The names in use, which differ from the requested ones after a conflict. Null before the first announcement. */
   readonly instance: string | null;
   readonly host: string | null;
-  /** Names given up because others had them. */
+  /** How often a name was changed because another host owned it. */
   readonly renames: number;
+  /** The number of discovered instances. */
   readonly sightings: number;
   readonly interfaces: (LinkReport & {
-    /** Records not kept because a limit was reached. */
+    /** The number of records that were not cached because a limit was reached. */
     readonly refused: number;
-    /** Whether our names are proven to be ours there, so that they are announced. */
+    /** Whether probing has confirmed our names on this link, so that they are announced. */
     readonly established: boolean;
   })[];
 }
@@ -51,8 +54,8 @@ export interface DiscoveryReport {
 type Listener = (instance: DiscoveredInstance) => void;
 
 /**
- * DNS-SD over multicast DNS (RFC 6762, 6763) on all chosen interfaces: announces this node for as long as it
- * runs and knows who else is announced. What it finds is a hint that anyone on the link can forge.
+ * DNS-SD over multicast DNS (RFC 6762 and 6763) on all selected interfaces. It announces this node while it runs, and
+ * tracks the other nodes' announcements. Its results are only hints, which anyone on the link can forge.
  */
 export class Discovery {
   readonly #options: DiscoveryOptions;
@@ -75,7 +78,7 @@ export class Discovery {
   constructor(options: DiscoveryOptions, deps: DiscoveryDeps) {
     this.#options = options;
     this.#log = deps.log;
-    // Lives are counted in this clock: a step of the wall clock must not end all records.
+    // TTLs are measured on a monotonic clock, so that a step of the wall clock does not expire all records.
     this.#now = deps.now ?? (() => Math.floor(performance.timeOrigin + performance.now()));
     this.#readInterfaces = deps.readInterfaces ?? networkInterfaces;
     this.#readDeprecated = deps.readDeprecated ?? readDeprecated;
@@ -100,7 +103,7 @@ export class Discovery {
     });
   }
 
-  /** Returns when the sockets of the present interfaces are bound or have failed (see `report`). */
+  /** Resolves when the sockets of the current interfaces are bound or have failed (see `report`). */
   async start(): Promise<void> {
     if (this.#running) return;
     this.#running = true;
@@ -110,7 +113,7 @@ export class Discovery {
     await this.#pool.ready();
   }
 
-  /** Say goodbye on every link and close everything. */
+  /** Sends a goodbye on every link, and closes all sockets. */
   async stop(): Promise<void> {
     if (!this.#running) return;
     this.#running = false;
@@ -121,10 +124,10 @@ export class Discovery {
   }
 
   /**
-   * Announce this node until `stop`. The first call probes for the names and announces them after about a
-   * second; a later one with the same names changes port and TXT in place, at once.
+   * Announces this node until `stop`. The first call probes the names, and announces them after about a second. A later
+   * call with the same names updates the port and the TXT record immediately.
    *
-   * Throws a TypeError for what DNS-SD cannot carry, and an Error if this one only browses.
+   * Throws a TypeError if DNS-SD cannot represent the announcement, and an Error if `browseOnly` is set.
    */
   announce(announcement: ServiceAnnouncement): void {
     if (this.#options.browseOnly === true)
@@ -133,12 +136,12 @@ export class Discovery {
     this.#step();
   }
 
-  /** Every instance that is resolved now, without our own. */
+  /** All currently resolved instances, except our own. */
   discovered(): DiscoveredInstance[] {
     return this.#core.instances();
   }
 
-  /** Ask whether an instance is still there: it is lost in 10 s if nobody answers for it. */
+  /** Queries whether an instance still exists. Without an answer, it is lost after 10 s. */
   reconfirm(instance: string): void {
     this.#core.reconfirm(instance, this.#now());
     this.#step();
@@ -146,7 +149,7 @@ export class Discovery {
 
   /** @returns a function that ends the subscription. */
   on(event: DiscoveryEvent, listener: Listener): () => void {
-    // One function may be given twice: each subscription is an entry of its own.
+    // Wrap the listener, so that the same function can be subscribed twice and unsubscribed separately.
     const entry: Listener = (instance) => listener(instance);
     this.#listeners[event].add(entry);
     return () => this.#listeners[event].delete(entry);
@@ -178,7 +181,7 @@ export class Discovery {
     this.#step();
   }
 
-  /** Do what is due now and come back when something is due again. */
+  /** Does the work that is due, and schedules the next step. */
   #step(): void {
     if (!this.#running) return;
     const { packets, changes, renames } = this.#core.advance(this.#now());
@@ -195,7 +198,7 @@ export class Discovery {
     clearTimeout(this.#timer);
     if (!this.#running) return;
     const wait = Math.ceil(this.#core.due() - this.#now());
-    // The next look at the interfaces steps, too.
+    // No timer is needed, because the next poll of the interfaces also runs a step.
     if (wait > interfacePollMs) return;
     this.#timer = setTimeout(() => this.#step(), Math.max(wait, 1));
     this.#timer.unref();

@@ -2,16 +2,16 @@ import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { EventEmitter } from "node:events";
 
 export interface GatedSocketHooks {
-  /** Whether a packet that arrived is passed on; runs before it is decoded. */
+  /** Whether to pass on a received packet. It is called before the packet is decoded. */
   readonly admit: (bytes: Buffer, from: RemoteInfo) => boolean;
-  /** A packet is about to be sent. */
+  /** Called just before a packet is sent. */
   readonly sending: (bytes: Buffer) => void;
 }
 
 /**
- * A UDP socket for multicast-dns that lets packets in by a gate of ours: the library itself decodes all that
- * arrives, and a udp4 socket gets the packets of every interface. `ipv6Only`, which the library cannot ask
- * for, keeps IPv4 packets off the IPv6 sockets.
+ * A UDP socket for multicast-dns that filters incoming packets. The library decodes everything that arrives, and a udp4
+ * socket receives the packets of every interface. This socket also sets `ipv6Only`, which the library cannot, to keep
+ * IPv4 packets off the IPv6 sockets.
  */
 export function gatedSocket(family: 4 | 6, hooks: GatedSocketHooks): Socket {
   const inner =
@@ -24,7 +24,8 @@ export function gatedSocket(family: 4 | 6, hooks: GatedSocketHooks): Socket {
   });
   inner.on("error", (error) => outer.emit("error", error));
   inner.on("listening", () => {
-    // Unicast replies too: some receivers take a lower hop count for a packet from afar (RFC 6762 section 11).
+    // Use TTL 255 for unicast replies too, because some receivers treat a lower TTL as coming from another link (RFC
+    // 6762 section 11).
     inner.setTTL(255);
     outer.emit("listening");
   });
@@ -51,6 +52,6 @@ export function gatedSocket(family: 4 | 6, hooks: GatedSocketHooks): Socket {
     setMulticastTTL: inner.setMulticastTTL.bind(inner),
     setMulticastLoopback: inner.setMulticastLoopback.bind(inner),
   };
-  // The library uses no more of a socket than this.
+  // The library uses only these members of a socket.
   return Object.assign(outer, methods) as unknown as Socket;
 }

@@ -2,7 +2,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { addressBytes } from "./core/addresses.ts";
 
-/** The index of each interface, by `NAME GROUP` for each multicast group that it has joined. `GROUP` is hexadecimal. */
+/**
+ * Maps `NAME GROUP` to the interface's index, for each multicast group that an interface has joined. `GROUP` is
+ * hexadecimal.
+ */
 export type JoinedGroups = ReadonlyMap<string, number>;
 
 /** Reads the kernel's tables of multicast groups. Returns null if they cannot be read. */

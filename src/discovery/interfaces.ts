@@ -3,21 +3,26 @@ import { announcedAddresses, type InterfaceAddress } from "./core/addresses.ts";
 import type { LinkFacts } from "./core/discovery-core.ts";
 import type { IsDeprecated } from "./deprecated-addresses.ts";
 
-/** What `os.networkInterfaces()` gives. */
+/** The result of `os.networkInterfaces()`. */
 export type NetworkInterfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>;
 
-/** One socket's worth of an interface: it in one family. */
+/** One interface in one address family, which gets its own socket. */
 export interface InterfaceLink extends LinkFacts {
   readonly family: 4 | 6;
-  /** All addresses of the interface in this family: who is on the link. */
+  /** The interface's addresses in this family. A sender in one of their subnets is on this link. */
   readonly own: readonly InterfaceAddress[];
-  /** Addresses of this host's other interfaces in this family: who is not on the link. */
+  /**
+   * The addresses of this host's other interfaces in this family. A sender in one of their subnets is on another link.
+   */
   readonly elsewhere: readonly InterfaceAddress[];
-  /** Differs if the socket must be made anew: another card under the same name, another own address. */
+  /**
+   * Changes when the socket must be reopened: if another card has taken the interface's name, or if its primary IPv4
+   * address has changed.
+   */
   readonly socketKey: string;
 }
 
-/** Interfaces to announce and browse on: the chosen ones, by default all; never loopback. */
+/** The links on which to announce and browse: those of the chosen interfaces (default: all), except loopback. */
 export function linksOf(
   interfaces: NetworkInterfaces,
   chosen?: readonly string[],

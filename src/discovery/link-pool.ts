@@ -5,7 +5,7 @@ import { GroupMembership, type JoinedGroups, readJoinedGroups } from "./group-me
 import type { InterfaceLink } from "./interfaces.ts";
 import { type LinkCounters, type LinkSocketDeps, type LinkTransport, mdnsGroups } from "./link-socket.ts";
 
-/** Milliseconds after which a link that could not send is tried again; doubles up to the longest. */
+/** The delay before a link that could not send is retried. It doubles up to `longestRetryMs`. */
 const firstRetryMs = 2_000;
 const longestRetryMs = 60_000;
 
@@ -15,33 +15,33 @@ export type OpenLink = (
 ) => LinkTransport;
 
 export interface LinkReport extends LinkCounters {
-  /** `eth0/IPv4` */
+  /** The link's ID, such as `eth0/IPv4`. */
   readonly link: string;
   readonly interface: string;
   readonly family: 4 | 6;
   readonly state: "up" | "failed";
-  /** Code or text of the last fault, null while all is well. */
+  /** The code or message of the last fault, or null if the link is healthy. */
   readonly error: string | null;
 }
 
 export interface LinkPoolHooks {
   readonly onMessage: (link: string, message: Message, from: Sender) => void;
-  /** Announce and ask there: the link is new or has other addresses. */
+  /** Called when a link is new or its addresses have changed. The caller should announce and query on it. */
   readonly onUp: (link: InterfaceLink) => void;
   readonly onDown: (link: string) => void;
-  /** Announce and ask there again: packets were lost. */
+  /** Called when a link is retried after losing packets. The caller should announce and query again. */
   readonly onRetry: (link: string) => void;
 }
 
 interface Entry {
   link: InterfaceLink;
-  /** Null if the system refused even to make a socket. */
+  /** Null if the socket could not even be created. */
   transport: LinkTransport | null;
   /** Set once the socket is bound. */
   membership?: GroupMembership;
   state: "up" | "failed";
   error: string | null;
-  /** Milliseconds at which to try again; null while all is well. */
+  /** The time of the next retry, or null if the link is healthy. */
   retryAt: number | null;
   retryMs: number;
   faultAt: number;
@@ -57,7 +57,10 @@ const noPackets: LinkCounters = {
   malformed: 0,
 };
 
-/** The sockets of all links, kept in step with the interfaces. A fault of one leaves the others alone. */
+/**
+ * Manages the sockets of all links, and reconciles them with the interfaces. A fault on one link does not affect the
+ * others.
+ */
 export class LinkPool {
   readonly #open: OpenLink;
   readonly #hooks: LinkPoolHooks;
@@ -78,7 +81,7 @@ export class LinkPool {
     this.#now = deps.now;
   }
 
-  /** Take in the interfaces as they are now, and retry what failed if its time has come. */
+  /** Opens and closes sockets to match the current links, and retries failed links that are due. */
   reconcile(links: readonly InterfaceLink[]): void {
     const present = new Set(links.map(({ id }) => id));
     for (const [id, entry] of this.#entries) {
@@ -172,12 +175,12 @@ export class LinkPool {
     if (entry?.state === "up") entry.transport?.send(message, to);
   }
 
-  /** Until every socket is bound or has failed. */
+  /** Resolves when every socket is bound or has failed. */
   async ready(): Promise<void> {
     await Promise.all([...this.#entries.values()].map(({ transport }) => transport?.ready));
   }
 
-  /** Let what was sent leave, for some milliseconds at most, and close everything. */
+  /** Waits up to `flushMs` for pending packets to be sent, and then closes all sockets. */
   async close(flushMs: number): Promise<void> {
     const flushed = [...this.#entries.values()].map(({ transport }) => transport?.flushed());
     const deadline = Promise.withResolvers<void>();

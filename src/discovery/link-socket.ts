@@ -17,22 +17,22 @@ import {
 import { toWire } from "./wire-format.ts";
 
 /**
- * A socket that is bound to the group gets no unicast packet: whatever arrives was sent on a link of this host, as no
- * router passes this group on (RFC 5771 section 4).
+ * A socket that is bound to this group receives no unicast packets. Routers do not forward the group (RFC 5771 section
+ * 4), so every packet that arrives was sent on one of this host's links.
  */
 const group4 = "224.0.0.251";
 export const mdnsGroups = { 4: group4, 6: "ff02::fb" } as const;
 
-/** Packets on one link since its socket was made. */
+/** The packet counters of one link since its socket was opened. */
 export interface LinkCounters {
   received: number;
   sent: number;
   sendErrors: number;
-  /** Ours that came back. */
+  /** Our own packets that were looped back. */
   own: number;
-  /** From other links, which a socket gets as well, or a response from another port than 5353. */
+  /** Packets from other links, which the socket also receives, and responses from a port other than 5353. */
   foreign: number;
-  /** Above the packets per second. */
+  /** Packets that exceeded the rate limit. */
   limited: number;
   malformed: number;
 }
@@ -40,19 +40,22 @@ export interface LinkCounters {
 export interface LinkSocketDeps {
   readonly now: () => number;
   readonly own: OwnPackets;
-  /** Tests hand in one without a network. */
+  /** Tests inject a socket that needs no network. */
   readonly makeSocket?: typeof gatedSocket;
   readonly onMessage: (message: Message, from: Sender) => void;
-  /** A packet could not be sent: no route, no address yet, the interface is going down. */
+  /**
+   * Called when a packet could not be sent, for example because there is no route or address, or the interface is going
+   * down.
+   */
   readonly onSendError: (error: Error) => void;
   /**
-   * The socket is of no use: not bound, or not joined to the group, in which case the library would send over
-   * the default route, to another link.
+   * Called when the socket is unusable, because it could not be bound or could not join the group. Without the group,
+   * the library would send over the default route, which may be another link.
    */
   readonly onFailed: (error: Error) => void;
 }
 
-/** What the service needs of a link; tests hand in their own. */
+/** The operations that discovery needs on a link. Tests inject their own implementation. */
 export interface LinkTransport {
   readonly counters: Readonly<LinkCounters>;
   /** Resolves when the socket is bound or has failed. */
@@ -63,7 +66,7 @@ export interface LinkTransport {
   close(): Promise<void>;
 }
 
-/** Multicast DNS on one interface in one family, over one instance of multicast-dns. */
+/** Multicast DNS on one interface in one address family, using one instance of multicast-dns. */
 export class LinkSocket implements LinkTransport {
   readonly #deps: LinkSocketDeps;
   readonly #mdns: mdns.MulticastDNS;
@@ -108,7 +111,7 @@ export class LinkSocket implements LinkTransport {
     this.#mdns.on("packet", (packet: unknown, from: RemoteInfo) => this.#receive(packet, from));
   }
 
-  /** Addresses changed, the socket stays. */
+  /** Updates the link's addresses without reopening the socket. */
   update(link: InterfaceLink): void {
     this.#link = link;
   }
@@ -130,9 +133,9 @@ export class LinkSocket implements LinkTransport {
   }
 
   /**
-   * A host whose subnet is none of this host's, as with addresses without neighbours (/32) or several subnets on one
-   * wire: it counts all the same (RFC 6762 section 11), on each link, as nothing tells on which it is. It gets no reply
-   * of its own, which might go anywhere.
+   * Accepts a sender that is in none of this host's subnets, as with /32 addresses or several subnets on one link (RFC
+   * 6762 section 11). Its link is unknown, so its packets count on every link. It gets no unicast reply, which could be
+   * routed anywhere.
    */
   #mayBeOnLink({ address, port }: RemoteInfo): boolean {
     const { family, interface: name, elsewhere } = this.#link;
@@ -146,7 +149,7 @@ export class LinkSocket implements LinkTransport {
     else this.#deps.onMessage(message, { address: from.address, port: from.port });
   }
 
-  /** The library gives both what it cannot decode and what the system refuses as a warning. */
+  /** The library reports both undecodable packets and failed system calls as warnings. */
   #warned(error: Error): void {
     if ("syscall" in error) this.#failed(error);
     else this.counters.malformed++;
@@ -177,13 +180,13 @@ export class LinkSocket implements LinkTransport {
     void sent.then(() => this.#pending.delete(sent));
   }
 
-  /** Close at once; what was handed to the system is sent. */
+  /** Closes the socket immediately. Packets that the kernel has already accepted are still sent. */
   close(): Promise<void> {
     this.#closed ??= new Promise((resolve) => this.#mdns.destroy(resolve));
     return this.#closed;
   }
 
-  /** Until what was sent has left. */
+  /** Resolves when all pending packets have been sent. */
   async flushed(): Promise<void> {
     await Promise.all(this.#pending);
   }

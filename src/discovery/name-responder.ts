@@ -15,7 +15,7 @@ export interface NameResponderOptions {
   readonly ownAddress: string;
   /** The label with which the numbering began, if the name already has a number from an earlier conflict. */
   readonly requested?: string | undefined;
-  /** What another machine announced until now. */
+  /** The name as another machine announced it until now. */
   readonly predecessor?: SharedName | undefined;
 }
 
@@ -63,7 +63,7 @@ export class NameResponder {
     this.#pollInterfaces();
   }
 
-  /** The label that is answered for; null while it is being probed, or while the interface is down. */
+  /** The label that this responder answers for. Null while it is being probed, or while the interface is down. */
   get claimed(): string | null {
     return this.#claimed;
   }

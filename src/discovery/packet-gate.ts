@@ -1,4 +1,4 @@
-/** Bytes of the fixed part of a DNS message, and the least that a question and a record take. */
+/** The size of a DNS header, and the minimum sizes of a question and a record, in bytes. */
 const headerBytes = 12;
 const minQuestionBytes = 5;
 const minRecordBytes = 11;
@@ -6,12 +6,12 @@ const minRecordBytes = 11;
 const opcodeAndRcode = 0x780f;
 const responseBit = 0x8000;
 
-/** Why a packet is not looked at. */
+/** Why a packet is dropped before it is decoded. */
 export type Refusal = "own" | "foreign" | "limited" | "malformed";
 
 /**
- * Limits per link and second, far above what a large quiet network needs: a start of 32 nodes at once makes
- * about 300 packets. The one per sender keeps a single noisy host from using up the link's.
+ * The rate limits of one link. They are far above normal traffic: 32 nodes that start together send about 300 packets.
+ * The limit per sender prevents one noisy host from using up the link's limit.
  */
 export interface GateLimits {
   readonly packetsPerSecond: number;
@@ -20,25 +20,25 @@ export interface GateLimits {
 
 export const defaultGateLimits: GateLimits = { packetsPerSecond: 500, packetsPerSenderAndSecond: 100 };
 
-/** Senders counted apart in one second. */
+/** The maximum number of senders that are counted separately in one second. */
 const maxSenders = 256;
-/** Milliseconds for which a packet of ours can come back, and how many are remembered. */
+/** How long a sent packet is remembered in case it is looped back, and the maximum number of remembered packets. */
 const ownWindowMs = 2_000;
 const maxOwn = 256;
 
 interface Sent {
   readonly bytes: Buffer;
   readonly at: number;
-  /** Addresses it may have as its source: those of the link it was sent on. */
+  /** The possible source addresses: those of the link on which the packet was sent. */
   readonly sources: readonly string[];
-  /** Links on which it came back already. */
+  /** The links on which the packet has already come back. */
   readonly links: Set<string>;
 }
 
 /**
- * Our own packets, which multicast brings back to every socket of ours, and to other interfaces of ours on the
- * same network. Address and port do not tell them from those of an avahi-daemon on this host, so it takes the
- * bytes as well, each sent packet once per link.
+ * Recognises our own packets, which multicast loops back to all our sockets and to our other interfaces on the same
+ * network. A local avahi-daemon has the same address and port, so the bytes are compared too. Each sent packet is
+ * recognised once per link.
  */
 export class OwnPackets {
   #sent: Sent[] = [];
@@ -48,7 +48,7 @@ export class OwnPackets {
     this.#sent.push({ bytes, at: now, sources, links: new Set() });
   }
 
-  /** Whether this is a packet of ours that has not come back on this link yet. */
+  /** Whether this is one of our packets, arriving on this link for the first time. */
   recognise(bytes: Uint8Array, source: string, link: string, now: number): boolean {
     const bare = source.split("%")[0] ?? "";
     const sent = this.#sent.find(
@@ -63,7 +63,7 @@ export class OwnPackets {
   }
 }
 
-/** Counts packets per second, in all and per sender. */
+/** Limits the packets per second, in total and per sender. */
 export class RateLimit {
   readonly #limits: GateLimits;
   #second = 0;
@@ -90,8 +90,8 @@ export class RateLimit {
 }
 
 /**
- * Whether the header promises no more than the packet can hold. The decoder believes it and would make arrays
- * of 65535 entries for an empty packet.
+ * Whether the packet is large enough for the entries that its header declares. The decoder trusts the header, and would
+ * allocate arrays of 65535 entries for an empty packet.
  */
 export function hasPlausibleHeader(bytes: Buffer): boolean {
   if (bytes.length < headerBytes) return false;

@@ -1,6 +1,9 @@
-/** What this node says of itself, a DNS-SD service instance (RFC 6763). */
+/** The DNS-SD service instance (RFC 6763) that this node announces. */
 export interface ServiceAnnouncement {
-  /** Unique on the link: `<host name> <last 6 of PeerId>`; at most 63 bytes of UTF-8, dots become hyphens. */
+  /**
+   * The instance name, `<host name> <last 6 characters of the PeerId>`, which is unique on the link. It is truncated to
+   * 63 bytes of UTF-8, and dots become hyphens.
+   */
   readonly instance: string;
   /** Host name without its domain: `n1` is announced as `n1.local`. */
   readonly host: string;
@@ -8,21 +11,24 @@ export interface ServiceAnnouncement {
   readonly txt: Readonly<Record<string, string>>;
 }
 
-/** An instance that is resolved now: it has an SRV, a TXT and at least one address record. */
+/** A resolved instance: it has an SRV record, a TXT record and at least one address record. */
 export interface DiscoveredInstance {
   readonly instance: string;
-  /** Without `.local`. */
+  /** The host name without `.local`. */
   readonly host: string;
   readonly port: number;
-  /** Of all interfaces: IPv4, then IPv6, link-local ones last and with `%interface`. */
+  /**
+   * The addresses from all interfaces: IPv4, then IPv6, and link-local addresses last. Link-local IPv6 addresses
+   * include `%interface`.
+   */
   readonly addresses: string[];
-  /** Names of this host's interfaces on which it is seen. */
+  /** The names of the local interfaces on which the instance is seen. */
   readonly interfaces: string[];
-  /** Keys in lower case; the first of equal keys wins (RFC 6763 section 6.4). */
+  /** The TXT record. Keys are in lower case, and the first of duplicate keys wins (RFC 6763 section 6.4). */
   readonly txt: Record<string, string>;
   /** Milliseconds since the epoch. */
   readonly firstSeen: number;
-  /** Milliseconds since the epoch: when the last record of it arrived. */
+  /** When the instance's last record arrived, in epoch milliseconds. */
   readonly lastSeen: number;
 }
 

@@ -4,13 +4,15 @@ import type { ResourceRecord } from "./core/records.ts";
 
 type WireRecord = ResponseOutgoingPacket["answers"][number];
 
-/** The declarations of the library leave out "ANY", which it knows. */
+/** The library supports "ANY", but its type declarations omit it. */
 type WireType = QueryOutgoingPacket["questions"][number]["type"];
 
 /** TC bit of the flags. */
 const truncatedFlag = 1 << 9;
 
-/** A message as the packet library takes it; it keeps nothing of it. */
+/**
+ * Converts a message into the library's packet format. Mutable data is copied, so the library cannot alter the message.
+ */
 export function toWire(message: Message): QueryOutgoingPacket & ResponseOutgoingPacket {
   return {
     id: message.id,
@@ -23,7 +25,7 @@ export function toWire(message: Message): QueryOutgoingPacket & ResponseOutgoing
 }
 
 function toRecord(record: ResourceRecord): WireRecord {
-  // The library writes into a list of texts it is given.
+  // Copy the list of strings, because the library modifies it.
   if (record.type === "TXT") return { ...record, data: record.data.map((text) => Buffer.from(text)) };
   if (record.type === "NSEC")
     return { ...record, data: { ...record.data, rrtypes: [...record.data.rrtypes] } };

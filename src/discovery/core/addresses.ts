@@ -1,13 +1,13 @@
-/** An address of this host as `os.networkInterfaces()` has it. */
+/** An address of this host, as `os.networkInterfaces()` reports it. */
 export interface InterfaceAddress {
   readonly family: 4 | 6;
   readonly address: string;
   readonly prefix: number;
-  /** Valid still, and not to be used for anything new (RFC 4862 section 5.5.4). */
+  /** The address is still valid, but should not be used for new connections (RFC 4862 section 5.5.4). */
   readonly deprecated?: boolean;
 }
 
-/** Bytes of an IPv4 or IPv6 address (a `%scope` is ignored), or undefined if the text is none. */
+/** The bytes of an IPv4 or IPv6 address, ignoring any `%scope`. Undefined if the text is not an address. */
 export function addressBytes(text: string): Uint8Array | undefined {
   const bare = text.split("%")[0] ?? "";
   return bare.includes(":") ? ipv6Bytes(bare) : ipv4Bytes(bare);
@@ -53,8 +53,8 @@ export function isLinkLocal(address: string): boolean {
 }
 
 /**
- * Whether a node may be dialled there. Others must not send us to ourselves, to nobody or to many: loopback,
- * unspecified, multicast, broadcast and IPv4-mapped addresses are out.
+ * Whether an announced address may be dialled. Loopback, unspecified, multicast, broadcast and IPv4-mapped addresses
+ * are refused, so that another host cannot direct us to ourselves or to a group.
  */
 export function isDialable(address: string): boolean {
   const bytes = addressBytes(address);
@@ -66,10 +66,13 @@ export function isDialable(address: string): boolean {
 }
 
 /**
- * Addresses of one interface that are announced on its links: of each family the routable ones, and link-local or
- * deprecated ones only where there are no others. This is avahi's rule too (`avahi_interface_address_is_relevant`);
- * where an avahi-daemon on this host announces the same host name, records that differ from its own would be a name
- * conflict to it. They keep the kernel's order, with the primary IPv4 address first: a browser keeps only the first few.
+ * The addresses of one interface that are announced on its links. For each family, these are the routable addresses, or
+ * the link-local and deprecated ones if there are no others. avahi uses the same rule
+ * (`avahi_interface_address_is_relevant`), and an avahi-daemon on this host would treat different records for its host
+ * name as a conflict.
+ *
+ * The kernel's order is preserved, with the primary IPv4 address first, because a browser keeps only the first few
+ * addresses.
  */
 export function announcedAddresses(addresses: readonly InterfaceAddress[]): string[] {
   return ([4, 6] as const).flatMap((family) => {
@@ -104,7 +107,7 @@ function sharePrefix(one: Uint8Array, other: Uint8Array, bits: number): boolean 
   return true;
 }
 
-/** IPv4, then IPv6, link-local ones last: the order in which they should be dialled. */
+/** Sorts addresses in the order for dialling: IPv4, then IPv6, and link-local addresses last. */
 export function sortAddresses(addresses: Iterable<string>): string[] {
   const rank = (address: string): number => (isLinkLocal(address) ? 2 : 0) + (address.includes(":") ? 1 : 0);
   return [...new Set(addresses)].sort((one, other) => rank(one) - rank(other) || (one < other ? -1 : 1));

@@ -4,10 +4,11 @@ import type { Identity } from "./record-set.ts";
 import { encodeText } from "./text-record.ts";
 
 /**
- * Names and data as the DNS can carry them. Dots in the instance become hyphens (the packet library would
- * split the label there), of the host only the first label counts, what is too long is cut.
+ * Converts an announcement into names and data that DNS can carry. Dots in the instance name become hyphens, because
+ * the packet library would split the label there. Only the first label of the host name is used, and long labels are
+ * truncated.
  *
- * Throws a TypeError for an empty name, a bad port or a TXT record that does not fit.
+ * Throws a TypeError for an empty name, an invalid port or an oversized TXT record.
  */
 export function announcedIdentity(announcement: ServiceAnnouncement, serviceName: string): Identity {
   const { instance, host, port, txt } = announcement;

@@ -7,30 +7,35 @@ import { QuestionBacklog } from "./question-backlog.ts";
 import { type CachedRecord, RecordCache } from "./record-cache.ts";
 import type { RecordOf, ResourceRecord } from "./records.ts";
 
-/** Instances that are kept on one link, and records of all of them. */
+/** The maximum numbers of cached instances and records per link. */
 const maxInstances = 1_024;
 const maxRecords = 8 * maxInstances;
-/** Addresses of one family of a host on one link. */
+/** The maximum number of addresses per host and address family on one link. */
 const maxAddresses = 16;
-/** Milliseconds until room is looked for again when there was none. */
+/** If no instance could be evicted from a full cache, eviction is not tried again for this long. */
 const evictionRetryMs = 250;
-/** Reconfirmation: the life left, and when to ask meanwhile (RFC 6762 section 10.4: twice, 10 s). */
+/**
+ * During a reconfirmation: the remaining lifetime of the records, and the times of the queries (RFC 6762 section 10.4).
+ */
 const reconfirmMs = 10_000;
 const reconfirmAskMs = [0, 1_000, 3_000];
-/** Milliseconds between two fresh starts of browsing because something was lost without a goodbye. */
+/** The minimum interval between restarts of the query schedule after an instance was lost without a goodbye. */
 const restartIntervalMs = 60_000;
-/** Milliseconds between two questions that a stranger's question makes us ask. */
+/** The minimum interval between queries that are triggered by an unknown host's query. */
 const triggeredQueryIntervalMs = 15_000;
-/** Seconds that what a probe says is kept: it is announced after one at most, or its names were taken. */
+/**
+ * The TTL in seconds of records that were learned from a probe. The host announces them within a second, unless its
+ * names are taken.
+ */
 const probedTtl = 5;
 
 interface Instance {
-  /** Full name as its owner writes it, and its first label. */
+  /** The full name as its owner spells it. `label` is its first label. */
   readonly name: string;
   readonly label: string;
-  /** Folded name of the host that its SRV points to. */
+  /** The lower-case name of the host that the instance's SRV record points to. */
   host: string | null;
-  /** Schedule of queries for what is missing; null while nothing is. */
+  /** The schedule of queries for the instance's missing records, or null if none is missing. */
   missing: QuerySchedule | null;
   lastSeen: number;
 }
@@ -39,7 +44,9 @@ function newInstance(name: string, label: string, lastSeen: number): Instance {
   return { name, label, host: null, missing: null, lastSeen };
 }
 
-/** Browses one service type on one link. Takes messages and the time, gives queries. */
+/**
+ * Browses one service type on one link, without I/O. It takes messages and the time, and returns the queries to send.
+ */
 export class Browser {
   readonly #serviceName: string;
   readonly #random: () => number;
@@ -47,14 +54,14 @@ export class Browser {
   readonly #schedule: QuerySchedule;
   readonly #backlog = new QuestionBacklog();
   readonly #instances = new Map<string, Instance>();
-  /** Keys of the instances on a host, by its folded name. */
+  /** The keys of the instances on each host, by lower-case host name. */
   readonly #hosts = new Map<string, Set<string>>();
-  /** Keys of instances that the packet at hand speaks of. */
+  /** The keys of the instances that the current packet mentions. */
   readonly #touched = new Set<string>();
   readonly #dirty = new Set<string>();
   #fullUntil = Number.NEGATIVE_INFINITY;
   #searchedAt = Number.NEGATIVE_INFINITY;
-  /** When to ask because a stranger asked, and when that was done last. */
+  /** When to send the query that an unknown host's query has triggered, and when the last such query was sent. */
   #triggeredQueryAt = Number.POSITIVE_INFINITY;
   #lastTriggeredQueryAt = Number.NEGATIVE_INFINITY;
   #refused = 0;
@@ -66,12 +73,12 @@ export class Browser {
     this.#schedule = new QuerySchedule(now, options.random);
   }
 
-  /** Records that were not kept because a limit was reached. */
+  /** The number of records that were not cached because a limit was reached. */
   get refused(): number {
     return this.#refused;
   }
 
-  /** @param from address of the sender, or null for one of our own */
+  /** @param from the sender's address, or null if the sender is this host */
   receive(message: Message, now: number, from: string | null): void {
     if (message.kind === "query") {
       if (from === null) return;
@@ -84,7 +91,7 @@ export class Browser {
 
   #onResponse(message: Pick<Message, "answers" | "additionals">, now: number): void {
     const records = [...message.answers, ...message.additionals];
-    // Pointers make instances known, these their hosts: what nobody refers to is not kept.
+    // Process PTR records, then SRV and TXT, then addresses. A record is cached only if an earlier kind refers to it.
     for (const record of records) if (record.type === "PTR") this.#onPointer(record, now);
     for (const record of records) {
       if (record.type === "SRV" || record.type === "TXT") this.#onInstanceRecord(record, now);
@@ -97,9 +104,9 @@ export class Browser {
   }
 
   /**
-   * Whoever browses our service from an address that we do not know is likely to offer it: its announcements were
-   * lost, as when two halves of a network meet again without a link that goes down. Our own next question may be
-   * an hour away, so we ask once, soon.
+   * An unknown host that browses our service probably offers it too, so we have missed its announcements. That happens
+   * when a partition heals without any local link going down. Our next scheduled query may be an hour away, so send one
+   * soon.
    */
   #onQuery(query: Message, now: number, from: string): void {
     if (
@@ -113,8 +120,9 @@ export class Browser {
   }
 
   /**
-   * A probe says what its host will announce unless somebody has its names (RFC 6762 section 8.1). Nobody may rely on
-   * it, but whoever only dials and then asks who is there need not wait. It changes nothing that was announced.
+   * A probe contains the records that its host will announce unless its names are taken (RFC 6762 section 8.1). They
+   * are not authoritative, but they are good enough for dialling, because the lobby verifies identities. They never
+   * override announced records.
    */
   #onProbe(authorities: readonly ResourceRecord[], now: number): void {
     const names = new Set<string>();
@@ -150,7 +158,10 @@ export class Browser {
     this.#touch(key, now);
   }
 
-  /** An instance whose pointer is not announced yet. @returns whether it is one of our service, and kept */
+  /**
+   * Adds an instance whose PTR record has not been announced yet.
+   * @returns whether it belongs to our service and was added
+   */
   #addProbedInstance(name: string, now: number): boolean {
     const label = instanceLabel(name, this.#serviceName);
     if (label === undefined || !this.#hasCapacity(now)) return false;
@@ -164,7 +175,7 @@ export class Browser {
     return false;
   }
 
-  /** Make room: the oldest instance that is not complete goes first. */
+  /** Evicts the oldest incomplete instance, and returns whether there was one. */
   #evict(now: number): boolean {
     if (now < this.#fullUntil) return false;
     for (const [key, instance] of this.#instances) {
@@ -224,7 +235,7 @@ export class Browser {
     else instance.missing ??= new QuerySchedule(now, this.#random);
   }
 
-  /** Ask now whether an instance is still there; without an answer it is lost after 10 s. */
+  /** Queries immediately whether an instance still exists. Without an answer, it is lost after 10 s. */
   reconfirm(key: string, now: number): void {
     const instance = this.#instances.get(key);
     if (instance === undefined) return;
@@ -237,7 +248,7 @@ export class Browser {
     for (const type of ["A", "AAAA"] as const) this.#cache.reconfirm(target, type, now + reconfirmMs, askAt);
   }
 
-  /** Ask again soon: the link was away or could not send. */
+  /** Restarts the query schedule, because the link was down or could not send. */
   restart(now: number): void {
     this.#schedule.restart(now);
   }
@@ -266,7 +277,9 @@ export class Browser {
     return questions.length === 0 ? [] : queryPackets(questions, this.#knownAnswers(questions, now));
   }
 
-  /** Pointers with more than half of their life left need no answer (RFC 6762 section 7.1). */
+  /**
+   * Lists the PTR records with more than half of their TTL left, so that responders omit them (RFC 6762 section 7.1).
+   */
   #knownAnswers(questions: readonly Question[], now: number): ResourceRecord[] {
     if (!questions.some(({ type }) => type === "PTR")) return [];
     return this.#cache
@@ -288,7 +301,7 @@ export class Browser {
       this.#changed(key, now);
       return;
     }
-    // Without its SRV an instance is gone: nobody answered for it, or it said goodbye.
+    // The instance's SRV or PTR record has expired or was withdrawn, so the instance is gone.
     this.#forget(key, instance);
     if (!goodbye && now - this.#searchedAt >= restartIntervalMs) {
       this.#searchedAt = now;
@@ -310,7 +323,7 @@ export class Browser {
     this.#dirty.add(key);
   }
 
-  /** Keys of instances about which something was learned or lost since the last call. */
+  /** The keys of the instances whose records have changed since the last call. */
   takeDirty(): string[] {
     const keys = [...this.#dirty];
     this.#dirty.clear();
@@ -322,7 +335,7 @@ export class Browser {
     return [...this.#instances.keys()];
   }
 
-  /** An instance if it is complete, else null. */
+  /** The instance if it is complete, or else null. */
   view(key: string): (LinkInstance & { readonly instance: string; readonly lastSeen: number }) | null {
     const instance = this.#instances.get(key);
     const view = instance === undefined ? null : viewOf(this.#cache, instance.name);

@@ -8,27 +8,27 @@ import { fold, nextHost, nextInstance } from "./names.ts";
 import type { Identity } from "./record-set.ts";
 import type { Sender } from "./responder.ts";
 
-/** Port of multicast DNS; whoever asks from another one is a simple resolver. */
+/** The multicast DNS port. A query from any other port comes from a simple resolver. */
 export const mdnsPort = 5353;
-/** Conflicts in so many milliseconds after which each further try waits (RFC 6762 section 8.1). */
+/** After this many conflicts within `conflictWindowMs`, each further probe is delayed (RFC 6762 section 8.1). */
 const maxConflicts = 15;
 const conflictWindowMs = 10_000;
 const conflictBackoffMs = 5_000;
-/** Milliseconds without conflict after which tries no longer wait. */
+/** After this long without a conflict, probes are no longer delayed. */
 const conflictResetMs = 60_000;
 
-/** One interface in one family: a multicast domain of its own. */
+/** One interface in one address family, which forms its own multicast domain. */
 export interface LinkFacts {
   readonly id: string;
   readonly interface: string;
-  /** To announce there. */
+  /** The addresses to announce on this link. */
   readonly addresses: readonly string[];
 }
 
 export interface OutgoingPacket {
   readonly link: string;
   readonly message: Message;
-  /** Unicast there; by default it is multicast. */
+  /** The recipient of a unicast packet. Without it, the packet is multicast. */
   readonly to?: Sender;
 }
 
@@ -47,8 +47,8 @@ interface Link {
 }
 
 /**
- * DNS-SD on all links without any I/O: facts, messages and the time go in; `advance` gives the packets to
- * send and what changed, `due` says when to call it next. All times in milliseconds since the epoch.
+ * DNS-SD on all links, without any I/O. It takes link facts, messages and the time. `advance` returns the packets to
+ * send and the changes, and `due` returns when to call it next. All times are in epoch milliseconds.
  */
 export class DiscoveryCore {
   readonly #serviceName: string;
@@ -56,11 +56,11 @@ export class DiscoveryCore {
   readonly #links = new Map<string, Link>();
   readonly #table = new InstanceTable();
   #ownAddresses: ReadonlySet<string> = new Set();
-  /** As it was asked for; the identity differs from it after a conflict. */
+  /** The identity that was requested. `#identity` differs from it after a name conflict. */
   #announced: Identity | null = null;
   #identity: Identity | null = null;
   #conflicts: number[] = [];
-  /** Too many conflicts: every try waits. */
+  /** There were too many conflicts, so every probe is delayed. */
   #isSlow = false;
   #packets: OutgoingPacket[] = [];
   #changes: InstanceChange[] = [];
@@ -71,12 +71,12 @@ export class DiscoveryCore {
     this.#random = options.random;
   }
 
-  /** The names in use, after conflicts. */
+  /** The names in use, after any renaming for conflicts. */
   get identity(): Identity | null {
     return this.#identity;
   }
 
-  /** Throws a TypeError for what DNS-SD cannot carry. */
+  /** Throws a TypeError if DNS-SD cannot represent the announcement. */
   announce(announcement: ServiceAnnouncement, now: number): void {
     const desired = announcedIdentity(announcement, this.#serviceName);
     const requested = this.#announced;
@@ -100,7 +100,8 @@ export class DiscoveryCore {
     for (const { publisher, facts } of this.#links.values()) {
       publisher.publish(identity, facts.addresses, now, notBefore);
     }
-    // A sighting under our own name is hidden; another one may come to light.
+    // An instance with our own name is hidden. After a rename, another host's instance with the old name becomes
+    // visible.
     const names = before === null ? [identity.instance] : [before.instance, identity.instance];
     for (const name of new Set(names)) this.#update(this.#keyOf(name), now);
   }
@@ -109,12 +110,12 @@ export class DiscoveryCore {
     return fold(`${instance}.${this.#serviceName}`);
   }
 
-  /** Every address of this host on any interface: nobody else can be in conflict with these. */
+  /** Sets all addresses of this host, on any interface. A record with one of them is never a conflict. */
   setOwnAddresses(addresses: Iterable<string>): void {
     this.#ownAddresses = new Set(addresses);
   }
 
-  /** Start on a link, or announce and ask again on one whose addresses changed. */
+  /** Adds a link, or announces and queries again on a link whose addresses have changed. */
   putLink(facts: LinkFacts, now: number): void {
     const known = this.#links.get(facts.id);
     const random = this.#random;
@@ -129,7 +130,7 @@ export class DiscoveryCore {
     if (known !== undefined) link.browser.restart(now);
   }
 
-  /** The link is gone, and with it what was seen there. */
+  /** Removes a link, and the instances that were seen only there. */
   removeLink(id: string, now: number): void {
     const link = this.#links.get(id);
     if (link === undefined) return;
@@ -137,7 +138,7 @@ export class DiscoveryCore {
     for (const key of link.browser.keys()) this.#update(key, now);
   }
 
-  /** Probe, announce and ask again: packets may have been lost for a while. */
+  /** Probes, announces and queries again on a link, because packets may have been lost. */
   restartLink(id: string, now: number): void {
     const link = this.#links.get(id);
     link?.publisher.restart(now);
@@ -186,22 +187,22 @@ export class DiscoveryCore {
     return this.#table.list();
   }
 
-  /** Ask now whether an instance is still there; without an answer it is lost after 10 s. */
+  /** Queries immediately whether an instance still exists. Without an answer, it is lost after 10 s. */
   reconfirm(instance: string, now: number): void {
     for (const { browser } of this.#links.values()) browser.reconfirm(this.#keyOf(instance), now);
   }
 
-  /** Records that were not kept on a link because a limit was reached. */
+  /** The number of records that were not cached on a link because a limit was reached. */
   refused(id: string): number {
     return this.#links.get(id)?.browser.refused ?? 0;
   }
 
-  /** Whether our names are proven to be ours on a link. */
+  /** Whether probing has confirmed our names on a link. */
   established(id: string): boolean {
     return this.#links.get(id)?.publisher.established() ?? false;
   }
 
-  /** Milliseconds at which `advance` has something to do, or Infinity. */
+  /** The time at which `advance` next has work to do, or Infinity. */
   due(): number {
     if (this.#packets.length + this.#changes.length + this.#renames.length > 0) return 0;
     let due = Number.POSITIVE_INFINITY;
@@ -224,7 +225,7 @@ export class DiscoveryCore {
     };
   }
 
-  /** Packets that take back what is announced, on every link. */
+  /** The goodbye packets that withdraw our records on every link. */
   goodbye(): OutgoingPacket[] {
     return [...this.#links].flatMap(([link, { publisher }]) =>
       publisher.goodbye().map((message) => ({ link, message })),

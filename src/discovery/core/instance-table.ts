@@ -7,14 +7,14 @@ export interface InstanceChange {
   readonly instance: DiscoveredInstance;
 }
 
-/** What one link says of an instance. */
+/** An instance as it is seen on one named interface. */
 export interface LinkObservation extends LinkInstance {
   readonly instance: string;
   readonly interface: string;
   readonly lastSeen: number;
 }
 
-/** One instance over all links. The link that was told last decides where they differ. */
+/** Merges the observations of one instance on all links. If they disagree, the most recent one wins. */
 export function mergeObservations(
   observations: readonly LinkObservation[],
   firstSeen: number,
@@ -39,7 +39,7 @@ export function mergeObservations(
   };
 }
 
-/** A link-local IPv6 address means nothing without the link. */
+/** Appends the interface to a link-local IPv6 address, which is unusable without it. */
 function scoped(address: string, interfaceName: string): string {
   return address.includes(":") && isLinkLocal(address) ? `${address}%${interfaceName}` : address;
 }
@@ -48,7 +48,10 @@ function scoped(address: string, interfaceName: string): string {
 export class InstanceTable {
   readonly #instances = new Map<string, DiscoveredInstance>();
 
-  /** Take in the present state of one instance; null changes nothing that anyone asks to be told of. */
+  /**
+   * Updates one instance from its current observations. Returns null if nothing has changed that listeners need to
+   * know.
+   */
   update(key: string, observations: readonly LinkObservation[], now: number): InstanceChange | null {
     const before = this.#instances.get(key);
     const after = mergeObservations(observations, before?.firstSeen ?? now);

@@ -8,10 +8,10 @@ import { decodeText } from "./text-record.ts";
 export interface LinkInstance {
   readonly host: string;
   readonly port: number;
-  /** Bare, without scope. */
+  /** The addresses without a `%scope`. */
   readonly addresses: readonly string[];
   readonly txt: Readonly<Record<string, string>>;
-  /** Milliseconds: arrival of the newest SRV or TXT, which decides where links differ. */
+  /** When the newest SRV or TXT record arrived. If links disagree, the link with the latest time wins. */
   readonly receivedAt: number;
 }
 
@@ -21,7 +21,7 @@ export function targetOf(cache: RecordCache, instanceName: string): string | und
   return record?.type === "SRV" ? record.data.target : undefined;
 }
 
-/** What must be asked for until the instance is complete. One address of either family is enough. */
+/** The questions for the records that an instance still lacks. One address of either family is enough. */
 export function missingOf(cache: RecordCache, instanceName: string): Question[] {
   const lacks = (name: string, type: RecordType): boolean => cache.latest(name, type) === undefined;
   const types = (["SRV", "TXT"] as const).filter((type) => lacks(instanceName, type));

@@ -15,7 +15,7 @@ import {
 import { identityOf, type ResourceRecord } from "./records.ts";
 import { answerQuery, replyToSimpleResolver, type Sender } from "./responder.ts";
 
-/** Longest random wait before probing, so that hosts that start together do not collide (RFC 6762 section 8.1). */
+/** The maximum random delay before probing, so that hosts that start together do not collide (RFC 6762 section 8.1). */
 const probeSpreadMs = 250;
 /** Milliseconds between the announcements (RFC 6762 section 8.3: at least two, one second apart). */
 const announceAgainMs = 1_000;
@@ -25,16 +25,19 @@ interface Round {
   readonly records: readonly ResourceRecord[];
 }
 
-/** Prober, announcer and responder of one link. Takes messages and the time, gives messages. */
+/**
+ * The prober, announcer and responder of one link, without I/O. It takes messages and the time, and returns the
+ * messages to send.
+ */
 export class LinkPublisher {
   readonly #random: () => number;
   readonly #queue = new MulticastQueue();
   #set: RecordSet | null = null;
-  /** The part of the set whose names are proven ours. Only this part is announced and answered for. */
+  /** The records whose names probing has confirmed. Only these are announced and used in answers. */
   #proven = noRecords;
-  /** The part of the set whose names are being probed. */
+  /** The records whose names are still being probed. */
   #pending = noRecords;
-  /** Null once all names are ours. */
+  /** Null once all names are confirmed. */
   #prober: Prober | null = null;
   #rounds: Round[] = [];
   #immediate: Message[] = [];
@@ -43,20 +46,20 @@ export class LinkPublisher {
     this.#random = options.random;
   }
 
-  /** Whether the names are proven ours here. */
+  /** Whether probing has confirmed all our names on this link. */
   established(): boolean {
     return this.#set !== null && this.#prober === null;
   }
 
-  /** Whether any name is answered for here, even if further names are still being probed. */
+  /** Whether at least one name is confirmed and answered on this link, even if others are still being probed. */
   serving(): boolean {
     return this.#proven.unique.length > 0;
   }
 
   /**
-   * Announce this from now on. New names are probed first and the old ones withdrawn; changed data under the
-   * same names is announced at once.
-   * @param notBefore milliseconds: no probe before that (many conflicts in short time)
+   * Announces this identity from now on. If its names have changed, the old ones are withdrawn and the new ones are
+   * probed first. Changed data under the same names is announced immediately.
+   * @param notBefore the earliest time for a probe, used after many conflicts in a short time
    */
   publish(identity: Identity, addresses: readonly string[], now: number, notBefore = 0): void {
     const after = recordSet(identity, addresses);
@@ -110,8 +113,8 @@ export class LinkPublisher {
   }
 
   /**
-   * @returns a name that turned out to be another's while we probe for it; if it was ours already, probing
-   * starts again to find out.
+   * @returns the name that another host owns, if we are probing for it. A conflict over a confirmed name restarts
+   *   probing instead.
    */
   receive(message: Message, now: number, ownAddresses: ReadonlySet<string>, from: Sender): NameConflict {
     const set = this.#set;
@@ -142,7 +145,10 @@ export class LinkPublisher {
     return null;
   }
 
-  /** Another process said goodbye for a record that is ours too (an avahi-daemon with the same host name). */
+  /**
+   * Announces one of our records again after another process has withdrawn it, as an avahi-daemon with the same host
+   * name does.
+   */
   #defend(goodbye: ResourceRecord, set: RecordSet, now: number): void {
     const identity = identityOf(goodbye);
     const own = set.all.find((record) => identityOf(record) === identity);
@@ -183,7 +189,7 @@ export class LinkPublisher {
     this.#rounds = this.#rounds.filter(({ at }) => at > now);
     const due = this.#queue.take(now);
     if (due.length === 0) return [];
-    // What was queued before a change of data may be out of date.
+    // Drop queued records that have changed since they were queued.
     const current = new Set([...set.all, ...set.negative].map(identityOf));
     const answers = due.filter((record) => current.has(identityOf(record)));
     if (answers.length === 0) return [];
@@ -199,8 +205,9 @@ export class LinkPublisher {
   }
 
   /**
-   * Take back what was announced. Not the list of service types, which others have too, nor the addresses: an
-   * avahi-daemon on this host may announce the same host name, and without SRV nobody asks for them.
+   * Withdraws our instance's records. The list of service types is kept, because other hosts announce it too. The
+   * addresses are kept, because an avahi-daemon on this host may announce the same host name, and they are unused
+   * without the SRV record.
    */
   goodbye(): Message[] {
     const leaving = this.#proven.all.filter(

@@ -9,7 +9,7 @@ export interface Question {
   readonly type: RecordType | "ANY";
 }
 
-/** What of a DNS message matters to DNS-SD: five record types of class IN. */
+/** The parts of a DNS message that DNS-SD uses: five record types of class IN. */
 export interface Message {
   readonly kind: "query" | "response";
   /** 0 except in a query of a simple resolver and the reply to it. */
@@ -22,13 +22,18 @@ export interface Message {
   readonly additionals: readonly ResourceRecord[];
 }
 
-/** Bytes of a packet we send: below Ethernet's MTU with room for IPv6 and UDP headers and a tunnel. */
+/**
+ * The maximum size of a packet that we send. It leaves space within Ethernet's MTU for the IPv6 and UDP headers and a
+ * tunnel.
+ */
 export const maxPacketBytes = 1200;
-/** Records of one section that are looked at; RFC 6762 allows packets of 9000 bytes, about this many. */
+/** The maximum number of entries per section. A packet of 9000 bytes, the limit of RFC 6762, holds about this many. */
 const maxSectionEntries = 512;
 
 const recordTypes = ["A", "AAAA", "PTR", "SRV", "TXT"] as const;
-/** dns-packet keeps the "unicast response" bit of a question in its class: 0x8001 has no name there. */
+/**
+ * dns-packet treats a question's "unicast response" bit as part of the class, and reports 0x8001 as an unknown class.
+ */
 const questionClasses = ["IN", "ANY", "UNKNOWN_32769", "UNKNOWN_33023"];
 
 const name = z.string().min(1).max(maxNameBytes);
@@ -54,7 +59,7 @@ const questionSchema = z.object({ name, type: z.string().max(32), class: z.strin
 const recordSchema = z.object({
   name,
   type: z.string().max(32),
-  // Absent in OPT, which is not looked at.
+  // Absent in OPT records, which are ignored.
   class: z.string().max(32).optional(),
   ttl: z.int().min(0).max(0xffffffff).optional(),
   flush: z.boolean().optional(),
@@ -72,8 +77,8 @@ const packetSchema = z.object({
 });
 
 /**
- * The message in a packet as the packet library decoded it, or undefined if it breaks a limit. Questions and
- * records of other types and classes are left out, and so are names that could not be asked for again.
+ * Validates a packet that the library has decoded, and returns undefined if it exceeds a limit. Questions and records
+ * of other types and classes are omitted, and so are names that could not be encoded again.
  */
 export function parseMessage(packet: unknown): Message | undefined {
   const parsed = packetSchema.safeParse(packet);
@@ -104,7 +109,7 @@ function readQuestion(question: z.infer<typeof questionSchema>): Question[] {
 function readRecord(record: z.infer<typeof recordSchema>): ResourceRecord[] {
   const type = recordTypes.find((known) => known === record.type);
   if (type === undefined || record.class !== "IN" || !isCleanName(record.name)) return [];
-  // A longer life than our own longest would let one packet occupy the cache for years.
+  // Cap the TTL at our own longest, or one packet could occupy the cache for years.
   const ttl = Math.min(record.ttl ?? 0, otherTtl);
   const base = { name: record.name, ttl, flush: record.flush ?? false };
   switch (type) {
@@ -120,14 +125,17 @@ function readRecord(record: z.infer<typeof recordSchema>): ResourceRecord[] {
       return isCleanName(data.target) ? [{ ...base, type, data }] : [];
     }
     case "TXT":
-      // A copy: the library's buffers are views of the whole packet and would keep it alive.
+      // Copy the data, because the library's buffers are views of the whole packet and would keep it in memory.
       return [
         { ...base, type, data: dataSchemas.TXT.parse(record.data).map((bytes) => Uint8Array.from(bytes)) },
       ];
   }
 }
 
-/** A query in as many packets as its questions and known answers need, all but the last truncated. */
+/**
+ * Splits a query into as many packets as its questions and known answers need. The TC bit marks that more known answers
+ * follow.
+ */
 export function queryPackets(
   questions: readonly Question[],
   knownAnswers: readonly ResourceRecord[] = [],
@@ -148,7 +156,7 @@ export function queryPackets(
   ];
 }
 
-/** Answers in as many packets as they need; additional records only where the last one has room. */
+/** Splits answers into packets. Additional records are included only if they fit into the last packet. */
 export function responsePackets(
   answers: readonly ResourceRecord[],
   additionals: readonly ResourceRecord[] = [],

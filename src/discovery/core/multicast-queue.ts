@@ -1,39 +1,42 @@
 import { identityOf, type ResourceRecord } from "./records.ts";
 
-/** Milliseconds before a record may be multicast again on a link (RFC 6762 section 6). */
+/** The minimum interval between two multicasts of a record on a link (RFC 6762 section 6). */
 export const repeatMs = 1_000;
-/** The same when a probe for our name must be answered in time. */
+/** The shorter minimum interval for an answer to a probe for one of our names. */
 const defenceRepeatMs = 250;
-/** Milliseconds in which answers that wait join one that is due (section 6.4). */
+/** Answers that are due within this time are sent together with an answer that is due now (RFC 6762 section 6.4). */
 const joinMs = 120;
-/** Milliseconds for which the queue remembers what was said. */
+/** How long the queue remembers that a record was sent. */
 const rememberMs = 60_000;
-/** Askers kept apart for one answer; above that nobody's known answers cancel it. */
+/** The maximum number of queriers that are tracked per answer. Above that, known answers no longer cancel it. */
 const maxQueriers = 64;
 
 interface Waiting {
   readonly record: ResourceRecord;
   due: number;
-  /** Who asked; null if it goes out whatever others say (announcements, defence). */
+  /**
+   * The hosts that asked for the record. Null if it must be sent regardless, as for announcements and answers to
+   * probes.
+   */
   queriers: Set<string> | null;
 }
 
 /**
- * Records that wait to be multicast on one link. Everything we multicast passes here, so that no record is
- * repeated within a second: a record that was said just now waits for the second to pass.
+ * The records that are waiting to be multicast on one link. Answers and announcements all pass through this queue, so
+ * that no record is repeated within a second. A record that was just sent waits until that second has passed.
  */
 export class MulticastQueue {
   readonly #waiting = new Map<string, Waiting>();
   readonly #sentAt = new Map<string, number>();
 
-  /** Milliseconds at which `take` has something, or Infinity. */
+  /** The time at which the next record is due, or Infinity. */
   due(): number {
     let due = Number.POSITIVE_INFINITY;
     for (const one of this.#waiting.values()) due = Math.min(due, one.due);
     return due;
   }
 
-  /** @param querier of an answer; null for what must be said whoever else says it. */
+  /** @param querier the host that asked for the record, or null if other hosts' packets must not cancel it */
   add(record: ResourceRecord, at: number, querier: string | null, urgent = false): void {
     const identity = identityOf(record);
     const last = this.#sentAt.get(identity) ?? Number.NEGATIVE_INFINITY;
@@ -48,13 +51,15 @@ export class MulticastQueue {
     else old.queriers?.add(querier);
   }
 
-  /** The asker knows this record after all (known answers in a further packet of its query). */
+  /**
+   * Cancels an answer for one querier, which has listed the record as a known answer in a later packet of its query.
+   */
   cancel(identity: string, querier: string): void {
     const one = this.#waiting.get(identity);
     if (one?.queriers?.delete(querier) && one.queriers.size === 0) this.#waiting.delete(identity);
   }
 
-  /** Another host has just said the same with no shorter life (RFC 6762 section 7.4). */
+  /** Drops a queued answer that another host has just sent with at least the same TTL (RFC 6762 section 7.4). */
   heard(record: ResourceRecord): void {
     const one = this.#waiting.get(identityOf(record));
     if (one !== undefined && one.queriers !== null && record.ttl >= one.record.ttl) {
@@ -62,7 +67,7 @@ export class MulticastQueue {
     }
   }
 
-  /** What is due now, with what may join it; counted as said. */
+  /** Removes and returns the records that are due, and those that are almost due. They are marked as sent. */
   take(now: number): ResourceRecord[] {
     if (this.due() > now) return [];
     const taken: ResourceRecord[] = [];
@@ -76,7 +81,7 @@ export class MulticastQueue {
     return taken;
   }
 
-  /** Count records as said that went out beside the queue. */
+  /** Marks records as sent, including those that did not pass through the queue. */
   markSent(records: readonly ResourceRecord[], now: number): void {
     for (const record of records) this.#sentAt.set(identityOf(record), now);
     for (const [identity, at] of this.#sentAt) if (at < now - rememberMs) this.#sentAt.delete(identity);

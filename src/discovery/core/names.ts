@@ -1,17 +1,17 @@
 const encoder = new TextEncoder();
 
-/** Longest label and name of the DNS in bytes (RFC 1035 section 2.3.4). */
+/** The maximum sizes of a DNS label and a DNS name, in bytes (RFC 1035 section 2.3.4). */
 export const maxLabelBytes = 63;
 export const maxNameBytes = 255;
 
-/** Names under which service types are listed (RFC 6763 section 9). */
+/** The name under which service types are listed (RFC 6763 section 9). */
 export const serviceTypeDomain = "_services._dns-sd._udp.local";
 
 export function byteLength(text: string): number {
   return encoder.encode(text).length;
 }
 
-/** The DNS compares names without regard to the case of ASCII letters only (RFC 6762 section 16). */
+/** Converts only ASCII letters to lower case, which is how DNS compares names (RFC 6762 section 16). */
 export function fold(name: string): string {
   return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
@@ -21,8 +21,8 @@ export function sameName(one: string, other: string): boolean {
 }
 
 /**
- * Whether a name of the wire can be shown and asked for again. Control characters could fool a terminal, and
- * a replacement character means that the bytes were no UTF-8, so that the name cannot be sent back unchanged.
+ * Whether a received name is safe to display and to encode again. Control characters could manipulate a terminal. A
+ * replacement character means that the bytes were not valid UTF-8, so the name could not be sent back unchanged.
  */
 export function isCleanName(name: string): boolean {
   if (byteLength(name) > maxNameBytes || name.split(".").some(isLongLabel)) return false;
@@ -38,9 +38,9 @@ function isLongLabel(label: string): boolean {
 }
 
 /**
- * The instance's label in `<instance>.<service>.local`, or undefined if the name is not of this service.
- * The packet library joins labels with dots and cannot tell them from dots inside a label, so an instance
- * with a dot could never be asked for: it is left out.
+ * The instance's label in `<instance>.<service>.local`, or undefined if the name belongs to another service. An
+ * instance with a dot in its label is ignored too. It could never be queried, because the packet library treats every
+ * dot as a separator.
  */
 export function instanceLabel(name: string, serviceName: string): string | undefined {
   const suffix = `.${serviceName}`;
@@ -63,14 +63,14 @@ export function nextInstance(instance: string): string {
   return truncateToBytes(base, maxLabelBytes - byteLength(suffix)) + suffix;
 }
 
-/** The next host name after a conflict: `n1`, `n1-2`, `n1-3` …, as avahi counts. */
+/** The next host name after a conflict: `n1`, `n1-2`, `n1-3` …, in the same way as avahi. */
 export function nextHost(host: string, first: string): string {
   const count = host === first ? 1 : Number(host.slice(host.lastIndexOf("-") + 1));
   const suffix = `-${count + 1}`;
   return truncateToBytes(first, maxLabelBytes - suffix.length) + suffix;
 }
 
-/** The longest prefix of whole characters that fits. */
+/** The longest prefix of whole characters that fits into `bytes` bytes of UTF-8. */
 export function truncateToBytes(text: string, bytes: number): string {
   let kept = "";
   let used = 0;

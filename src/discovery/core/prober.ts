@@ -3,21 +3,21 @@ import { sameName } from "./names.ts";
 import type { RecordSet } from "./record-set.ts";
 import { identityOf, type ResourceRecord, recordBytes, tieBreak } from "./records.ts";
 
-/** Probes, and milliseconds between them and after the last (RFC 6762 section 8.1). */
+/** The number of probes, and the delay after each of them (RFC 6762 section 8.1). */
 const probeCount = 3;
 const probeIntervalMs = 250;
-/** Milliseconds the loser of a tie-break waits before it tries again (section 8.2). */
+/** How long the loser of a tie-break waits before it probes again (RFC 6762 section 8.2). */
 const tieBreakWaitMs = 1_000;
 
-/** Which of our names another host has; null if neither. */
+/** Which of our names another host owns, or null if neither. */
 export type NameConflict = "instance" | "host" | null;
 
-/** Schedule of the probes on one link: a step says what is due. */
+/** The schedule of the probes on one link. `step` returns what is due. */
 export class Prober {
   #sent = 0;
   #at: number;
 
-  /** @param startAt milliseconds: first probe. */
+  /** @param startAt the time of the first probe, in milliseconds */
   constructor(startAt: number) {
     this.#at = startAt;
   }
@@ -26,7 +26,10 @@ export class Prober {
     return this.#at;
   }
 
-  /** Before the first probe a conflict is not acted upon: it will be answered to the probe, at our pace. */
+  /**
+   * Whether the first probe has been sent. An earlier conflict is ignored, because the other host will answer that
+   * probe.
+   */
   hasProbed(): boolean {
     return this.#sent > 0;
   }
@@ -39,7 +42,9 @@ export class Prober {
     return "probe";
   }
 
-  /** Lost against a simultaneous probe: the winner announces meanwhile, and then we learn of a conflict. */
+  /**
+   * Call after losing a tie-break. The winner announces its records during the delay, and we then detect the conflict.
+   */
   postpone(now: number): void {
     this.#sent = 0;
     this.#at = now + tieBreakWaitMs;
@@ -47,12 +52,12 @@ export class Prober {
 }
 
 /**
- * The packets of one probe, which asks for anything under our names and says what we are going to announce (RFC 6762
- * section 8.1). All records of a name stay in one packet, because a tie-break compares them together.
+ * The packets of one probe. It queries all types under our names, and lists the records that we intend to announce (RFC
+ * 6762 section 8.1). All records of a name stay in one packet, because a tie-break compares them together.
  */
 export function probeMessages(set: RecordSet): Message[] {
   const proposals = [...Map.groupBy(set.unique, ({ name }) => name)];
-  // A question is shorter than any record of the same name.
+  // The size of a name's smallest record is an upper bound for the size of its question.
   const bytesOf = ([, records]: (typeof proposals)[number]): number =>
     records.reduce((sum, record) => sum + recordBytes(record), Math.min(...records.map(recordBytes)));
   return inPackets(proposals, bytesOf).map((group) => ({
@@ -78,9 +83,9 @@ export function losesTieBreak(probe: Message, set: RecordSet): boolean {
 }
 
 /**
- * A name of ours under which a response has other data than we do. An address of this host is no conflict
- * whoever says it: an avahi-daemon beside us announces the same host name. Nor is what we said ourselves not
- * long ago: reflectors and bridges bring it back.
+ * Finds one of our names for which a response has different data. An address of this host is never a conflict, because
+ * a local avahi-daemon announces the same host name. Neither is a record that we sent recently, because reflectors and
+ * bridges echo it.
  */
 export function conflictIn(
   response: Message,

@@ -1,13 +1,13 @@
-/** Milliseconds of random wait before the first query (RFC 6762 section 5.2). */
+/** The range of the random delay before the first query (RFC 6762 section 5.2). */
 const firstWaitMs = { from: 20, to: 120 };
 const firstIntervalMs = 1_000;
 const longestIntervalMs = 60 * 60 * 1_000;
 
-/** Milliseconds to wait before a question, so that those who have the same reason to ask do not ask at once. */
+/** A random delay before a query, so that hosts that react to the same event do not all query at once. */
 export const firstWait = (random: () => number): number =>
   firstWaitMs.from + random() * (firstWaitMs.to - firstWaitMs.from);
 
-/** When to ask: after 20–120 ms, then after 1 s, 2 s, 4 s … up to once in 60 minutes. */
+/** The schedule of a continuous query: after 20–120 ms, and then at intervals of 1 s, 2 s, 4 s … up to 60 minutes. */
 export class QuerySchedule {
   readonly #random: () => number;
   #at: number;
@@ -22,7 +22,7 @@ export class QuerySchedule {
     return this.#at;
   }
 
-  /** Whether to ask now. */
+  /** Returns whether a query is due, and if so schedules the next one. */
   step(now: number): boolean {
     if (now < this.#at) return false;
     this.#at = now + this.#interval;

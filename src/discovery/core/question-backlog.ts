@@ -1,13 +1,13 @@
 import type { Question } from "./message.ts";
 import { fold } from "./names.ts";
 
-/** Questions in one step, and milliseconds until the next step asks the rest. */
+/** The maximum number of questions per step, and the delay before the next step sends more. */
 const maxQuestions = 64;
 const pauseMs = 250;
-/** Far more than one step's worth waits only in an attack; it is cut here. */
+/** The maximum length of the backlog. It grows far beyond one step only in an attack. */
 const maxWaiting = 1_024;
 
-/** Keeps what others make us ask to a bearable rate. */
+/** Limits the rate of the questions that other hosts' packets cause us to send. */
 export class QuestionBacklog {
   #waiting: Question[] = [];
   #notBefore = 0;

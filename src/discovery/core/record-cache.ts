@@ -1,23 +1,23 @@
 import { fold } from "./names.ts";
 import { identityOf, type RecordType, type ResourceRecord } from "./records.ts";
 
-/** Milliseconds a record lives on after its goodbye or flush (RFC 6762 sections 10.1, 10.2). */
+/** How long a record is kept after a goodbye or a cache flush (RFC 6762 sections 10.1 and 10.2). */
 const graceMs = 1_000;
-/** Shares of a record's life at which it is asked for again (section 5.2). */
+/** The fractions of a record's TTL at which it is queried again (RFC 6762 section 5.2). */
 const refreshFractions = [0.8, 0.85, 0.9, 0.95];
-/** Random addition to each share, so that not every host asks at once. */
+/** The maximum random addition to each fraction, so that hosts do not all query at once. */
 const refreshJitter = 0.02;
-/** Seconds: records with a shorter life are not worth four queries, they just end. */
+/** A record with a TTL below this many seconds is not worth four queries, and simply expires. */
 const minRefreshTtl = 20;
 
 export interface CachedRecord {
   readonly record: ResourceRecord;
   readonly receivedAt: number;
-  /** Milliseconds; earlier than its TTL says after a goodbye, a flush or in a reconfirmation. */
+  /** When the record expires. This is earlier than its TTL implies after a goodbye, a flush or a reconfirmation. */
   expiresAt: number;
-  /** Took leave by itself: no reason to look for it. */
+  /** The record's owner has withdrawn it, so there is no reason to search for it. */
   goodbye: boolean;
-  /** Times in milliseconds at which to ask for it, ascending. */
+  /** The times at which to query the record again, in ascending order. */
   refreshAt: number[];
 }
 
@@ -25,7 +25,7 @@ function setKey(name: string, type: RecordType): string {
   return `${type} ${fold(name)}`;
 }
 
-/** Records of others on one link, with their ages. */
+/** Caches other hosts' records on one link, with their expiry times. */
 export class RecordCache {
   readonly #sets = new Map<string, Map<string, CachedRecord>>();
   readonly #random: () => number;
@@ -33,7 +33,7 @@ export class RecordCache {
   #size = 0;
   #due = Number.POSITIVE_INFINITY;
 
-  /** @param options.capacity records; more are refused */
+  /** @param options.capacity the maximum number of records */
   constructor(options: { readonly random: () => number; readonly capacity: number }) {
     this.#random = options.random;
     this.#capacity = options.capacity;
@@ -47,7 +47,7 @@ export class RecordCache {
     return [...(this.#sets.get(setKey(name, type))?.values() ?? [])];
   }
 
-  /** The one that arrived last, for types of which an instance has exactly one. */
+  /** The most recently received record, for types of which an instance has exactly one. */
   latest(name: string, type: RecordType): CachedRecord | undefined {
     const all = this.records(name, type);
     return all.reduce<CachedRecord | undefined>(
@@ -57,9 +57,10 @@ export class RecordCache {
   }
 
   /**
-   * Take in a record. A flush bit ends the others of its set: at once where there can be only one, else after
-   * a grace and only those older than that, as the set may come in several packets.
-   * @returns whether it was taken; not if the cache is full, or a goodbye names what is not known
+   * Caches a record. The cache-flush bit expires the other records of the same name and type. For SRV and TXT, that
+   * happens immediately. For other types, only records older than the grace period expire, and only after it, because a
+   * set may span several packets.
+   * @returns false if the cache is full, or if a goodbye refers to an unknown record
    */
   put(record: ResourceRecord, now: number, limit: number): boolean {
     const key = setKey(record.name, record.type);
@@ -105,7 +106,9 @@ export class RecordCache {
     this.#due = Math.min(this.#due, entry.expiresAt);
   }
 
-  /** Let a set end soon unless it is said again; `askAt` are the times to ask for it. */
+  /**
+   * Makes the records expire at `expiresAt` unless they are received again, and queries them at the times in `askAt`.
+   */
   reconfirm(name: string, type: RecordType, expiresAt: number, askAt: readonly number[]): void {
     for (const entry of this.records(name, type)) {
       this.#shorten(entry, expiresAt);
@@ -132,12 +135,12 @@ export class RecordCache {
     if (set.size === 0) this.#sets.delete(key);
   }
 
-  /** No later than the next time at which `advance` has something to do. */
+  /** The earliest time at which `advance` may have work to do. */
   due(): number {
     return this.#due;
   }
 
-  /** What ended, and what should be asked for now. */
+  /** Removes and returns the expired records, and lists the records that are due for a refresh query. */
   advance(now: number): { readonly ended: CachedRecord[]; readonly refresh: ResourceRecord[] } {
     const ended: CachedRecord[] = [];
     const refresh: ResourceRecord[] = [];

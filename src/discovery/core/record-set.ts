@@ -3,7 +3,7 @@ import { hostTtl, identityOf, isOf, otherTtl, type RecordType, type ResourceReco
 
 /** The names and data that a node announces on all of its links. */
 export interface Identity {
-  /** `_microceph._tcp.local` */
+  /** The full service name, such as `_microceph._tcp.local`. */
   readonly serviceName: string;
   readonly instance: string;
   readonly host: string;
@@ -13,9 +13,12 @@ export interface Identity {
 
 /** The records that a responder has on one link. */
 export interface RecordSet {
-  /** Pointers, which others have as well: no probing, no flush bit, delayed answers. */
+  /**
+   * PTR records, whose names other hosts use too. They are not probed, have no flush bit, and are answered with a
+   * delay.
+   */
   readonly shared: readonly ResourceRecord[];
-  /** Records whose name is ours alone. */
+  /** The records whose names belong only to us. */
   readonly unique: readonly ResourceRecord[];
   readonly all: readonly ResourceRecord[];
   /** NSEC records, which answer a question for a type that one of our names lacks. They are not announced. */
@@ -33,12 +36,12 @@ export const noRecords: RecordSet = {
   hostNames: [],
 };
 
-/** @param addresses of the link's interface only: others may not be reachable from there. */
+/** @param addresses only the addresses of the link's own interface, because others may be unreachable from that link */
 export function recordSet(identity: Identity, addresses: readonly string[]): RecordSet {
   const { instanceName, hostName, shared, unique: located } = instanceRecords(identity);
   const unique = [...located, ...addresses.map((address) => addressRecord(hostName, address))];
   const all = [...shared, ...unique];
-  // An avahi-daemon on this host may have further records under the host name, so no type is denied.
+  // An avahi-daemon on this host may have other records under the host name, so no NSEC record denies any type.
   return { shared, unique, all, negative: [], instanceNames: [instanceName], hostNames: [hostName] };
 }
 
@@ -101,8 +104,9 @@ export function answersTo(set: RecordSet, name: string, type: RecordType | "ANY"
 }
 
 /**
- * What an asker will want next (RFC 6763 section 12): with a pointer the instance, and with the instance the addresses
- * of its host. The host's NSEC record shows that it has no address of the other family (RFC 6762 section 6.2).
+ * The additional records that a querier will need next (RFC 6763 section 12): the instance's records for a PTR, and the
+ * host's addresses for an SRV. The host's NSEC record shows that it has no address of the other family (RFC 6762
+ * section 6.2).
  */
 export function additionalsFor(set: RecordSet, answers: readonly ResourceRecord[]): ResourceRecord[] {
   const given = new Set(answers.map(identityOf));
@@ -123,7 +127,7 @@ function isAddress({ type }: ResourceRecord): boolean {
   return type === "A" || type === "AAAA";
 }
 
-/** What a change of data calls for: the new records, and goodbyes for those that nothing replaces. */
+/** The records to announce after a change of data, and goodbyes for the removed records that nothing replaces. */
 export function difference(
   before: RecordSet,
   after: RecordSet,
@@ -132,11 +136,11 @@ export function difference(
   const has = new Set(after.all.map(identityOf));
   const gone = before.all.filter((record) => !has.has(identityOf(record)));
   const changed = [...gone, ...after.all.filter((record) => !had.has(identityOf(record)))];
-  // The flush bit covers whole sets: if one address comes or goes, all of them are said again.
+  // The flush bit applies to a whole set, so if one address is added or removed, all addresses are announced again.
   const announced = after.all.filter((record) => changed.some(({ name, type }) => isOf(record, name, type)));
   const replaced = ({ name, type, flush }: ResourceRecord): boolean =>
     flush && after.all.some((record) => isOf(record, name, type));
-  // Other hosts list the same service types.
+  // Do not withdraw the service types, because other hosts list them too.
   const withdrawn = gone
     .filter((record) => !replaced(record) && record.name !== serviceTypeDomain)
     .map((record) => ({ ...record, ttl: 0 }));

@@ -35,17 +35,17 @@ export type RecordBody =
 
 export type ResourceRecord = RecordBody & {
   readonly name: string;
-  /** Seconds; 0 is a goodbye. */
+  /** The TTL in seconds. 0 means a goodbye. */
   readonly ttl: number;
-  /** The cache-flush bit: these are all records of this name and type (RFC 6762 section 10.2). */
+  /** The cache-flush bit, which means that the packet has all records of this name and type (RFC 6762 section 10.2). */
   readonly flush: boolean;
 };
 
 export type RecordOf<Type extends RecordType> = Extract<ResourceRecord, { readonly type: Type }>;
 
-/** Seconds that records with a host name in name or data live (RFC 6762 section 10). */
+/** The TTL in seconds of records that have a host name as their name or in their data (RFC 6762 section 10). */
 export const hostTtl = 120;
-/** Seconds that the others live. */
+/** The TTL in seconds of all other records. */
 export const otherTtl = 4500;
 
 const encoder = new TextEncoder();
@@ -62,7 +62,7 @@ function nameBytes(name: string): number[] {
       ];
 }
 
-/** The data as on the wire, names uncompressed: what a tie-break compares (RFC 6762 section 8.2). */
+/** A record's data in wire format with uncompressed names, which a tie-break compares (RFC 6762 section 8.2). */
 export function dataBytes(body: RecordBody): Uint8Array {
   switch (body.type) {
     case "A":
@@ -91,7 +91,7 @@ function typeBitmap(types: readonly RecordType[]): number[] {
   return [0, bytes.length, ...bytes];
 }
 
-/** One text for equal name, type and data; TTL and flush bit play no part. */
+/** A key that is equal for records with the same name, type and data. The TTL and the flush bit are ignored. */
 export function identityOf(record: RecordBody & { readonly name: string }): string {
   return `${fold(record.name)} ${record.type} ${dataText(record)}`;
 }
@@ -119,8 +119,9 @@ export function recordBytes(record: ResourceRecord): number {
 }
 
 /**
- * Order of two sets of proposed records (RFC 6762 section 8.2.1): each sorted by type and data, then compared
- * pair by pair; the lexicographically later one wins the name. Positive: `ours` wins, 0: they are the same.
+ * Compares two sets of proposed records (RFC 6762 section 8.2.1). Each set is sorted by type and data, and the sets are
+ * compared pair by pair. The lexicographically later set wins the name. The result is positive if `ours` wins, and 0 if
+ * the sets are equal.
  */
 export function tieBreak(ours: readonly ResourceRecord[], theirs: readonly ResourceRecord[]): number {
   const one = ours.map(tieBreakKey).sort(compareBytes);

@@ -4,11 +4,11 @@ import { sameName } from "./names.ts";
 import { answersTo, type RecordSet } from "./record-set.ts";
 import { identityOf, type ResourceRecord, recordBytes } from "./records.ts";
 
-/** Milliseconds of random delay of a shared answer (RFC 6762 section 6). */
+/** The range of the random delay before an answer with a shared record (RFC 6762 section 6). */
 const sharedDelayMs = { from: 20, to: 120 };
-/** The same for a query whose known answers go on in another packet (section 7.2). */
+/** The range of the delay for a query whose known answers continue in another packet (RFC 6762 section 7.2). */
 const truncatedDelayMs = { from: 400, to: 500 };
-/** Longest life told to a simple resolver, which takes no part in coherency (section 6.7). */
+/** The maximum TTL in a reply to a simple resolver, which does not follow cache updates (RFC 6762 section 6.7). */
 const simpleResolverTtl = 10;
 
 export interface Sender {
@@ -16,7 +16,7 @@ export interface Sender {
   readonly port: number;
 }
 
-/** Queue the multicast answers to a query. Answers are multicast even where a unicast one was asked for. */
+/** Queues the answers to a query. They are multicast even if the query asked for a unicast answer. */
 export function answerQuery(
   query: Message,
   from: Sender,
@@ -29,7 +29,7 @@ export function answerQuery(
 ): void {
   const { set, queue, now, random } = context;
   const known = new Set(query.answers.filter((record) => isFresh(record, set)).map(identityOf));
-  // A packet with known answers alone goes on with the query that came before it.
+  // A packet with only known answers continues the sender's previous query.
   if (query.questions.length === 0) {
     for (const identity of known) queue.cancel(identity, from.address);
     return;
@@ -44,7 +44,7 @@ export function answerQuery(
   }
 }
 
-/** Known answers count with at least half of their life left (RFC 6762 section 7.1). */
+/** A known answer suppresses ours only if at least half of its TTL is left (RFC 6762 section 7.1). */
 function isFresh(known: ResourceRecord, set: RecordSet): boolean {
   const identity = identityOf(known);
   const own = set.all.find((record) => identityOf(record) === identity);
@@ -64,7 +64,9 @@ function delay(record: ResourceRecord, query: Message, random: () => number): nu
   return from + random() * (to - from);
 }
 
-/** The unicast reply to a simple resolver, one that asks from another port than 5353 (RFC 6762 section 6.7). */
+/**
+ * The unicast reply to a simple resolver, which is one that queries from a port other than 5353 (RFC 6762 section 6.7).
+ */
 export function replyToSimpleResolver(query: Message, set: RecordSet): Message | null {
   const answers = query.questions.flatMap(({ name, type }) => answersTo(set, name, type));
   if (answers.length === 0) return null;

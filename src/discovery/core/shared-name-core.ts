@@ -15,12 +15,15 @@ const retryMs = 1_000;
 const slowRetryMs = 5_000;
 const quickRetries = 5;
 
-/** Even this host's own addresses are a conflict, because an avahi-daemon here must be able to keep its host name. */
+/**
+ * No address is exempt from conflicts, not even this host's own, because a local avahi-daemon must be able to keep its
+ * host name.
+ */
 const noAddresses: ReadonlySet<string> = new Set();
 
 interface Link {
   readonly publisher: LinkPublisher;
-  /** Records that may be in the clients' caches, and that are withdrawn once the name is ours. */
+  /** Outdated records that may still be in clients' caches. They are withdrawn once probing has confirmed the name. */
   stale: readonly ResourceRecord[];
 }
 
@@ -47,7 +50,7 @@ export class SharedNameCore {
       readonly random: () => number;
       /** The label with which the numbering began, if `name` already has a number from an earlier conflict. */
       readonly requested?: string | undefined;
-      /** What another machine announced until now. That machine may have failed without a goodbye. */
+      /** The name as another machine announced it until now. That machine may have failed without sending a goodbye. */
       readonly predecessor?: SharedName | undefined;
     },
   ) {
@@ -63,7 +66,7 @@ export class SharedNameCore {
     return this.#name.label;
   }
 
-  /** Whether the name is proven ours on at least one link. */
+  /** Whether probing has confirmed the name on at least one link. */
   get established(): boolean {
     return [...this.#links.values()].some(({ publisher }) => publisher.serving());
   }
@@ -123,7 +126,7 @@ export class SharedNameCore {
     return texts.length > 0 && texts.map(identityOf).includes(identityOf(ownerRecord(this.#name)));
   }
 
-  /** When `advance` has something to do, or Infinity. */
+  /** The time at which `advance` next has work to do, or Infinity. */
   due(): number {
     if (this.#replies.length > 0) return 0;
     return Math.min(...[...this.#links.values()].map(({ publisher }) => publisher.due()));
@@ -156,7 +159,7 @@ export class SharedNameCore {
   }
 }
 
-/** The records that lead to instances. Unlike the unique records, no cache flush replaces them. */
+/** The PTR records that point to instances. Unlike unique records, they are not replaced by a cache flush. */
 function pointersOf({ shared }: RecordSet): ResourceRecord[] {
   return shared.filter(({ name }) => name !== serviceTypeDomain);
 }

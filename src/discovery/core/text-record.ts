@@ -1,14 +1,19 @@
 import { byteLength } from "./names.ts";
 
-/** Bytes of all strings of a TXT record; above this RFC 6763 section 6.2 discourages. */
+/** The maximum size of a TXT record in bytes. RFC 6763 section 6.2 discourages larger records. */
 export const maxTextBytes = 1300;
-/** Bytes of one string, its length must fit one byte. */
+/** The maximum size of one string, because its length is encoded in one byte. */
 const maxStringBytes = 255;
-/** Printable ASCII without "=" (RFC 6763 section 6.4), short for ours, longer ones of others are read. */
+/**
+ * A key is printable ASCII without "=" (RFC 6763 section 6.4). Our own keys are short, but longer keys of other hosts
+ * are accepted.
+ */
 const ownKey = /^[\x20-\x3c\x3e-\x7e]{1,9}$/;
 const anyKey = /^[\x20-\x3c\x3e-\x7e]{1,64}$/;
 
-/** Strings of a TXT record, `txtvers` first. Throws a TypeError for what the format cannot carry. */
+/**
+ * Encodes the strings of a TXT record, with `txtvers` first. Throws a TypeError for an invalid key or oversized data.
+ */
 export function encodeText(txt: Readonly<Record<string, string>>): Uint8Array[] {
   const keys = Object.keys(txt).sort((one, other) => Number(other === "txtvers") - Number(one === "txtvers"));
   const strings = keys.map((key) => {
@@ -18,7 +23,7 @@ export function encodeText(txt: Readonly<Record<string, string>>): Uint8Array[] 
     return new TextEncoder().encode(text);
   });
   if (textBytes(strings) > maxTextBytes) throw new TypeError(`the TXT record exceeds ${maxTextBytes} bytes`);
-  // An empty TXT record is one empty string, never no string at all (RFC 6763 section 6.1).
+  // An empty TXT record must contain one empty string (RFC 6763 section 6.1).
   return strings.length > 0 ? strings : [new Uint8Array()];
 }
 
@@ -26,7 +31,10 @@ export function textBytes(strings: readonly Uint8Array[]): number {
   return strings.reduce((sum, text) => sum + text.length + 1, 0);
 }
 
-/** Keys in lower case, the first of equal ones wins; strings without a key are silently ignored. */
+/**
+ * Decodes a TXT record. Keys are converted to lower case, the first of duplicate keys wins, and strings without a valid
+ * key are ignored.
+ */
 export function decodeText(strings: readonly Uint8Array[]): Record<string, string> {
   const found = new Map<string, string>();
   for (const bytes of strings) {

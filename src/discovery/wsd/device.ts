@@ -5,7 +5,10 @@ const deviceTypes = ["wsdp:Device", "pub:Computer"];
 const everyone = "urn:schemas-xmlsoap-org:ws:2005:04:discovery";
 const anonymous = `${namespaces.wsa}/role/anonymous`;
 
-/** The messages of a computer as Windows lists it under "Network" (WS-Discovery, the Devices Profile, and MS-PBSD). */
+/**
+ * Builds the messages with which a computer appears under "Network" in Windows (WS-Discovery, the Devices Profile and
+ * MS-PBSD).
+ */
 export class WsdDevice {
   /** The same on every machine of one owner, so that Windows sees one computer across a failover. */
   readonly uuid: string;
@@ -40,7 +43,9 @@ export class WsdDevice {
     return this.#discoveryMessage("Bye", this.#reference(), null);
   }
 
-  /** Whether a multicast request is meant for this computer, which is in no scope. */
+  /**
+   * Whether a multicast request matches this computer. It belongs to no scope, so a probe with scopes never matches.
+   */
   matches(request: WsdRequest): boolean {
     if (request.kind === "resolve") return request.endpoint.toLowerCase() === `urn:uuid:${this.uuid}`;
     return (
@@ -50,7 +55,7 @@ export class WsdDevice {
     );
   }
 
-  /** The reply to a request that `matches`. */
+  /** The reply to a request for which `matches` returned true. */
   match({ kind, messageId }: WsdRequest): string {
     const name = kind === "probe" ? "ProbeMatch" : "ResolveMatch";
     return this.#discoveryMessage(`${name}es`, element(`wsd:${name}`, this.#description()), messageId);

@@ -10,7 +10,10 @@ export const namespaces = {
 } as const;
 export const transferNamespace = "http://schemas.xmlsoap.org/ws/2004/09/transfer";
 
-/** The largest envelope that the Devices Profile allows over UDP. A request for metadata is far smaller as well. */
+/**
+ * The maximum envelope size that the Devices Profile allows over UDP. An HTTP request for metadata is also far smaller
+ * than this.
+ */
 export const maxRequestBytes = 4096;
 const maxDepth = 16;
 
@@ -25,14 +28,14 @@ interface Element {
   readonly path: string;
   /** The namespaces that are in scope, by the sender's prefixes. */
   readonly scope: ReadonlyMap<string, string>;
-  /** The text before the first child. */
+  /** The element's text before its first child. */
   readonly text: string;
 }
 
 /** The reply repeats the message ID, so the ID may contain no character that means something in XML. */
 const messageIdPattern = /^[\w:/.{}@%+=~-]{1,256}$/;
 
-/** The request in a SOAP envelope; null if the input is anything else. */
+/** Parses the request in a SOAP envelope. Returns null for any other input. */
 export function parseRequest(bytes: Uint8Array): WsdRequest | null {
   if (bytes.length > maxRequestBytes) return null;
   const elements = elementsOf(new TextDecoder().decode(bytes));

@@ -60,7 +60,7 @@ export class WsdResponder {
       socket.addMembership(group.address, ownAddress);
       socket.setMulticastInterface(ownAddress);
       socket.setMulticastTTL(1);
-      // A wsdd on this host may have the usual port. The messages carry the port, so any other works as well.
+      // A local wsdd may already use the standard port. The messages include the port, so any other port works too.
       await once(server.listen(metadataPort, ownAddress), "listening").catch(() =>
         once(server.listen(0, ownAddress), "listening"),
       );
@@ -100,7 +100,7 @@ export class WsdResponder {
     return this.#membership.isLost(readJoinedGroups());
   }
 
-  /** Says goodbye, and closes the ports. */
+  /** Sends a Bye message, and closes the ports. */
   async stop(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
