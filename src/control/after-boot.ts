@@ -7,10 +7,13 @@ import type { Handle } from "../ids/ids.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { evictFormerManager, type FormerMountsDeps } from "./services/manager-mounts.ts";
 
-/** Milliseconds in which a monitor listens; well within those after which its timers are put back. */
+/** How long to wait for the monitor to listen. It is well below the time after which its normal timers are restored. */
 const monitorListenTimeoutMs = 15_000;
 
-/** Spare clients the waits that follow an outage. `before`: the units as the daemon found them. Never rejects. */
+/**
+ * Shortens the delays that clients face after an outage. `before` is the state of the units when microcephd started.
+ * Never rejects.
+ */
 export async function speedUpAfterBoot(
   { handle, deps }: { readonly handle: Handle; readonly deps: CephNodeDeps },
   before: readonly UnitStatus[],

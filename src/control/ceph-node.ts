@@ -90,7 +90,7 @@ export class CephNode {
     return this.#access;
   }
 
-  /** Commands as client.admin; null while this node knows no cluster. */
+  /** Runs Ceph commands as client.admin. Null until this node has access data for a Ceph cluster. */
   get commands(): CephCommands | null {
     if (this.#access === null) return null;
     this.#commands ??= this.deps.commands();
@@ -103,8 +103,8 @@ export class CephNode {
   }
 
   /**
-   * Like `configure`, but `change` gets the access data as it is when its turn comes, so that no earlier change is
-   * lost. A caller that reads `current` must have checked that the node has access data.
+   * Like `configure`, but queued: `change` receives the access data as it is when the change runs, so that no earlier
+   * change is lost. A caller that reads `current` must have checked that the node has access data.
    */
   #reconfigure(change: (current: CephAccess) => CephAccess): Promise<void> {
     const done = this.#configuring.then(() => this.#configure(change(this.#access as CephAccess)));
@@ -196,7 +196,7 @@ export class CephNode {
     this.deps.memory.put(monDecisionKey, { ...by });
   }
 
-  /** Reverts the address that a decision assigned to the monitor. The decision's number stays on record. */
+  /** Reverts the address that a decision assigned to the monitor. The decision's number stays stored. */
   moveMonitorBack(address: string): void {
     this.deps.memory.put(monAddressKey, address);
   }
@@ -210,8 +210,9 @@ export class CephNode {
   /**
    * Applies new addresses of the monitors or of this node. It rewrites ceph.conf and restarts the daemons that were
    * started with the old addresses, except monitors, which move by decision. After a crash it runs again, until the
-   * move is recorded. It waits for the OSDs only while `isLast` reports that no later addresses were decided, because
-   * OSDs cannot come up without those. @returns whether anything had to be done
+   * move is recorded. It stops waiting for the OSDs when `isLast` reports that newer addresses were decided, because
+   * the OSDs cannot come up at outdated ones.
+   * @returns whether anything had to be done
    */
   async applyMove(
     move: { readonly id: string; readonly access: CephAccess } | null,
@@ -279,9 +280,9 @@ export class CephNode {
   }
 
   /**
-   * Starts or adopts every daemon on this node's disk, in parallel so that none delays another. `mayJoin` is called
-   * before a monitor starts that is not the cluster's only one, and may take a while. If the only monitor starts
-   * here, the other daemons wait for `checkSoleMonitor`.
+   * Starts or adopts every daemon on this node's disk, in parallel so that none delays another. Unless this node has
+   * the cluster's only monitor, its monitor first waits for `mayJoin`, which may take a while. If the only monitor
+   * starts here, the other daemons wait for `checkSoleMonitor`.
    */
   startAll(
     mayJoin: () => Promise<boolean> = async () => true,

@@ -10,7 +10,7 @@ const staleKey = "ceph/conf-stale";
 export class ConfInputs {
   readonly #store: KeyValueStore;
   readonly #writeConf: () => Promise<void>;
-  /** Counts the writes, because only the last one proves that ceph.conf is current. */
+  /** Counts the writes of ceph.conf. Only the most recently started write proves that the file is up to date. */
   #turn = 0;
 
   constructor(store: KeyValueStore, writeConf: () => Promise<void>) {

@@ -70,7 +70,10 @@ export const renumberBody = z.object({
     .max(50),
   /** True if a majority of monitors is lost and the new map lists only the survivors. */
   bereft: z.boolean().optional(),
-  /** The operator's request that caused the move. A requested move also happens while the monitors have a quorum. */
+  /**
+   * The ID of the operator's request that caused the move. A requested move also happens while the monitors have a
+   * quorum.
+   */
   wish: z.string().max(64).optional(),
 });
 export type RenumberBody = z.infer<typeof renumberBody>;
@@ -81,7 +84,7 @@ export const rebuildBody = renumberBody.extend({
   handle: brandedHandle,
   /** The hosts from whose OSDs the maps are collected, one host after another. */
   hosts: z.array(z.object({ peer: brandedPeer, handle: brandedHandle })).max(1000),
-  /** The operator's request that caused the rebuild. */
+  /** The ID of the operator's request that caused the rebuild. */
   wish: z.string().max(64),
 });
 export type RebuildBody = z.infer<typeof rebuildBody>;
@@ -91,12 +94,12 @@ export const takeOverBody = z.object({
 });
 /** The networks that Ceph's daemons are configured with from now on. */
 export const networksBody = renumberBody.pick({ publicNetwork: true, clusterNetwork: true }).extend({
-  /** The operator's request that caused the change. */
+  /** The ID of the operator's request that caused the change. */
   wish: z.string().max(64),
 });
 /**
- * Deploys, reconfigures or removes a daemon on a host. The further fields belong to the daemon's kind, which validates
- * them, so a member can read the decisions about a kind that its version does not have.
+ * Deploys, reconfigures or removes a daemon on a host. Any additional fields are validated by the daemon's kind, so a
+ * member can read decisions about a kind that its version does not have.
  */
 export const daemonBody = z.looseObject({
   type: z.string().regex(/^[a-z][a-z0-9-]{0,31}$/),
@@ -115,7 +118,10 @@ const oneOsd = {
 export const osdDrainBody = z.object({
   ...oneOsd,
   weight: z.number().min(0),
-  /** In a refill: the removal is still requested, and the weight is restored only until the data fits elsewhere. */
+  /**
+   * Used in a refill (`ceph.osd-refill`). The removal is still requested, and the weight is restored only until the
+   * data fits elsewhere.
+   */
   paused: z.boolean().optional(),
 });
 /** Stops an OSD if its host is online, and removes it from Ceph permanently. */
@@ -131,8 +137,8 @@ export const failureDomainBody = z.object({
   /** The pools that change. Earlier versions omit the field, which means all pools with a managed rule. */
   pools: z.array(z.string().max(200)).max(10_000).optional(),
   /**
-   * The step of pools that change without the default rule. `from` and `to` then both name the default failure domain,
-   * so a leader of an earlier version, which ignores this field, changes nothing.
+   * The change of failure domain for pools that change while the default rule does not. The outer `from` and `to` then
+   * both name the default failure domain, so a leader of an earlier version, which ignores this field, changes nothing.
    */
   poolStep: z
     .object({ from: z.enum(["osd", "host", "rack"]), to: z.enum(["osd", "host", "rack"]) })
@@ -151,13 +157,13 @@ export const topologyBody = z.discriminatedUnion("op", [
 export const poolProfileBody = z.object({
   size: z.int().min(1).max(10),
   minSize: z.int().min(1).max(10),
-  /** The highest number of replicas that Ceph's own pools keep from now on, because OSDs are being removed. */
+  /** The maximum number of replicas of Ceph's own pools from now on, because OSDs are being removed. */
   most: z.int().min(1).max(10).optional(),
   /** If set, the default size was chosen by the operator and is kept, and only these pools are raised to it. */
   only: z.array(z.string()).optional(),
 });
 
-/** A step into or out of the layout for two storage hosts. */
+/** Switches to or from the layout for two storage hosts. */
 export const poolLayoutBody = z.object({
   layout: z.enum(["two-hosts", "three-replicas"]),
   /** True if the defaults for new pools change. */
@@ -195,7 +201,7 @@ export const kinds = {
   osdPurge: "ceph.osd-purge",
 } as const;
 
-/** The lanes of the quorum. `seats` includes both the voters' lane and the monitors' lane. */
+/** The lanes for changes of voters and monitors. The lane `quorum` includes both `votes` and `monitors`. */
 export const lanes = {
   quorum: "seats",
   votes: "seats/votes",
@@ -223,7 +229,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.rekey:
     case kinds.networks:
       return lanes.quorum;
-    // A rebuild must not queue behind the changes that wait for the monitors, because those wait for the rebuild.
+    // A rebuild needs its own lane, because open decisions that need the monitors are waiting for the rebuild.
     case kinds.rebuild:
       return lanes.rebuild;
     case kinds.daemon:
@@ -295,7 +301,7 @@ export const monitorPayload = z.object({
   access: cephAccess,
   monKey: z.string().max(200),
 });
-/** Further fields are the secrets of the daemon's kind. */
+/** Any additional fields are the secrets of the daemon's kind. */
 export const daemonPayload = z.looseObject({
   access: cephAccess,
   /** Empty for a daemon that does not connect to Ceph. */

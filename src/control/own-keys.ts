@@ -45,7 +45,10 @@ export async function ownOsdKeys({ deps }: CephNode, ceph: CephCommands): Promis
   return entries;
 }
 
-/** Gives these keys to the monitors. Idempotent. @returns their entities */
+/**
+ * Imports these keys into the monitors. Idempotent.
+ * @returns the names of their entities
+ */
 export async function importKeys(ceph: CephCommands, entries: readonly KeyringEntry[]): Promise<string[]> {
   const call = { deadlineMs: callTimeoutMs };
   // Rebuilt monitors may accept only the newer key type.
@@ -54,7 +57,10 @@ export async function importKeys(ceph: CephCommands, entries: readonly KeyringEn
   return entries.map(({ entity }) => entity);
 }
 
-/** Gives rebuilt monitors the keys of all daemons on this node. Idempotent. @returns the daemons */
+/**
+ * Imports the keys of all daemons on this node into rebuilt monitors. Idempotent.
+ * @returns the names of their entities
+ */
 export async function importOwnKeys(node: CephNode, ceph: CephCommands): Promise<string[]> {
   return importKeys(ceph, [...(await ownServiceKeys(node)), ...(await ownOsdKeys(node, ceph))]);
 }

@@ -128,7 +128,7 @@ export async function keyMaker({ commands, access }: CephNode): Promise<() => st
   return () => makeCephKey(randomBytes, Date.now(), kind);
 }
 
-/** Makes the monitors accept older keys too, if they support both types. Idempotent. */
+/** Makes the monitors also accept keys of the older type, if they support both types. Idempotent. */
 export async function acceptOlderKeys(ceph: CephCommands, call: CallOptions): Promise<void> {
   const ciphers = await ciphersOf(ceph, call);
   if (ciphers === null || ciphers.allowed.includes(olderKind)) return;

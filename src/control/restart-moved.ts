@@ -7,22 +7,25 @@ import { type OsdId, osdId } from "../ids/ids.ts";
 export interface MovedDeps extends DaemonDeps {
   /** How long the move waits for an OSD to come up at its new address; default 45 s. */
   readonly upMs?: number;
-  /** How many bytes a process has read from storage; null if that is unknown. By default /proc is asked. */
+  /** How many bytes a process has read from storage, or null if that is unknown. Default: read from /proc. */
   readonly bytesRead?: (pid: number) => Promise<number | null>;
 }
 
 interface Wait {
-  /** Whether the addresses are still those that the daemons are restarted for. */
+  /** Whether the addresses for which the daemons are being restarted are still the current ones. */
   readonly isCurrent: () => boolean;
   readonly signal: AbortSignal;
 }
 
 const defaultUpMs = 45_000;
-/** Milliseconds between two looks whether the node has moved on meanwhile. */
+/** The interval between checks whether the node's addresses have changed again. */
 const pollIntervalMs = 5_000;
 const maxRestarts = 4;
 
-/** Restart the daemons of this node, monitors aside, at their new addresses, and wait for its OSDs. @returns which */
+/**
+ * Restarts this node's daemons, except the monitor, at their new addresses, and waits for the OSDs.
+ * @returns the restarted units
+ */
 export async function restartMoved(deps: MovedDeps, wait: Wait): Promise<string[]> {
   const units = (await deps.runner.list()).flatMap(({ unit, state }) =>
     unit.startsWith("mon.") || state === "stopped" ? [] : unit,
@@ -72,7 +75,9 @@ async function comesUp(
   return false;
 }
 
-/** Changes whenever the unit's process reads from storage or is replaced; null if there is no process to ask. */
+/**
+ * A value that changes whenever the unit's process reads from storage or is replaced. Null if the unit has no process.
+ */
 async function readingProgress(
   { runner, bytesRead = bytesReadBy }: MovedDeps,
   unit: string,

@@ -47,10 +47,10 @@ import { renumberStep, renumberUndo } from "./monitors/renumber.ts";
 import type { ClusterState } from "./services/daemon-kind.ts";
 import { deploymentStep, deploymentUndo } from "./services/step.ts";
 
-/** The decision for which the store of this node's monitor was created. */
+/** The key under which the node stores the decision for which its monitor's store was created. */
 const storeDecisionKey = "ceph/mon-store-decision";
 const quorumDeadlineMs = 90_000;
-/** How long a new monitor gets to open its admin socket. After that, the step goes on to wait for its quorum. */
+/** How long a new monitor gets to open its admin socket. After that, the step continues and waits for the quorum. */
 const listenWait = { deadlineMs: 5_000, intervalMs: 20 };
 /** The timeout for reading the monitor map during an undo. It is short, because the monitor is stopped meanwhile. */
 const mapTimeoutMs = 10_000;

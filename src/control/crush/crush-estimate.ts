@@ -26,12 +26,12 @@ export interface MovedData {
 
 export interface CrushEstimate {
   readonly moved: MovedData;
-  /** The verdict of the gate (`judgeChange`). */
+  /** The reasons against the change, from the safety check `judgeChange`. */
   readonly obstacles: readonly string[];
   readonly losses: readonly string[];
 }
 
-/** The change in the terms of the placement model. Pools that were deleted in the meantime are left out. */
+/** Translates the change for the placement model. Pools that were deleted in the meantime are omitted. */
 export function modelChanges({ pools, crush }: PlacementSnapshot, { moves, domain }: CrushChange): Change[] {
   const changes = moves.map(({ bucket, rack }): Change => ({ kind: "move-host", host: bucket, rack }));
   if (domain === null) return changes;
@@ -69,7 +69,7 @@ export async function estimateCrushChange(
     },
     predictor(placement, snapshot, signal),
   );
-  // A pool whose mapping stays the same may be moving data for another reason.
+  // Count only pools whose mapping changes. Any other pool may be moving data for an unrelated reason.
   const pools = forecast.pools
     .filter(
       ({ name, mapping }) => JSON.stringify(mapping) !== JSON.stringify(poolNamed(before, name)?.mapping),

@@ -105,7 +105,10 @@ export function classesOfOsds({ tree }: Pick<CrushState, "tree">, ids: readonly 
   return tree.osds.filter(({ id }) => ids.includes(id)).map(({ deviceClass }) => deviceClass);
 }
 
-/** Whether a removal that may narrow the failure domain is in progress, and the device classes that it concerns. */
+/**
+ * Whether a confirmed OSD removal that may narrow the failure domain is in progress, and the device classes of its
+ * OSDs.
+ */
 export function confirmedRemoval(
   state: Pick<CrushState, "tree">,
   { giveWayTo = [] }: Pick<DomainSpec, "giveWayTo">,

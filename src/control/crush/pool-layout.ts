@@ -19,7 +19,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PlannerDeps } from "../engine/planner-deps.ts";
 import { poolDefault, stayingOsds } from "./crush-facts.ts";
 
-/** What the leader's planners and any member know about the cluster, apart from Ceph. */
+/** What the pool layout depends on apart from Ceph. It is available to the leader's planners and to every member. */
 export interface LayoutContext extends Pick<PlannerDeps, "setting" | "removals"> {
   readonly members: () => { readonly length: number };
 }
@@ -31,7 +31,7 @@ const reporterLevel = "mon_osd_reporter_subtree_level";
 
 /** Creates one of the rules that MicroCeph manages, unless it exists. Returns its ID. */
 export async function ensureRule(ceph: CephCommands, name: string, call: CallOptions): Promise<number> {
-  // The default rules and the two-host rule all exist before they are restricted to a class.
+  // The default rules and the two-host rule are created without a device class, and are restricted to one later.
   const domain = domainOfRule(name);
   if (domain !== null) return ceph.createReplicatedRule(name, domain, call);
   if (name === twoHostTarget.rule) return ceph.createRuleFromSteps(name, twoHostRuleSource, call);
@@ -84,8 +84,8 @@ const upmapped = z.array(z.object({ pgid: z.string().regex(/^\d{1,10}\.[0-9a-f]{
 const upmapsSchema = z.object({ pg_upmap: upmapped, pg_upmap_items: upmapped });
 
 /**
- * Removes a pool's exceptions to CRUSH. The balancer made them for the previous rule, and Ceph keeps them even if they
- * put three of four replicas on one host. The balancer makes new ones.
+ * Removes a pool's upmaps (its exceptions to CRUSH). The balancer created them for the previous rule, and Ceph keeps
+ * them even if they put three of four replicas on one host. The balancer then creates new ones.
  */
 export async function dropUpmaps(ceph: CephCommands, poolId: number, call: CallOptions): Promise<void> {
   const map = parseAnswer("osd dump", upmapsSchema, await ceph.run(["osd", "dump"], call));
@@ -116,7 +116,10 @@ export function mayEnterTwoHosts({ setting, removals }: LayoutContext): boolean 
   );
 }
 
-/** Only the leader's planner knows whether the layout is provisional. */
+/**
+ * Reads the facts for planning the layout. `isProvisional` is always false here, because only the leader's planner
+ * knows its value.
+ */
 export async function readLayoutFacts(
   ceph: CephCommands,
   context: LayoutContext,

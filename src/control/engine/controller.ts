@@ -30,8 +30,8 @@ export type Outcome =
     };
 
 /**
- * Reads facts and proposes decisions. It runs only while this node holds the lease of `epoch`. Anything that the
- * planner writes itself carries that epoch too, so that a plan from an earlier term is never written in a later one.
+ * Reads facts and proposes decisions. It runs only while this node holds the lease of `epoch`. If the planner writes
+ * anything itself, it must pass that epoch, so that a plan from an earlier term is never written in a later one.
  */
 export type Planner = (signal: AbortSignal, epoch: number) => Promise<readonly Proposal[]>;
 
@@ -245,8 +245,8 @@ export class Controller {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
     if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
-    // If a planner proposes the same decision right after it was done, the planner does not see the executor's effect.
-    // The backoff keeps it from filling the journal in the meantime.
+    // If a planner proposes the same decision right after it was done, the planner is failing to see the executor's
+    // effect. The backoff prevents such a planner from filling the journal.
     const repeatKey = `again ${JSON.stringify([kind, body])}`;
     const before = this.#retries.get(repeatKey);
     if (before !== undefined && !this.#isDue(repeatKey)) {

@@ -8,7 +8,7 @@ export function done(reason: string, result: Json = null): Outcome {
 }
 
 /**
- * Joins an outcome with the reason for the decision, because the closing reason replaces the opening one in the
+ * Appends the decision's original reason to an outcome, because the closing reason replaces the opening reason in the
  * journal.
  */
 export function because(outcome: string, { reason }: Pick<Entry, "reason">): string {

@@ -27,17 +27,17 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable"
   readonly cancel: (peer: PeerId, entry: Entry, signal: AbortSignal) => Promise<boolean>;
   readonly voters: VoterChange;
   /**
-   * Whether the node is dead and has been or is being removed. Nothing waits for such a node, or for its agent's
-   * promise.
+   * Whether the node is dead and has been or is being removed. Nothing waits for such a node, or for its agent to
+   * acknowledge a cancellation.
    */
   readonly isGone: (peer: PeerId) => boolean;
   /** Whether the mesh is connected to the node at this moment. */
   readonly isConnected: (peer: PeerId) => boolean;
   /**
-   * The time in milliseconds that a Ceph command may take now, which is less than half of what remains of the lease.
+   * The timeout in milliseconds for a Ceph command that starts now. It is less than half of the lease's remaining time.
    */
   readonly callMs: () => number;
-  /** The entry as the journal has it now. It may have been renumbered. */
+  /** The entry's current state in the journal. The entry may have been renumbered. */
   readonly current: (entry: EntryId) => Entry;
   /** The secrets that replace the current ones. They are created once for each decision. */
   readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
@@ -74,7 +74,10 @@ export interface ExecutorTools {
 /** A feature's executors, by the kind of decision. */
 export type Executors = (deps: ExecutorDeps, tools: ExecutorTools) => Record<string, Executor>;
 
-/** Options for several commands in a row. Each command gets the time that remains of the lease when it starts. */
+/**
+ * Call options for a series of commands. Each command's timeout is computed from the lease's remaining time when it
+ * starts.
+ */
 export function withinLease(callMs: () => number, signal: AbortSignal): CallOptions {
   return {
     get deadlineMs(): number {

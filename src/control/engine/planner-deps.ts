@@ -29,7 +29,7 @@ export interface PlannedMember extends QuorumMember {
 export interface Networks {
   readonly publicNetwork: string | null;
   readonly clusterNetwork: string | null;
-  /** The subnets of this node to which Ceph may move without a request. */
+  /** The subnets of this node, to which Ceph may move without an operator's request. */
   readonly own: readonly string[];
 }
 
@@ -57,7 +57,7 @@ export interface PlannerDeps {
   readonly cephChanges: () => number;
   /** The number of file systems, as this node last saw it; null until Ceph has answered for the first time. */
   readonly fileSystems: () => number | null;
-  /** A setting in the cluster's document. */
+  /** Reads a setting from the cluster's document. */
   readonly setting: (name: string) => string | undefined;
   /** The requested OSD removals, by the OSD's uuid. */
   readonly removals: () => Readonly<Record<string, OsdRemoval>>;

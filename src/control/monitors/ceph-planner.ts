@@ -44,7 +44,9 @@ const monitorWaitMs = 30_000;
 const osdWaitMs = 5_000;
 /** The monitor facts for a plan that does not query Ceph. */
 const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
-/** An open decision in these lanes blocks a new monitor. Only changes of voters run beside it. */
+/**
+ * An open decision in these lanes blocks the addition of a monitor. Only changes of voters may run in parallel with it.
+ */
 const blockingLanes: ReadonlySet<string> = new Set([lanes.quorum, lanes.monitors, lanes.rebuild]);
 /** The shorter timeout for monitors whose hosts have moved, and the interval at which they are checked again. */
 const movedTimeoutMs = 8_000;
@@ -56,14 +58,14 @@ export function cephPlanners(
   deps: PlannerDeps,
 ): Record<string, Planner> {
   const moves = moveWatch(deps);
-  /** While a cluster grows, the time until which standby daemons are delayed. */
+  /** While the cluster is growing, standby daemons are delayed until this time. */
   let growing: { readonly until: number; readonly monitors: boolean } | null = null;
   /** The latest admission, and when this planner first saw it. */
   let newest: { readonly revision: number; readonly at: number } | null = null;
 
   /**
-   * Whether the cluster is getting its monitors and first OSDs, which standby daemons would slow down. The delay is
-   * limited, because those may never come.
+   * Whether the cluster is still creating its monitors and first OSDs, which standby daemons would slow down. The delay
+   * is limited, because those daemons may never be created.
    */
   function isGrowing(members: readonly PlannedMember[]): boolean {
     const alive = members.filter((member) => member.alive).length;
@@ -120,7 +122,7 @@ export function cephPlanners(
       const quorum = moved
         ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
         : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
-            // The reasons of the last plan would describe a cluster that has changed since.
+            // Replace the reasons of the last plan, which would describe a cluster that has changed since.
             deps.explain("seats", [...desired.reasons, ...plan.reasons]);
             throw error;
           });
@@ -158,7 +160,9 @@ export function cephPlanners(
     return monmap === null ? [] : monitorProposals(next, monmap, members);
   };
 
-  /** Adds monitors while voters are still being added. The planner `seats` makes all other changes. */
+  /**
+   * Adds monitors while voters are still being added. `quorumPlanner` makes all other changes of voters and monitors.
+   */
   const monitorsBeside: Planner = async (signal) => {
     const entries = deps.entries();
     const lane = laneWithout(deps.isUnreachable);
@@ -176,7 +180,10 @@ export function cephPlanners(
     return beside === null ? [] : monitorProposals(beside, status.monMap, members);
   };
 
-  /** Adds and removes the named monitors of an adopted Ceph, whose monitors are not tied to the voters. */
+  /**
+   * Adds and removes the monitors that the operator has named for an adopted Ceph, whose monitors are not tied to the
+   * voters.
+   */
   const namedMonitors: Planner = async (signal) => {
     const entries = deps.entries();
     const ceph = isGuest(entries) ? deps.ceph() : null;
@@ -243,7 +250,7 @@ export function cephPlanners(
     const services = deps.services();
     const specs = { mgr: countedSpec("mgr", services), mds: countedSpec("mds", services) };
     const facts = { members, placed, limit, specs, fileSystems };
-    // The surplus is measured against the full limit, so that a delay never removes a daemon.
+    // Compute the surplus against the full limit, so that the temporary limit during growth never removes a daemon.
     const isKnown = deps.fileSystems() !== null;
     const surplus = (isKnown ? surplusDaemons({ ...facts, limit: fullLimit, monitors: [] }) : []).map(
       ({ type, handle, reason }): Proposal => ({
@@ -269,6 +276,7 @@ export function cephPlanners(
   };
 
   return {
+    // `seats` is this planner's name in logs and in `microceph explain`.
     seats: quorumPlanner,
     monitorsBeside: unlessGuest(deps, monitorsBeside),
     namedMonitors,
@@ -298,7 +306,10 @@ function moveWatch(deps: PlannerDeps) {
       if (moved) deps.later(moveCheckMs);
       return moved;
     },
-    /** The monitors that moved while the others kept a quorum. Each is created again at its host's new address. */
+    /**
+     * The monitors whose hosts changed address while the others kept a quorum. Each is recreated at its host's new
+     * address.
+     */
     lost(monitors: readonly PlacedMonitor[], members: readonly PlannedMember[]): Handle[] {
       if (stableMs() < moveCheckMs) return [];
       const placeable = members.filter(({ address }) => address !== null);
@@ -362,8 +373,8 @@ const placedBody = bootstrapBody.pick({ handle: true, address: true, v2Only: tru
 const namedBody = monitorOutBody.pick({ handle: true });
 
 /**
- * The monitors that the journal has added, seen in quorum and not removed since, with their addresses. This list
- * applies while the monitors do not answer, because a node's last map may lack monitors that form a majority.
+ * The monitors that the journal has added, seen in quorum and not removed since, with their addresses. This list is
+ * used while the monitors do not answer, because a node's last monitor map may lack monitors that form a majority.
  */
 export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { readonly name: Handle })[] {
   const monitors = new Map<Handle, PlacedMonitor["addresses"]>();
@@ -391,7 +402,7 @@ export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { re
   return [...monitors].map(([name, addresses]) => ({ name, addresses }));
 }
 
-/** The names of those monitors. */
+/** The names of the monitors that `placedMonitors` returns. */
 export function decidedMonitors(entries: readonly Entry[]): Set<Handle> {
   return new Set(placedMonitors(entries).map(({ name }) => name));
 }

@@ -36,8 +36,8 @@ export function continueAloneExecutor({ ceph, sendToAgent, withdraw }: ExecutorT
 }
 
 /**
- * Injects a map that lists only this node's monitor. The monitor is stopped first, so the store that is checked is the
- * store that continues. Throws RECOVERY_REFUSED if that could lose a commit.
+ * Injects a map that lists only this node's monitor. The monitor is stopped first, so that its store cannot change
+ * between the check and the injection. Throws RECOVERY_REFUSED if the injection could lose a commit.
  */
 export function continueAloneStep(node: CephNode): Step {
   const { deps, handle } = node;

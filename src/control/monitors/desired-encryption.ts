@@ -6,7 +6,10 @@ import {
 import type { Entry } from "../../state/journal/types.ts";
 import { hasSecureDefaults } from "./origin.ts";
 
-/** The document's record of `cluster encryption set`. Ceph's own copy of the options is lost with the monitors. */
+/**
+ * The setting in which the document records `cluster encryption set`. Ceph's own copy of the options is lost if the
+ * monitors are lost.
+ */
 export const encryptionSetting = "ceph.encryption";
 
 /** The mode that rebuilt monitors get: the operator's last choice, or else the mode that the cluster started with. */

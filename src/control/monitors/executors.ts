@@ -12,8 +12,8 @@ import { continueAloneExecutor } from "./continue-alone.ts";
 import { renumberExecutor } from "./renumber.ts";
 
 /**
- * The executors for voters and monitors, plus those that features register. Each runs again from its start until it
- * returns an outcome.
+ * The executors for voters and monitors, plus those that features register. An executor is rerun from its start until
+ * it returns an outcome.
  */
 export function cephExecutors(
   deps: ExecutorDeps,
@@ -29,7 +29,8 @@ export function cephExecutors(
   async function sendToAgent(entry: Entry, payload: Json, signal: AbortSignal): Promise<Json> {
     const agent = entry.agent;
     if (agent === null) throw new Error(`decision ${entry.id} names no agent`);
-    // The entry is not marked as handed yet, so that it can still be abandoned without the agent's promise.
+    // Check this before marking the entry as handed, so that it can still be abandoned without the agent's
+    // acknowledgement.
     if (!deps.isConnected(agent)) {
       throw new MicrocephError(
         "PEER_UNREACHABLE",
@@ -42,8 +43,8 @@ export function cephExecutors(
   }
 
   /**
-   * Like `give`, but returns null if the host is offline or goes offline meanwhile, so that another host can get the
-   * role.
+   * Like `sendToAgent`, but returns null if the host is offline or goes offline meanwhile, so that another host can get
+   * the role.
    */
   async function sendUnlessOffline(
     entry: Entry,
@@ -102,7 +103,8 @@ export function cephExecutors(
     const size = monMap.monitors.length + (joined ? 0 : 1);
     if (quorum.length * 2 <= size && !(monMap.monitors.length === 1 && quorum.length === 1)) {
       const reason = `${quorum.length} of ${monMap.monitors.length} monitors are in quorum`;
-      // A monitor may be permanently lost. The decision is withdrawn, so that this monitor can be removed first.
+      // One of the existing monitors may be permanently lost. Withdraw the decision, so that the lost monitor can be
+      // removed first.
       if (!joined) return withdraw(entry, reason, signal);
       throw new MicrocephError("NO_QUORUM", reason);
     }
@@ -151,12 +153,12 @@ export function cephExecutors(
   };
 
   /**
-   * Abandons an entry that must no longer be executed. If the entry was handed to its agent, that needs the agent's
-   * promise.
+   * Abandons an entry that must no longer be executed. If the entry was handed to its agent, the agent must first
+   * promise not to execute it.
    */
   async function withdraw(entry: Entry, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
-    // A leftover learner would keep etcd from accepting another.
+    // A leftover learner would prevent etcd from accepting another learner.
     if (entry.kind === kinds.voter)
       await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
     if (!current.handed || current.agent === null) {

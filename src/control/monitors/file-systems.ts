@@ -13,7 +13,7 @@ const dumpSchema = z.object({
   ),
 });
 const listSchema = z.array(z.object({ name: z.string(), data_pools: z.array(z.string()).default([]) }));
-/** Names the file system of a data pool while Ceph's own `data` tag is removed. */
+/** The tag that records a data pool's file system while Ceph's own `data` tag is temporarily removed. */
 const pendingTag = "microceph_data_of";
 
 /** A file system, as the application metadata of its pools describes it. */

@@ -10,7 +10,7 @@ const callTimeoutMs = 60_000;
 const pingTimeout = ["global", "mon_client_ping_timeout", "6"] as const;
 const huntingLimit = ["global", "mon_client_hunt_interval_max_multiple", "1.5"] as const;
 
-/** Section, option and value. */
+/** Each setting is a section, an option and a value. */
 const settings = [
   // Enables all image features, as MicroCeph does.
   ["global", "rbd_default_features", "63"],
@@ -21,16 +21,16 @@ const settings = [
   // this value. After a round that is longer than the ping timeout, the client considers that monitor dead too, and
   // never stops hunting (MonClient::tick).
   huntingLimit,
-  // Writes wait until a lost OSD's read lease expires. That now takes 8 s instead of 16, which is about when the mesh
-  // has marked the OSD down.
+  // Writes wait until a lost OSD's read lease expires. This value shortens the lease from 16 s to 8 s, which is about
+  // when the mesh has marked the OSD down.
   ["global", "osd_pool_default_read_lease_ratio", "0.4"],
   // A dead OSD cannot send its clients the map that replaces it. By default, a client requests a new map when an
   // operation is 10 s old, and checks for such operations every 5 s (Objecter::tick).
   ["global", "objecter_timeout", "1"],
   ["global", "objecter_tick_interval", "2"],
-  // By default, a client waits up to 15 s before it retries monitors that were down. Monitors keep that default: the
-  // more often a monitor has retried, the longer its successor at the same address is refused (`joiningTimers` in
-  // build-pace.ts).
+  // By default, a client waits up to 15 s before it retries monitors that were down. This is lowered only for clients:
+  // the more often a monitor has retried, the longer its successor at the same address is refused (see
+  // `joiningTimers`).
   ["client", "ms_max_backoff", "1"],
 ] as const;
 
@@ -58,8 +58,8 @@ export async function firstSettings(
 }
 
 /**
- * Adds the hunting limit to a cluster that has our ping timeout, which requires it. Idempotent. @returns whether the
- * limit was missing
+ * Sets `huntingLimit` in a cluster that has our `pingTimeout`, which is unsafe without that limit. Idempotent.
+ * @returns whether the limit was missing
  */
 export async function limitHunting(ceph: CephCommands, signal: AbortSignal): Promise<boolean> {
   const call = { deadlineMs: callTimeoutMs, signal };

@@ -6,9 +6,12 @@ import type { Planner } from "../engine/controller.ts";
 /** The kind of the first entry of every journal. Its body names the founder and the public network. */
 export const foundKind = "cluster.found";
 
-/** What the first entry says about Ceph. If both fields are absent, the founder bootstraps Ceph at once. */
+/**
+ * What the journal's first entry records about Ceph. If both fields are absent, the founder bootstraps Ceph
+ * immediately.
+ */
 export const cephOrigin = z.object({
-  /** Ceph waits for `cluster bootstrap-ceph`. */
+  /** Ceph is not bootstrapped until an operator runs `cluster bootstrap-ceph`. */
   deferCeph: z.boolean().optional(),
   /** Ceph existed before the cluster, with these monitors. */
   adopted: cephAccess.pick({ fsid: true, monitors: true }).optional(),

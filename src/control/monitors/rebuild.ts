@@ -24,7 +24,7 @@ const probeTimeoutMs = 5_000;
 const quorumTimeoutMs = 60_000;
 const startTimeoutMs = 90_000;
 
-/** Makes a host add the cluster maps of its OSDs to this store. */
+/** Asks a host to add the cluster maps from its OSDs to the monitor store at the path `store`. */
 export type GatherMaps = (
   peer: PeerId,
   entry: Entry["id"],
@@ -177,7 +177,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
     });
 }
 
-/** The rebuild has taken effect once the new store is in place. */
+/** Reverts an interrupted rebuild. It cannot be reverted once the new store is in place. */
 export function rebuildUndo(node: CephNode): Undo {
   return async (task) => {
     const { wish } = rebuildBody.parse(task);

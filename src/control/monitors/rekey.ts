@@ -118,7 +118,9 @@ export function rekeyStep(node: CephNode): Step {
     });
 }
 
-/** The prefix of the settings that request new keys because a member has left. The member's handle follows it. */
+/**
+ * The prefix of the settings that request new keys because a member has left. The member's handle follows the prefix.
+ */
 export const revokePrefix = "revoke.";
 /**
  * The setting that requests new keys although no member has left. Its value is the peer that the journal entry names.
@@ -136,7 +138,7 @@ export function placeholderPeerId(random: (size: number) => Uint8Array): PeerId 
 
 const rekeyed = z.object({ peer: z.string() });
 
-/** The peers for which a key replacement is in this state. */
+/** The peers that have a key replacement decision in the given state. */
 export function rekeyedFor(entries: readonly Entry[], state: "done" | "open"): ReadonlySet<string> {
   return new Set(
     entries.flatMap((entry) =>

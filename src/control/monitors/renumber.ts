@@ -74,8 +74,8 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     quorumOrNull(deps.ceph(), { deadlineMs, signal });
 
   /**
-   * Abandons the decision once every reachable agent has promised not to execute it; null if it has taken effect on
-   * one.
+   * Abandons the decision once every reachable agent has promised not to execute it. Returns null if it has already
+   * taken effect on any agent.
    */
   async function abandon(
     entry: Entry,
@@ -90,7 +90,8 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
         )
       : [];
     if (promises.includes(false)) return null;
-    // An unreachable agent confirms the decision before it injects the map, and then finds it closed.
+    // An unreachable agent cannot act later: it confirms the decision before it injects the map, and then finds it
+    // closed.
     return { state: "abandoned", reason: why, cancelAcknowledged: true };
   }
 
@@ -104,7 +105,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     const peers = targets.map(({ peer }) => peer);
     const seen = await quorum(probeTimeoutMs, signal);
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
-    // A requested move replaces only the map that it was planned from.
+    // A requested move applies only to the monitor map from which it was planned.
     const isNeedless = seen !== null && (body.wish === undefined || !hasSameNames(seen.monMap, body));
     if (isNeedless || targets.some(({ isThere }) => !isThere)) {
       const why = isNeedless
@@ -205,10 +206,11 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
     const before = node.monAddress();
     if (own === undefined || before === null || !isLast()) return false;
     const address = hostOf(own.address);
-    // A monitor that the decision moved, or that was created since, already has the map. A host that has moved again
-    // waits for the next decision.
+    // A monitor that the decision moved, or that was created since, already has the map. A host whose address has
+    // changed again waits for the next decision.
     if (address === before || !deps.hasAddress(address)) return false;
-    // After a requested move the host still has the old address, so only the decision's number shows what it missed.
+    // After a requested move, the host still has its old address, so only the decision's number shows that it missed
+    // the move.
     const placedBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
     const missedRequest =
       done.wish !== undefined && (placedBy === undefined || isLater(done.number, placedBy));
@@ -225,8 +227,8 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
 }
 
 /**
- * A map has taken effect once monitors have formed a quorum with it. If it was only injected, the previous map is
- * restored, because hosts may have moved again before a majority was online.
+ * Reverts a renumbering, unless the monitors have already formed a quorum with the new map. A map that was only
+ * injected is replaced by the previous map, because hosts may have moved again before a majority was online.
  */
 export function renumberUndo(node: CephNode): Undo {
   const { deps, handle } = node;
@@ -257,7 +259,7 @@ export function renumberUndo(node: CephNode): Undo {
 }
 
 const formerSchema = z.object({
-  /** The decision that changed this state. */
+  /** The renumbering decision before which this state was saved. */
   entry: z.string(),
   access: cephAccess.nullable(),
   /** The address on which the monitor ran. */

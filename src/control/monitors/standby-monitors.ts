@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { ipAddress } from "../../ids/address.ts";
 
-/** Where a node stores the members that are next in line for a monitor. */
+/** The key under which a node stores the members that would get the next monitors. */
 export const standbyKey = "ceph/standby-monitors";
-/** `mon host` is filled up to this number of hosts. */
+/** The option `mon host` in ceph.conf is padded with standby members up to this number of hosts. */
 export const listedHosts = 3;
 
 export const standbyMonitors = z.array(z.object({ name: z.string(), address: ipAddress }));

@@ -28,7 +28,10 @@ const maxHeaderBytes = 2 * 1024 * 1024;
 /** The size limit of a whole store. Ceph itself warns about a store above 15 GiB. */
 const maxStoreBytes = 32 * 2 ** 30;
 
-/** Sends a store together with a note. It waits for a slow receiver until everything has been written. */
+/**
+ * Sends a monitor store with a JSON note for the receiver. It respects back-pressure, and resolves when everything is
+ * written.
+ */
 export async function sendStore(stream: Duplex, store: string, note: Json): Promise<void> {
   const files = await storeFiles(store);
   await write(stream, `${JSON.stringify({ v: 1, note, files })}\n`);

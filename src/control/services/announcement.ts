@@ -8,11 +8,13 @@ export interface Announcement {
   readonly port: number;
   /** The strings of the TXT record: at most 255 bytes each, and 1300 bytes in all. */
   readonly txt?: readonly string[];
-  /** Follows the cluster's name in the instance name. Announcements with the same type and suffix count once. */
+  /**
+   * Follows the cluster's name in the instance name. Announcements with the same type and suffix are merged into one.
+   */
   readonly suffix?: string;
   /** Where clients connect. Default: the member's address in the public network. */
   readonly address?: string | null;
-  /** True if the port speaks TLS, which decides about the port at the virtual IP. */
+  /** True if the port uses TLS. That determines which port of the virtual IP is announced. */
   readonly tls?: boolean;
   /** True if Windows should list the cluster as a computer because of this service. */
   readonly windows?: boolean;
@@ -21,7 +23,7 @@ export interface Announcement {
 export interface AnnouncementContext {
   readonly services: DesiredServices;
   readonly virtualIp: VirtualIp | null;
-  /** What the daemon's member has published. */
+  /** The facts of the member that runs the daemon. */
   readonly facts: Partial<NodeFacts>;
 }
 

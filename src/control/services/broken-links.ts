@@ -8,7 +8,10 @@ import { deployedDaemons } from "./placed-daemons.ts";
 
 const callTimeoutMs = 10_000;
 const pollIntervalMs = 1_000;
-/** Within this time, metadata servers move at most `mostMoves` times, and the leader hands over at most once. */
+/**
+ * Within this interval, metadata servers are moved at most `maxMoves` times, and the leader hands over its lease at
+ * most once.
+ */
 const moveIntervalMs = 30_000;
 const maxMoves = 3;
 /** A standby is promoted within this time after its predecessor was failed. */
@@ -29,10 +32,11 @@ export interface BrokenLinksDeps
 }
 
 /**
- * Moves an active metadata server that a gateway cannot reach because the link between their hosts is broken. The
+ * Fails over an active metadata server that a gateway cannot reach because the link between their hosts is broken. The
  * monitors still hear from that server, so Ceph would leave it in place, and all clients of the gateway would wait.
- * A leader hands over if a broken link separates it from the agent of an open decision, or from the holder of the
- * virtual IP, to which it could not move the gateways.
+ *
+ * The leader also hands over its lease if a broken link separates it from the agent of an open decision, or from the
+ * host with the virtual IP, to which it then could not move the gateways.
  */
 export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   let moves: number[] = [];
@@ -41,7 +45,7 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   let unfrozen: { readonly epoch: number; readonly at: number } | null = null;
   return async (signal, epoch) => {
     const ceph = deps.ceph();
-    // The other end of a broken link is not `alive` to this node, but it has not failed.
+    // A member at the other end of a broken link is not `alive` for this node, but still counts as online.
     const online = deps.members().filter(({ peer }) => !deps.isUnreachable(peer));
     const gateways = deps.kinds.services
       .filter(({ cephx, listensAt }) => cephx?.mountsCephFs && listensAt !== undefined)
@@ -78,8 +82,8 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     const hasJustMoved = moves.some((at) => deps.now() - at < promotionMs);
     const server = active.find((name) => {
       if (!takingOver.includes(name)) return unreachable.includes(name);
-      // A server that waits for its clients would wait 45 seconds for those beyond the link. One that has been replaying
-      // its journal for a while is left alone, because its successor would have to start again.
+      // A server that is waiting for its clients would wait 45 seconds for those behind the broken link. A server that
+      // has been replaying its journal for a while is left alone, because its successor would have to start again.
       return (hasJustMoved || waiting.includes(name)) && !isConnected(name);
     });
     if (server === undefined || !standby.some(isConnected)) return [];

@@ -5,7 +5,7 @@ import type { CephCommands, MdsStat } from "../../ceph/command/commands.ts";
 import { type WaitOptions, waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 
-/** The fields that are used of a metadata server's answer to `client ls`. */
+/** The fields that we use from a metadata server's answer to `client ls`. */
 const sessionsSchema = z.array(
   z.object({
     id: z.int(),
@@ -20,7 +20,7 @@ export const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
 
 const call = { deadlineMs: 10_000 };
 const urgentCall = { ...call, urgent: true };
-/** A busy host needs seconds to start the command, and an attempt that is cut short would have to start over. */
+/** A busy host needs seconds to start the eviction command, and an attempt that times out would have to start over. */
 const evictionTimeoutMs = 30_000;
 const pollIntervalMs = 500;
 
@@ -94,7 +94,10 @@ export async function untilServed(
   );
 }
 
-/** Evicts all sessions of some users, once from each metadata server, because clients wait for every command. */
+/**
+ * Evicts all sessions of some users. It does so only once per metadata server, because every command prolongs the
+ * clients' wait.
+ */
 export class SessionFence {
   readonly #users: readonly string[];
   #fenced = new Set<string>();
@@ -103,7 +106,9 @@ export class SessionFence {
     this.#users = users;
   }
 
-  /** @returns false if it has to be repeated, because one of the servers does not answer or is replaying its journal */
+  /**
+   * @returns false if the call must be repeated, because one of the servers does not answer or is replaying its journal
+   */
   async evictFrom(
     ceph: CephCommands,
     { active, waiting, takingOver }: Pick<MdsStat, "active" | "waiting" | "takingOver">,

@@ -14,7 +14,7 @@ export const managerKind: DaemonKind = {
   title: "manager",
   ...withoutConfig,
   cephx: hostUser(mgrCapabilities),
-  // An active daemon hands over first. Otherwise Ceph would wait for it until its grace period ends.
+  // Fail an active manager over to a standby first. Otherwise Ceph would wait for it until its grace period ends.
   beforeRemoval: (handle, ceph, call) => failOver(ceph, "mgr", handle, call),
   daemon: (node) =>
     new KeyOnlyDaemon("mgr", node, {
@@ -34,12 +34,13 @@ export const metadataServerKind: DaemonKind = {
     new KeyOnlyDaemon("mds", node, { start: () => startKeyedDaemon(node, "mds", node.handle) }),
 };
 
-/** The daemons that every cluster has. The monitors' planner places them, and the operator can only pin them. */
+/** The daemons that every cluster has. `monitors/ceph-planner.ts` places them, and the operator can only pin them. */
 export const coreKinds: readonly DaemonKind[] = [managerKind, metadataServerKind];
 
 async function restartManager(node: LocalNode, signal: AbortSignal): Promise<void> {
   const { handle } = node;
-  // A new start finds out again which modules are installed, which a restart by the supervisor would not.
+  // Stop and start the manager, because that detects the installed modules again. A restart by the supervisor would
+  // not.
   await node.runner.stop(unitName("mgr", handle));
   await startKeyedDaemon(node, "mgr", handle);
   await waitForAdminSocket(node, "mgr", signal);

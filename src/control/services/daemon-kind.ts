@@ -12,8 +12,8 @@ import type { KeyValueStore } from "./deployment-record.ts";
 export type DesiredServices = Readonly<Record<string, Json>>;
 
 /**
- * A type of daemon that decisions place on hosts and remove again. The executors and the agent's step know daemons
- * only through this interface. `Config` is what the journal entry says besides the type and the host.
+ * A type of daemon that decisions place on hosts and remove again. The executors and the agent's step know daemons only
+ * through this interface. `Config` is the rest of the journal entry's body, apart from the type and the host.
  */
 export interface DaemonKind<Config = unknown, Local extends LocalDaemon<Config> = LocalDaemon<Config>> {
   /** Names the kind in the journal, the document, unit names and the state directory. It can never change. */
@@ -38,7 +38,10 @@ export type Capabilities = Readonly<Record<string, string>>;
 
 export interface Cephx {
   readonly capabilities: Capabilities;
-  /** What earlier versions granted, in the services where that was more. Existing keys are narrowed from this. */
+  /**
+   * The capabilities that earlier versions granted, for the services where they were broader. Existing keys that have
+   * them are narrowed.
+   */
   readonly formerCapabilities?: Capabilities;
   /** Tags the daemon's pools so that its `osd` capability covers them. A key is narrowed only after this succeeds. */
   tagPools?(
@@ -56,11 +59,11 @@ export interface Preparation {
   readonly abandon?: string;
 }
 
-/** What a local daemon may use of its node. All of it works at boot, without the mesh and without etcd. */
+/** The parts of the node that a local daemon may use. All of them work at boot, without the mesh and without etcd. */
 export interface LocalNode extends DaemonDeps {
   readonly handle: Handle;
   readonly memory: KeyValueStore;
-  /** Commands as client.admin; null while this node knows no cluster. */
+  /** Runs Ceph commands as client.admin. Returns null until this node has access data for a Ceph cluster. */
   readonly commands: () => CephCommands | null;
   /** This node's address in the public network; null while it has none. */
   readonly publicAddress: () => string | null;
@@ -81,7 +84,7 @@ export interface ClusterState {
   readonly addressOf: (handle: Handle) => string | null;
 }
 
-/** The address at which clients reach services on whichever host holds it. */
+/** The virtual IP: the address at which clients reach services on whichever host currently holds it. */
 export interface VirtualIp {
   readonly address: string;
   /** Every port that is in use at this address. */
@@ -113,7 +116,7 @@ export interface ProbeFailure {
   readonly problem: string;
   /** True if the cause lies outside the daemon, so that a restart would not help. */
   readonly external?: boolean;
-  /** True if a daemon that is still starting cannot explain the failure. */
+  /** True if the failure cannot be explained by the daemon still starting. */
   readonly conclusive?: boolean;
   /** True if the daemon answers, but cannot read from Ceph. */
   readonly lacksStorage?: boolean;
@@ -137,7 +140,10 @@ export interface LocalDaemon<Config = unknown> {
   forget(): void;
   /** The daemon's Ceph user and the key in its keyring; undefined if it has none. */
   storedKey(): Promise<{ readonly entity: string; readonly key: string } | undefined>;
-  /** This node's address or its ports at the virtual IP have changed. Resolves when the daemon listens accordingly. */
+  /**
+   * Called when this node's address or its ports at the virtual IP have changed. Resolves when the daemon listens on
+   * the new ones.
+   */
   rebind?(): Promise<void>;
   /** The ports on which this daemon listens at the virtual IP; null if it is not deployed. */
   virtualPorts?(): Promise<readonly number[] | null>;

@@ -32,7 +32,7 @@ export class DeploymentRecord {
   }
 
   /**
-   * Records a deployment. `changes` is true if it reconfigures an existing daemon. That mark survives crashes and
+   * Records a deployment. `changes` is true if it reconfigures an existing daemon. That flag survives crashes and
    * further deployments, until `serves` is called.
    */
   placed(by: DecisionNumber, changes = false): void {

@@ -10,14 +10,14 @@ import { isStillDesired, whileDesired } from "./still-desired.ts";
 const outdated =
   "this change was skipped, because the service's configuration changed after the change was planned";
 
-/** Errors that a retry on the same host would meet again. */
+/** Errors that would recur if the deployment were retried on the same host. */
 const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADDRESS_UNAVAILABLE"] as const;
 
 /** Deploys a daemon of any kind to a host, and removes it. */
 export const daemonExecutors =
   (registry: KindRegistry): Executors =>
   (deps, { ceph, sendToAgent, withdraw }) => {
-    /** A file gateway has no twin that serves its clients while it moves, so they are waiting for these commands. */
+    /** A file gateway has no second instance that serves its clients while it moves, so its commands are urgent. */
     const isAwaited = (type: string): boolean =>
       registry.services.some((kind) => kind.type === type && kind.followsVirtualIp !== undefined);
 
@@ -27,7 +27,7 @@ export const daemonExecutors =
       const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
       // An outdated decision is withdrawn even while it is stuck, so that it does not block the next one in its lane.
       const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
-      // A withdrawal needs the host's reply, and the gateway could not follow the virtual IP until then.
+      // Withdrawing would need the failed host's reply, and until then the gateway could not follow the virtual IP.
       const isHostLost = (): boolean =>
         entry.agent !== null &&
         deps.isUnreachable(entry.agent) &&
@@ -65,7 +65,7 @@ export const daemonExecutors =
       const kind = registry.daemon(body.type);
       const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
       await kind.beforeRemoval?.(body.handle, ceph(), call);
-      // If the host is offline and returns later, its daemon has no valid key and cannot act beside its successor.
+      // If the host is offline and returns later, its daemon has no valid key and cannot run alongside its successor.
       const entity = kind.cephx?.entity(body);
       if (entity) await ceph().authRemove(entity, call);
       return done(because(`removed ${body.type}.${body.handle}`, entry));

@@ -45,7 +45,8 @@ export function followVirtualIp(round: Round): Pick<PlacementRules, "excluded" |
       reasons: [`the gateway follows the virtual IP, which ${holder} holds`],
     };
   }
-  // Perhaps only microcephd has stopped on the holder. Moving the gateway would then end a service that still works.
+  // Perhaps only microcephd has stopped on the host with the virtual IP. Moving the gateway would then interrupt a
+  // working service.
   const current = members.find(
     ({ handle, leaving }) => leaving === null && deployed.some((one) => one.handle === handle),
   );

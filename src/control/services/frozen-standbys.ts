@@ -2,14 +2,17 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 
-// Ceph cannot be told which standby metadata server to promote, but it passes over a frozen one
+// Ceph has no way to choose which standby metadata server is promoted, but it skips a frozen one
 // (FSMap::get_available_standby). The flag is stored in the monitors, and lasts until the daemon restarts.
 
 type Ceph = Pick<CephCommands, "run">;
 
 const frozenFlag = 1;
 const standby = z.object({ name: z.string().max(256), flags: z.int().default(0) });
-/** The list has no daemons in standby-replay, which must not be frozen: their rank would get no successor at all. */
+/**
+ * The list of standbys omits daemons in standby-replay. Those must not be frozen, or their rank would get no successor
+ * at all.
+ */
 const statSchema = z.object({ fsmap: z.object({ standbys: z.array(standby).max(1024) }) });
 
 /** Freezes the standbys for which `isExcluded` is true, and unfreezes all others. Idempotent. */

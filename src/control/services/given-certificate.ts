@@ -58,8 +58,8 @@ export function parseCertificate(
 }
 
 /**
- * The leaf, followed by those of the other certificates that vouch for it. Each issuer follows the certificate that it
- * signed.
+ * The leaf certificate, followed by its issuers among the other certificates. Each issuer follows the certificate that
+ * it signed.
  */
 function chainOf(leaf: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
   const chain = [leaf];

@@ -76,7 +76,8 @@ export class KeyOnlyDaemon implements LocalDaemon {
   async restart({ signal }: Restart): Promise<void> {
     const { restart } = this.#program;
     if (restart !== undefined) {
-      // Such a restart may start the daemon, which must not follow a removal.
+      // A custom restart may start the daemon, so it is serialised with removals, and skipped if the daemon was
+      // removed.
       return this.#here.inOrder(async () => {
         if (await hasKeyedDaemon(this.#node, this.#type, this.#node.handle)) await restart(signal);
       });

@@ -45,7 +45,7 @@ export async function evictAbandonedSessions(
     await ceph.run(["tell", `mds.${server}`, "client", "evict", ...filters], call);
 }
 
-/** The sessions of mgr.NAME cannot be distinguished from those of client.NAME. */
+/** Whether a user client.NAME exists. Its sessions cannot be distinguished from those of mgr.NAME. */
 async function hasNamesake(ceph: CephCommands, manager: string, call: CallOptions): Promise<boolean> {
   return (await ceph.run(["auth", "get", `client.${manager}`], call).catch(tolerate("ENOENT"))) !== undefined;
 }
@@ -75,8 +75,8 @@ export async function evictRestartedManager(
 
 /**
  * Evicts the sessions of the manager's previous run after a boot. All hosts may have been off, so that no member saw
- * this host fail. The checks continue even while all looks well, because the first maps still list the metadata servers
- * that died. Rejects when the signal is aborted.
+ * this host fail. Polling continues even if the metadata servers appear healthy, because the first maps still list the
+ * servers that died. Rejects when the signal is aborted.
  */
 export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps): Promise<void> {
   const { signal, pollIntervalMs = 1_000 } = deps;

@@ -9,7 +9,10 @@ export interface PlacedDaemon {
   readonly handle: Handle;
   readonly body: DaemonBody;
   readonly open: boolean;
-  /** When the decision was opened. A node that became a member under this handle later does not have the daemon. */
+  /**
+   * The number with which the decision was opened. A node that joined under the same handle after that does not have
+   * the daemon.
+   */
   readonly number: DecisionNumber;
 }
 
@@ -27,7 +30,7 @@ export interface DaemonDecision {
 /** Entries never change, and the probes and reconcilers read them every few seconds, so each is parsed only once. */
 const parsedBodies = new WeakMap<Entry, DaemonBody>();
 
-/** The last decision about each daemon that was not abandoned. */
+/** For each daemon, the last decision about it that was not abandoned. */
 export function lastDaemonDecisions(entries: readonly Entry[]): DaemonDecision[] {
   const last = new Map<string, DaemonDecision>();
   for (const entry of entries) {
@@ -63,7 +66,10 @@ export function deployedDaemons<Config>(
     .map((placed) => ({ ...placed, config: kind.config.parse(placed.body) }));
 }
 
-/** The decision that removed a daemon from a host; null unless it is done and is the last one about that daemon. */
+/**
+ * The number of the decision that removed a daemon from a host. Null unless that decision is done and is the last one
+ * about the daemon.
+ */
 export function daemonRemovedBy(
   entries: readonly Entry[],
   type: string,

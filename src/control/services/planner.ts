@@ -16,7 +16,7 @@ import { desiredFingerprint, desiredSpec, type ServiceKind } from "./service-kin
 const callTimeoutMs = 20_000;
 const pollIntervalMs = 5_000;
 const layoutPollMs = 1_000;
-/** How long an online host keeps its daemon without an address in the network that the service requires. */
+/** How long an online host keeps its daemon while it has no address in the network that the service requires. */
 const addressGraceMs = 60_000;
 
 /** Proposes the deployments and removals that bring one service to its desired state. */
@@ -100,7 +100,10 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
   };
 }
 
-/** Why new pools would not accept writes yet; null if they would. A gateway would wait for them until it gives up. */
+/**
+ * Why new pools would not accept writes yet, or null if they would. A gateway that was placed earlier would time out
+ * waiting for them.
+ */
 async function storageObstacle(
   ceph: CephCommands,
   deps: PlannerDeps,

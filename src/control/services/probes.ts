@@ -14,14 +14,15 @@ export interface HttpTarget {
   readonly ownHeaders?: readonly string[];
 }
 
-/** Requests the headers of a path. Any status below 500 counts as an answer. */
+/** Sends an HTTP HEAD request. Any status below 500 counts as healthy. */
 export function probeHttp(
   { host, port, tls, path = "/", ownHeaders }: HttpTarget,
   signal: AbortSignal,
 ): Promise<ProbeFailure | null> {
   const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
   const request = tls ? process.getBuiltinModule("node:https").request : httpRequest;
-  // The certificate is for the names that clients use, and the probe sends nothing secret.
+  // Skip certificate verification: the certificate is for the names that clients use, and the probe sends nothing
+  // secret.
   const options = {
     host,
     port,

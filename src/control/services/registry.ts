@@ -5,7 +5,7 @@ import { desiredSpec, type ServiceKind } from "./service-kind.ts";
 
 /** The kinds of daemons that this version can run: Ceph's managers and metadata servers, and the features' services. */
 export class KindRegistry {
-  /** In the order in which an upgrade restarts them. */
+  /** The services, in the order in which an upgrade restarts them. */
   readonly services: readonly ServiceKind[];
   readonly daemons: readonly DaemonKind[];
 

@@ -35,28 +35,43 @@ export interface ServiceKind<
   Local extends LocalDaemon<Config> = LocalDaemon<Config>,
 > extends DaemonKind<Config, Local> {
   readonly spec: z.ZodType<Spec>;
-  /** Groups of the spec's properties that a merge must take from one edit. `placement` extends the built-in group. */
+  /**
+   * Groups of the spec's properties that a merge must take from the same edit. A group named `placement` extends the
+   * built-in group.
+   */
   readonly linkedProperties?: Readonly<Record<string, readonly string[]>>;
-  /** Every service can be probed. */
+  /** Unlike other daemons, a service must implement `probe`. */
   daemon(node: LocalNode): Local & Required<Pick<LocalDaemon, "probe">>;
   /** A sentence that says what users lose while no daemon of this kind serves. */
   readonly outage: string;
   readonly packages: readonly Package[];
-  /** The number of daemons if the operator gives neither members nor a count. Default: one, on the node that is asked. */
+  /**
+   * The number of daemons if the operator gives neither members nor a count. Default: one, on the node that receives
+   * the request.
+   */
   readonly defaultCount?: number;
   /** The first format of the journal that has this kind. A cluster that has used the kind admits no earlier version. */
   readonly minimumFormat?: number;
-  /** The daemon's further units besides `TYPE.HANDLE`, without the handle. */
+  /** The names of the daemon's additional units besides `TYPE.HANDLE`, without the handle. */
   readonly extraUnits?: readonly string[];
   /** The memory that a node's budget reserves for the daemon and its extra units. Default: enough for a Ceph client. */
   readonly memoryBytes?: (budgetBytes: number) => number;
-  /** The application of the pools in which the daemon stores its state. It is placed only when pools accept writes. */
+  /**
+   * The Ceph application name of the pools in which the daemon stores its state. Such a daemon is placed only when
+   * pools accept writes.
+   */
   readonly poolApplication?: string;
   /** Null if the daemon does not connect to Ceph. */
   readonly cephx: (DaemonKind["cephx"] & CephClientTraits) | null;
-  /** The configuration of the daemon on a member; with `null`, of one on a member without settings of its own. */
+  /**
+   * The configuration of the daemon on a member. With `null`, the configuration for a member that has no settings of
+   * its own.
+   */
   configFor(spec: Spec, peer: PeerId | null): Config;
-  /** Where the daemon accepts clients; the address is null if it is the host's. Omitted if it has no clients. */
+  /**
+   * Where the daemon accepts clients. The address is null if the daemon uses the host's address. Omitted if it has no
+   * clients.
+   */
   listensAt?(config: Config): { readonly address: string | null; readonly ports: readonly number[] };
   /** The network (CIDR) in which a host needs an address to run the daemon. */
   requiredNetwork?(spec: Spec): string;
@@ -64,9 +79,12 @@ export interface ServiceKind<
   placement?(round: PlacementRound<Spec, Config>): Promise<PlacementRules>;
   /** Whether the daemon runs on the member that holds the virtual IP. Its `placement` then uses `followVirtualIp`. */
   followsVirtualIp?(spec: Spec): boolean;
-  /** Only for the service that provides the virtual IP. */
+  /** The virtual IP that this service provides. Only the ingress service implements this. */
   virtualIp?(spec: Spec): VirtualIp;
-  /** Only for that service: the port at which the virtual IP offers another service; null if it has none. */
+  /**
+   * The port at which the virtual IP offers another service, or null if there is none. Only the ingress service
+   * implements this.
+   */
   forwardedPort?(config: Config, service: string, tls: boolean): number | null;
   /** What the cluster announces on the local network while this daemon serves. */
   announce?(config: Config, context: AnnouncementContext): readonly Announcement[];
@@ -98,7 +116,10 @@ export interface PlacementRound<Spec, Config> extends Pick<PlannerDeps, "later" 
   readonly deployed: readonly Deployed<Config>[];
   readonly entries: readonly Entry[];
   readonly virtualIp: VirtualIp | null;
-  /** Whether the member with this handle is the one that a decision was about, and not a successor with its name. */
+  /**
+   * Whether the member with this handle is the one that a decision was about, and not a later member with the same
+   * handle.
+   */
   readonly isHost: (handle: Handle, since: DecisionNumber) => boolean;
   /** How often a deployment on a host was abandoned since the last one that succeeded. */
   readonly refusals: (handle: Handle) => number;
@@ -111,7 +132,7 @@ export interface PlacementRules {
   readonly removeFirst?: boolean;
   /** Offline hosts whose daemon is replaced at once, without the usual grace period. */
   readonly lost?: ReadonlySet<Handle>;
-  /** Hosts that must not run the daemon. One that runs there is removed. */
+  /** Hosts that must not run the daemon. A daemon that runs on one of them is removed. */
   readonly excluded?: ReadonlySet<Handle>;
   /** Further lines for `microceph explain`. */
   readonly reasons?: readonly string[];

@@ -7,7 +7,7 @@ import { desiredFingerprint, desiredSpec } from "./service-kind.ts";
 
 const pollIntervalMs = 500;
 
-/** Whether the desired state still asks for this deployment. Managers and metadata servers are always wanted. */
+/** Whether the desired state still includes this deployment. Always true for managers and metadata servers. */
 export function isStillDesired(
   registry: KindRegistry,
   body: DaemonBody,
@@ -22,7 +22,10 @@ export function isStillDesired(
   return spec.count > 0 || host === null || spec.targets.includes(host);
 }
 
-/** Returns the result of the work, or null as soon as the work is no longer wanted. It is then aborted and not awaited. */
+/**
+ * Returns the result of the work, or null as soon as `isDesired` becomes false. The work is then aborted and not
+ * awaited.
+ */
 export async function whileDesired<T>(
   isDesired: () => boolean,
   work: (signal: AbortSignal) => Promise<T>,
