@@ -77,8 +77,8 @@ export async function addDataPool(
   pool: string,
   call: CallOptions,
 ): Promise<void> {
-  const tag = (verb: "set" | "rm", ...words: string[]): Promise<unknown> =>
-    ceph.run(["osd", "pool", "application", verb, pool, "cephfs", ...words], call);
+  const tag = (verb: "set" | "rm", ...args: string[]): Promise<unknown> =>
+    ceph.run(["osd", "pool", "application", verb, pool, "cephfs", ...args], call);
   const listed = listSchema.parse(await ceph.run(["fs", "ls"], call));
   if (!listed.some((one) => one.name === name && one.data_pools.includes(pool))) {
     await tag("set", pendingTag, name);

@@ -148,8 +148,8 @@ export async function evictAll(ceph: CephCommands, name: string, user: string): 
     while ((await ceph.mdsStat(urgentCall).catch(() => null))?.active.includes(name) !== false);
     throw new MicrocephError("NOT_READY", `the metadata server ${name} has been replaced`);
   };
-  const words = ["tell", `mds.${name}`, "client", "evict", `client_metadata.entity_id=${user}`];
-  await Promise.race([ceph.run(words, { deadlineMs: evictionTimeoutMs, signal }), untilReplaced()]).finally(
+  const args = ["tell", `mds.${name}`, "client", "evict", `client_metadata.entity_id=${user}`];
+  await Promise.race([ceph.run(args, { deadlineMs: evictionTimeoutMs, signal }), untilReplaced()]).finally(
     () => ended.abort(),
   );
 }

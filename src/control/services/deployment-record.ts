@@ -16,12 +16,12 @@ export interface KeyValueStore {
  * ignores a removal that a later decision has superseded.
  */
 export class DeploymentRecord {
-  readonly #memory: KeyValueStore;
+  readonly #store: KeyValueStore;
   readonly #key: string;
   #work: Promise<unknown> = Promise.resolve();
 
-  constructor(memory: KeyValueStore, key: string) {
-    this.#memory = memory;
+  constructor(store: KeyValueStore, key: string) {
+    this.#store = store;
     this.#key = key;
   }
 
@@ -37,7 +37,7 @@ export class DeploymentRecord {
    */
   placed(by: DecisionNumber, changes = false): void {
     const { generation, revision } = by;
-    this.#memory.put(this.#key, {
+    this.#store.put(this.#key, {
       generation,
       revision,
       ...(changes || this.isChanged ? { changes: true } : {}),
@@ -46,7 +46,7 @@ export class DeploymentRecord {
 
   /** Records that the deployment has taken effect. */
   serves(by: DecisionNumber): void {
-    this.#memory.put(this.#key, { generation: by.generation, revision: by.revision });
+    this.#store.put(this.#key, { generation: by.generation, revision: by.revision });
   }
 
   /**
@@ -54,23 +54,23 @@ export class DeploymentRecord {
    * cannot be reverted, because the previous settings are gone.
    */
   get isChanged(): boolean {
-    return changed.safeParse(this.#memory.get(this.#key)).success;
+    return changed.safeParse(this.#store.get(this.#key)).success;
   }
 
   /** Whether a decision has deployed the daemon on this node, and none has removed it since. */
   get isHere(): boolean {
-    return this.#memory.get(this.#key) !== undefined;
+    return this.#store.get(this.#key) !== undefined;
   }
 
   /** Deletes the record, once nothing of the daemon is left on this node. */
   forget(): void {
-    this.#memory.delete(this.#key);
+    this.#store.delete(this.#key);
   }
 
   /** Removes the daemon, unless a decision after `by` has deployed it again. @returns whether it was removed */
   drop(by: DecisionNumber, remove: () => Promise<void>): Promise<boolean> {
     return this.inOrder(async () => {
-      const placed = decisionNumber.safeParse(this.#memory.get(this.#key)).data;
+      const placed = decisionNumber.safeParse(this.#store.get(this.#key)).data;
       // The agent may have executed a deployment that this node's copy of the journal does not contain yet.
       if (placed === undefined || isLater(placed, by)) return false;
       await remove();

@@ -8,8 +8,8 @@ import { canonicalAddress } from "../../ids/address.ts";
 export const virtualAddressesKey = "ceph/ingress-addresses";
 
 /** The virtual IPs that this node may hold, in the kernel's canonical notation. */
-export function virtualAddresses(memory: { get(key: string): unknown }): ReadonlySet<string> {
-  const stored = memory.get(virtualAddressesKey);
+export function virtualAddresses(store: { get(key: string): unknown }): ReadonlySet<string> {
+  const stored = store.get(virtualAddressesKey);
   const addresses = Array.isArray(stored) ? stored.filter((address) => typeof address === "string") : [];
   return new Set(addresses.map(canonicalAddress));
 }

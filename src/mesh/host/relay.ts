@@ -76,7 +76,7 @@ export interface RelayDeps {
   readonly sendsCacheId: (author: PeerId) => boolean;
   readonly isConnected: (peer: PeerId) => boolean;
   /** The routes to a member without a direct link, best first. Each route lists its relays in order. */
-  readonly routes: (target: PeerId, most: number) => PeerId[][];
+  readonly routes: (target: PeerId, limit: number) => PeerId[][];
 }
 
 /**

@@ -153,13 +153,13 @@ function shortfall(attempt: Attempt, facts: AttemptFacts): string {
 function peersDue(
   attempt: Attempt,
   peers: readonly PeerId[],
-  wanted: "accepted" | "confirmed",
+  desired: "accepted" | "confirmed",
   { now }: AttemptFacts,
 ): PeerId[] {
   return peers.filter((peer) => {
     const known = attempt.participants.get(peer);
     if (known === undefined) return true;
-    if (known.inFlight || known.status === "confirmed" || known.status === wanted) return false;
+    if (known.inFlight || known.status === "confirmed" || known.status === desired) return false;
     return now - known.lastAskedAt >= protocolTimes.retryMs || known.failures === 0;
   });
 }

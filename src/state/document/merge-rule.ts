@@ -28,7 +28,7 @@ export interface MergeRule<Value> {
    * Returns the end of the sentence "The result is …" for a field whose edit has lost. Null suppresses the report, and
    * undefined selects the default text.
    */
-  explain?(field: string, wanted: Json | undefined, inEffect: Json | undefined): string | null | undefined;
+  explain?(field: string, intended: Json | undefined, inEffect: Json | undefined): string | null | undefined;
   /** Corrects the merged value, so that it neither widens access nor keeps less data than an edit intended. */
   restrict?(merged: Value, edits: readonly ConcurrentEdit<Value>[]): Value;
 }
