@@ -30,7 +30,7 @@ export function nodeVerifier(): (peer: PeerId, bytes: Uint8Array, signature: Uin
   };
 }
 
-/** Undefined for a text that only looks like the PeerId of an Ed25519 key. */
+/** The public key of an Ed25519 PeerId; undefined for any other text. */
 function publicKeyOf(peer: PeerId): Uint8Array | undefined {
   try {
     const { type, publicKey } = peerIdFromString(peer);

@@ -1,6 +1,9 @@
 import type { CephHealth, Condition } from "../api/contract/health.ts";
 
-/** Conditions that affect clients or copies, and that Ceph reports later or never, each with the summary of its check. */
+/**
+ * The conditions that affect clients or replicas, and that Ceph reports late or never. Each has the summary of
+ * the health check that is added for it.
+ */
 const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
   ["DUPLICATE_RUNNING", "two machines are running as the same member"],

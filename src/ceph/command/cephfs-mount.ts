@@ -42,7 +42,7 @@ export interface MountingNode {
 export interface MountedCommand {
   readonly program: "setpriv";
   readonly args: readonly string[];
-  /** Contains a key. */
+  /** The command's environment, which contains a Ceph key. */
   readonly env: Readonly<Record<string, string>>;
 }
 

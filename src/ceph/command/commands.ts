@@ -132,7 +132,7 @@ export interface OsdNode {
   readonly up: boolean;
   /** The share of its normal data that the OSD receives, from 0 (out) to 1. */
   readonly reweight: number;
-  /** Its primary affinity was changed temporarily, because a network link was broken. */
+  /** Set if the OSD's primary affinity was changed temporarily, because a network link was broken. */
   readonly isBypassed?: true;
   readonly crushWeight: number;
   readonly deviceClass: string | null;
@@ -202,7 +202,7 @@ export interface CrushRule {
 }
 
 export interface Pool {
-  /** It is the metadata pool of a file system. */
+  /** Set if this is the metadata pool of a file system. */
   readonly holdsMetadata?: true;
   readonly id: number;
   readonly name: string;

@@ -5,7 +5,7 @@ import { isRefusal } from "./arguments.ts";
 export interface OsdRegistry {
   /** The entries of the OSD map, including destroyed OSDs, whose IDs are reserved for replacements. */
   list(): Promise<readonly { readonly id: OsdId; readonly uuid: string }[]>;
-  /** `osd new UUID ID`. */
+  /** Runs `osd new UUID ID`. */
   create(id: OsdId): Promise<OsdId>;
 }
 

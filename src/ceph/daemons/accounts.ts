@@ -10,7 +10,10 @@ export const gatewayUser = "microceph-gateway";
 /** The mode of a file that root writes into a daemon's directory, and that the running daemon may read again. */
 export const daemonReadable = 0o640;
 
-/** libcephfs acts as the user of its process, but a daemon that serves or copies files must reach all of them. */
+/**
+ * Makes libcephfs act as root. By default it acts as the process's user, but a daemon that serves or copies
+ * files needs access to all files.
+ */
 export const cephfsAsRoot = { CEPH_ARGS: "--client-mount-uid=0 --client-mount-gid=0" } as const;
 
 interface Daemon extends Partial<Omit<Account, "user" | "home">> {

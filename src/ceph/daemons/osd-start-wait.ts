@@ -13,7 +13,10 @@ export interface OsdStartOptions {
 }
 
 const pollIntervalMs = 5_000;
-/** One or two exits may come from a busy device or a late address, and the next start may be the slow one. */
+/**
+ * The number of exits after which the OSD still counts as starting. A busy device or a late address can cause
+ * one or two exits before a slow but successful start.
+ */
 const toleratedExits = 2;
 /** How long an OSD whose store is open may take to be marked up. It may have weeks of maps to read. */
 const bootTimeoutMs = 1_800_000;

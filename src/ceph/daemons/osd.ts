@@ -41,7 +41,7 @@ export interface LocalOsd {
   readonly db: string | null;
   /** The parts of an encrypted OSD that are on an unencrypted device; absent if there are none. */
   readonly unencrypted?: readonly ("wal" | "db")[];
-  /** It stays stopped, also after a reboot. */
+  /** True if the OSD must stay stopped, even after a reboot. */
   readonly stopped: boolean;
   /** Size of the loop file in bytes; null for a device. */
   readonly bytes: number | null;

@@ -57,7 +57,7 @@ export async function surveyDisks(
 
 /** The properties of a block device that `disk add` needs. */
 export interface DiskInfo {
-  /** Its stable path. */
+  /** The device's stable path. */
   readonly path: string;
   readonly bytes: number;
   /** The kernel's name of the whole disk, also for a partition. Operations on a disk are serialised by this key. */

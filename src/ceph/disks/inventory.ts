@@ -29,11 +29,11 @@ export interface BlockDevice {
   readonly name: string;
   /** `major:minor` */
   readonly device: string;
-  /** Its node in /dev. */
+  /** The device node in /dev. */
   readonly path: string;
   /** A path that is stable across reboots (by-id, or else by-path). If there is none, this equals `path`. */
   readonly stablePath: string;
-  /** Its link in /dev/disk/by-id and in /dev/disk/by-path, where there is one. */
+  /** The device's links in /dev/disk/by-id and /dev/disk/by-path; null if there is no such link. */
   readonly byId: string | null;
   readonly byPath: string | null;
   readonly bytes: number;

@@ -6,8 +6,8 @@ import type { Forecast, OsdForecast, PoolForecast } from "./forecast.ts";
 const mostNamed = 3;
 
 /**
- * Why a change must not be made, as sentences without a final full stop; empty if nothing speaks against it. Problems
- * that the cluster has anyway are left out, so `before` is the prediction without the change.
+ * Why a change must not be made, as sentences without a final full stop; empty if there is no obstacle.
+ * Problems that the cluster has anyway are omitted, so `before` is the prediction without the change.
  */
 export function obstaclesOf(before: Forecast, after: Forecast): string[] {
   const worse = (count: "unmappable" | "belowMinSize"): PoolForecast[] =>

@@ -10,7 +10,7 @@ export interface Role {
 /** The daemons besides the OSDs without which I/O stops. Hosts are named by their CRUSH bucket. */
 export interface Roles {
   readonly monitors: Role;
-  /** None is needed while there is no file system. */
+  /** No metadata server is needed while there is no file system. */
   readonly metadataServers: Role;
   /** The rack of each host that has one, including hosts without disks. */
   readonly racks: ReadonlyMap<string, string>;

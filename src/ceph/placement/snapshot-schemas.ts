@@ -2,7 +2,10 @@ import { z } from "zod";
 import type { Bucket, CrushMap, Rule, RuleStep } from "./snapshot.ts";
 
 const name = z.string().max(1024);
-/** Words that are written into the source text of a CRUSH map. */
+/**
+ * Ceph's keywords are restricted to safe characters, because they are written into the source text of a CRUSH
+ * map.
+ */
 const keyword = z.string().regex(/^[a-z0-9_]{1,64}$/);
 const mostEntries = 1_000_000;
 const list = <Item extends z.ZodType>(item: Item): z.ZodArray<Item> => z.array(item).max(mostEntries);
@@ -117,7 +120,8 @@ export const crushMapSchema = z
     const visible = dump.buckets.filter(({ name }) => !name.includes("~"));
     for (const { id, name, items } of dump.buckets) {
       const [named = "", deviceClass] = name.split("~");
-      // The copies of a renamed host keep their old name until Ceph next rebuilds them, but have the same OSDs.
+      // The per-class copies of a renamed host bucket keep the old name until Ceph next rebuilds them, so they
+      // are matched by their OSDs.
       const original =
         visible.find((one) => one.name === named) ??
         visible.find((one) => one.items.some((item) => item.id === items[0]?.id));

@@ -9,7 +9,7 @@ export interface CrushMap {
 }
 
 export interface Bucket {
-  /** Negative. */
+  /** Bucket IDs are negative. */
   readonly id: number;
   readonly name: string;
   readonly type: string;

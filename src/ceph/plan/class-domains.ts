@@ -22,7 +22,10 @@ export interface ClassFacts extends CrushFacts {
   readonly osds: readonly (CrushFacts["osds"][number] & { readonly deviceClass: string | null })[];
   readonly defaultClass: string | null;
   readonly classPools: readonly ClassPool[];
-  /** With `givesWay`, the classes of the OSDs whose removal was confirmed. Pools of other classes are not narrowed. */
+  /**
+   * The device classes of the OSDs whose removal was confirmed, if `givesWay` is set. Pools of other classes
+   * keep their failure domain.
+   */
   readonly leavingClasses?: readonly (string | null)[];
 }
 
@@ -39,7 +42,8 @@ export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
   );
   const withStep = (next: CrushStep): CrushPlan => ({ ...plan, next, reasons: [next.reason] });
 
-  // One removal can take the third host from several classes, and must be judged with all of them narrowed.
+  // One removal can leave several device classes with only two hosts. All of their pools change in one step, so
+  // that the placement model evaluates them together.
   const cramped = facts.classPools.filter(
     (pool) => givesWay(pool.shape.deviceClass ?? facts.defaultClass) && isCramped(facts, pool),
   );
@@ -73,7 +77,10 @@ export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
   return withStep({ from, to, pools: namesOf(alike.map((one) => one.pool)), reason, keepsDefault: true });
 }
 
-/** Erasure-coded pools are never narrowed for a removal, because one host could then hold too many of their shards. */
+/**
+ * Whether a pool has too few hosts or racks for its failure domain. Erasure-coded pools are never narrowed for
+ * a removal, because one host could then hold too many of their shards.
+ */
 function isCramped(facts: ClassFacts, pool: ClassPool): boolean {
   const { erasure, domain } = pool.shape;
   return !erasure && domain !== "osd" && placesOf(facts, pool, domain) < Math.min(minDomains, pool.size);

@@ -6,7 +6,7 @@ export const olderKind = "aes";
 export interface KeyedMember {
   /** `osd.3`, `client.rgw.n1` … */
   readonly entity: string;
-  /** Its host is reachable, so its key can be replaced. */
+  /** True if the daemon's host is reachable, so that its key can be replaced. */
   readonly reachable: boolean;
 }
 

@@ -12,7 +12,7 @@ const countedOsds = 3;
 
 export interface PgFacts {
   readonly pools: readonly { readonly pgNumSoon: number; readonly size: number }[];
-  /** OSDs that are in. */
+  /** The number of OSDs that are in. */
   readonly osds: number;
   readonly perOsd: number;
 }

@@ -27,7 +27,7 @@ interface OwnPool {
 export interface ProfileStep {
   readonly size: number;
   readonly minSize: number;
-  /** Our pools to change. */
+  /** The pools from `ourPools` whose size changes. */
   readonly pools: readonly string[];
   /**
    * If set, the maximum size of Ceph's own pools. OSDs are waiting to be removed, and too few will remain for

@@ -60,9 +60,9 @@ export interface MonitorStore {
   /** In the order of their ranks. */
   readonly monitors: readonly string[];
   readonly electsByRank: boolean;
-  /** It has accepted a Paxos proposal and does not know whether that was committed. */
+  /** True if the monitor has accepted a Paxos proposal and does not know whether it was committed. */
   readonly hasOpenProposal: boolean;
-  /** It was copying the store of another monitor, and is incomplete. */
+  /** True if the monitor was copying the store of another monitor, so that its own store is incomplete. */
   readonly isSynchronizing: boolean;
 }
 

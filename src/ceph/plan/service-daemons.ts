@@ -153,7 +153,10 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
     const placed = facts.placed.filter((one) => one.type !== type || !going.includes(one.handle));
     return planDaemons({ ...facts, placed }).every((step) => step.type !== type);
   };
-  /** The one daemon above the limit that shares its zone with another, as after a daemon was added for the zones. */
+  /**
+   * Finds a daemon above the limit that shares its zone with another daemon. That happens after a daemon was
+   * added to survive the loss of a zone.
+   */
   const crowded = (type: CountedDaemon): Handle | undefined => {
     const all = membersOf(running(type));
     const isSettled = facts.placed.every(

@@ -10,7 +10,7 @@ export interface TopologyFacts {
   readonly buckets: readonly Bucket[];
   /** Members by the name of their host bucket, with the zone that operators gave them. */
   readonly zones: ReadonlyMap<string, string | null>;
-  /** Handles of removed members: their empty buckets are ours, too. */
+  /** The handles of removed members. Their empty buckets may be deleted. */
   readonly formerHosts: ReadonlySet<string>;
   /** The names of the members, by the names of their host buckets. */
   readonly names?: ReadonlyMap<string, string> | undefined;

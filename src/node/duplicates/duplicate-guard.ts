@@ -50,8 +50,9 @@ const scanIntervalMs = { startup: 100, later: 5_000 };
 const slowCheckMs = 5_000;
 
 /**
- * Keeps two machines from acting as one node. A member that boots looks for its key on the network before it starts
- * anything, and every node keeps looking while it runs. The guard never stops a Ceph daemon.
+ * Keeps two machines from acting as one node. A member that boots searches the network for another machine with
+ * its key before it starts anything, and every node keeps searching while it runs. The guard never stops a Ceph
+ * daemon.
  */
 export class DuplicateGuard {
   readonly #options: DuplicateGuardOptions;
@@ -277,7 +278,7 @@ export class DuplicateGuard {
     return hints.filter(({ address, port }) => port !== lobbyPort() || !own.has(address.split("%")[0] ?? ""));
   }
 
-  /** The former addresses are kept while the network is down. */
+  /** The record for this machine's current state. It keeps the former addresses while the network is down. */
   #currentRecord(): MachineRecord {
     const { interfaces, lobbyPort } = this.#deps;
     const lobbies = this.hasNetwork ? lobbiesOn(interfaces(), lobbyPort()) : this.#record.lobbies;
@@ -291,7 +292,10 @@ export class DuplicateGuard {
     this.#isStored = true;
   }
 
-  /** A full disk must neither keep Ceph from starting nor lift a block. */
+  /**
+   * Writes the record, and keeps it in memory if that fails. A full disk must neither keep Ceph from starting
+   * nor lift a block.
+   */
   #tryWrite(record: MachineRecord): void {
     try {
       this.#write(record);

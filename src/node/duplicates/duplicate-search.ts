@@ -44,7 +44,7 @@ export class DuplicateSearch {
     this.#deps = deps;
   }
 
-  /** One entry for each daemon, even if it answers at several addresses. */
+  /** The duplicates that were found. Each daemon is listed once, even if it answers at several addresses. */
   get duplicates(): Duplicate[] {
     const found = [...this.#candidates.values()]
       .sort((a, b) => b.answeredAt - a.answeredAt)
@@ -52,7 +52,7 @@ export class DuplicateSearch {
         holder === null ? [] : [{ ...holder, address, port, answers: answeredAt === probedAt }],
       );
     const newest = found.filter((one, index) => found.findIndex(({ run }) => run === one.run) === index);
-    // The address is shown to people, so it should not alternate, and IPv4 is the familiar form.
+    // The address is shown to people, so the choice is stable and prefers IPv4.
     return newest.map((one) => {
       const addresses = found.flatMap(({ run, address }) => (run === one.run ? [address] : []));
       return { ...one, address: dialOrder(addresses, [])[0] ?? one.address };

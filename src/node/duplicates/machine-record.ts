@@ -15,9 +15,12 @@ const recordSchema = z.object({
   peer: z.string(),
   hardware: hardwareSchema,
   lobbies: z.array(lobbySchema),
-  /** Epoch milliseconds. */
+  /** When the node last started, in milliseconds since the epoch. */
   lastStart: z.number(),
-  /** The machine that was running as this member when this one started. Only an operator clears it. */
+  /**
+   * The machine that was already running as this member when this machine started. Only an operator clears this
+   * field.
+   */
   blockedBy: lobbySchema.extend({ name: z.string() }).nullable(),
 });
 export type MachineRecord = z.infer<typeof recordSchema>;

@@ -31,7 +31,7 @@ export interface CrashLoopDeps {
   readonly serves: (unit: string) => Promise<boolean>;
 }
 
-/** A series of exits without a settled run between them. */
+/** A series of exits of one daemon, without a settled run (see `settledMs`) between them. */
 interface Series {
   exits: number;
   /**
@@ -42,7 +42,7 @@ interface Series {
   longestRunMs: number;
   /** Whether the current run has completed its start. */
   hasServed: boolean;
-  /** Whether the run before the series is known to have been a settled one. */
+  /** Whether the run before the series is known to have been settled (see `settledMs`). */
   readonly wasSettled: boolean;
   readonly causes: StableCause<ProcessReport>;
   failure: ProcessReport | null;
@@ -77,7 +77,7 @@ export class CrashLoops {
   async #follow(unit: UnitStatus, now: number): Promise<Series | null> {
     if (unit.state !== "running" && unit.state !== "waiting") return null;
     const known = this.#histories.get(unit.unit);
-    // A restart on request starts a new supervisor.
+    // A different supervisor means a restart on request, which does not count as a crash.
     const before = known?.last.supervisorPid === unit.supervisorPid ? known : undefined;
     const ranMs = unit.state === "running" ? Math.abs(now - unit.since) : 0;
     let series = before?.series ?? null;

@@ -63,7 +63,7 @@ export class EtcdAudit extends Poller {
     return !this.#wasDamaged || !this.#otherVoters().some((peer) => this.#canLead(peer));
   }
 
-  /** Undefined while nothing is wrong. */
+  /** What this voter publishes about damage in its etcd; undefined if there is none. */
   get facts(): EtcdFacts | undefined {
     const damaged = this.#unrepaired.slice(0, mostNamedKeys).map((key) => key.slice(0, 200));
     return damaged.length > 0 || this.#isKeyLost ? { damaged, keyLost: this.#isKeyLost } : undefined;
@@ -77,7 +77,10 @@ export class EtcdAudit extends Poller {
     return this.#fullAuditAt !== null && this.#unrepaired.length === 0;
   }
 
-  /** Throws BACKUP_REFUSED if damage remains, because the backup would replace the ones that can repair it. */
+  /**
+   * Throws BACKUP_REFUSED if damage remains, because a damaged backup would displace the older backups that
+   * could repair it.
+   */
   async checkForBackup(): Promise<void> {
     await this.checkAll();
     if (this.#unrepaired.length === 0) return;
@@ -129,7 +132,8 @@ export class EtcdAudit extends Poller {
     }
     if (found.some(({ repair }) => repair !== null)) found = await this.#find(isFull, signal);
     this.#unrepaired = found.map(({ key }) => key);
-    // A new decision can overtake a repair, and only another full audit would find an old record again.
+    // The full audit counts as done only if no repair is pending. A new decision can overtake a repair, and
+    // only another full audit would find the old record again.
     if (isFull && found.every(({ repair }) => repair === null)) this.#fullAuditAt = steadyNow();
   }
 
@@ -180,7 +184,7 @@ export class EtcdAudit extends Poller {
 
   #canLead(peer: PeerId): boolean {
     const { presence, lostVoters, journal } = this.#member;
-    // Otherwise two damaged voters would each leave the lease to the other.
+    // A damaged voter cannot lead. Otherwise two damaged voters would each leave the lease to the other.
     if (this.#reportsDamage(peer)) return false;
     return (
       presence.stateOf(peer) === "alive" && !lostVoters.has(peer) && !expelledBy(journal.entries()).has(peer)

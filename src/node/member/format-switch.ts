@@ -48,7 +48,10 @@ export function formatPlanner(leader: Leader, explain: (reasons: readonly string
   };
 }
 
-/** Checks again, because a decision can stay open for any time while a leader of an earlier version ignores it. */
+/**
+ * Checks the obstacles again before the switch, because a decision can stay open indefinitely while a leader of
+ * an earlier version ignores it.
+ */
 export function formatExecutor(leader: Leader): Executor {
   return async ({ body }, signal) => {
     const { format, inUse } = switchBody.parse(body);

@@ -31,7 +31,7 @@ export class KillWatch {
 function nextHistory(before: History | undefined, unit: Unit, now: number): History {
   const fresh = { last: unit, kills: [], isRepeated: false };
   if (before === undefined) return fresh;
-  // A restart on request starts a new supervisor.
+  // A different supervisor means a restart on request, which resets the count.
   if (before.last.supervisorPid !== unit.supervisorPid) return fresh;
   // Only the last exit is known, so the other restarts since the last sample are assumed to have the same cause.
   const count = unit.lastExit === killedExit ? unit.restarts - before.last.restarts : 0;

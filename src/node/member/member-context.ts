@@ -103,7 +103,7 @@ export interface MemberContext {
   readonly clusterEvents: ClusterEvents;
   readonly voter: VoterContext;
   readonly reconcilers: ReconcilersContext;
-  /** The voters that have reported the loss of their etcd data, until they vote again. */
+  /** The voters that have reported the loss of their etcd data, until their etcd has been replaced. */
   readonly lostVoters: ReadonlySet<PeerId>;
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: number;

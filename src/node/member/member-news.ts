@@ -11,7 +11,10 @@ type Hint = "ceph" | "lease";
 /** The short notices that members gossip to each other and never store: hints, and reports of lost etcd data. */
 export class MemberNews {
   readonly #member: MemberContext;
-  /** Each member that has reported a loss, with the decision that had last made it a voter at that time. */
+  /**
+   * Each member that has reported the loss of its etcd data, with the decision that had last made it a voter at
+   * that time.
+   */
   readonly #losses = new Map<PeerId, EntryId | undefined>();
   #cephEpochs: string | undefined;
   #cephChanges = 0;

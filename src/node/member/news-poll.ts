@@ -26,7 +26,10 @@ export class NewsPoll extends Poller {
   protected readonly everyMs = 10_000;
   readonly #member: MemberContext;
   readonly #news: MemberNews;
-  /** The member whose turn was last. Each node starts after itself, so that not all ask the same members. */
+  /**
+   * The member that was polled last. Each node starts with the members after itself, so that not all nodes poll
+   * the same members.
+   */
   #lastAsked: PeerId;
 
   constructor(member: MemberContext, news: MemberNews) {

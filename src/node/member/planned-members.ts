@@ -52,7 +52,7 @@ export function plannedMembers(
   });
 }
 
-/** All hosts with this much to spare count as equal, so memory decides a placement only where it is scarce. */
+/** Hosts with this much spare memory count as equal, so memory affects a placement only where it is scarce. */
 const spareBytes = 2 ** 30;
 
 function memoryShortfall(memory: MemoryFacts | undefined): number {

@@ -23,7 +23,8 @@ export function requiredFormat({ deps, document, journal }: KnowsMembers & Knows
   const formats = deps.cephNode.kinds.services.flatMap(({ type, minimumFormat }) =>
     minimumFormat !== undefined && isUsed(type) ? minimumFormat : [],
   );
-  // Earlier versions do not publish that they hold the virtual IP, so no gateway could follow it to them.
+  // Earlier versions do not publish that they hold the virtual IP, so a gateway that runs on the virtual IP's
+  // host could not move to them.
   const hasFollower = deps.cephNode.kinds.services.some((kind) => {
     const spec = desiredSpec(kind, services);
     return spec !== null && kind.followsVirtualIp?.(spec) === true;

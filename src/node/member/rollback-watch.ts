@@ -30,7 +30,10 @@ export class RollbackWatch {
     this.#member = member;
   }
 
-  /** Undefined while there is no evidence. What was published before a restart counts until it can be checked again. */
+  /**
+   * The evidence of a rollback; undefined if there is none. Evidence from before a restart counts until it can
+   * be checked again.
+   */
   get facts(): RollbackFacts | undefined {
     const { document, self } = this.#member;
     this.#evidence ??= document.view().nodes[self]?.rollback ?? {};

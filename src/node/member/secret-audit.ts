@@ -29,7 +29,10 @@ export class SecretAudit {
   readonly #member: Member;
   readonly #etcd: EtcdApi;
   readonly #keys: ClusterKeys;
-  /** The original of each stored text that has been examined, so that routine checks compute nothing. */
+  /**
+   * For each stored secret that has been examined, its undamaged text (see `originalOf`). The cache saves work
+   * in routine checks.
+   */
   #originals = new Map<string, string | null>();
 
   constructor(member: Member, etcd: EtcdApi, keys: ClusterKeys) {
@@ -81,7 +84,10 @@ export class SecretAudit {
     return key === null ? null : encodeSecret({ ...key });
   }
 
-  /** Only signing keys are put back after they were missing. They never change, so that needs no comparison. */
+  /**
+   * Writes a secret, provided that the stored value is unchanged. A missing secret needs no such check, because
+   * only signing keys are put back, and they never change.
+   */
   #put(key: string, value: string, kv: Kv | undefined): Promise<unknown> {
     return this.#etcd.txn({
       compare: kv === undefined ? [] : [{ key, target: "mod", result: "equal", revision: kv.modRevision }],

@@ -31,7 +31,7 @@ const titles = { mon: "monitor", mgr: "manager", mds: "metadata server" } as con
 /** The daemons that are placed automatically, and that the operator can also enable or disable on named members. */
 export type NamedDaemon = CountedDaemon | "mon";
 
-/** What a job waits for. */
+/** The stored request of a job that waits for a monitor, manager or metadata server to start or stop. */
 export const countedWait = z.object({
   service: z.enum(["mon", "mgr", "mds"]),
   peers: z.array(z.custom<PeerId>(isPeerId)),

@@ -120,6 +120,6 @@ export function putSpec<Spec extends PlacementSpec>(
 ): ServiceWait {
   serviceEntry(kind).put(cluster.document, spec);
   cluster.wake(kind.type);
-  // Deployments that were abandoned before this revision say nothing about this request.
+  // The job ignores deployments that were abandoned before this revision, because they belong to earlier requests.
   return { service: kind.type, after: cluster.journal.head()?.revision ?? 0 };
 }

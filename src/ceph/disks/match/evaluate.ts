@@ -7,9 +7,9 @@ export interface MatchFacts {
   readonly type: string;
   readonly vendor: string;
   readonly model: string;
-  /** Bytes. */
+  /** The size in bytes. */
   readonly size: number;
-  /** Its stable path. */
+  /** The disk's stable path. */
   readonly devnode: string;
   /** The kernel's path, such as /dev/sda. `@devnode` matches both this path and the stable path. */
   readonly kernelPath: string;

@@ -12,7 +12,7 @@ export interface Extent {
 
 /** A disk on which WAL and DB partitions may be created. */
 export interface Carrier {
-  /** Its stable path. */
+  /** The disk's stable path. */
   readonly path: string;
   readonly bytes: number;
   /**
