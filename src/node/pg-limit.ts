@@ -29,19 +29,19 @@ export async function fittingGroups(
   request: NewPools,
   call: CallOptions,
 ): Promise<number> {
-  const { osds, room, usualSize } = await pgCapacityOf(ceph, call, request.scope);
+  const { osds, remaining, usualSize } = await pgCapacityOf(ceph, call, request.scope);
   const usualPgs = await poolDefault(ceph, "osd_pool_default_pg_num", call);
   const { count, size = usualSize, pgNum, reserved = 0 } = request;
-  const fitting = fittingPgNum(room - reserved, { count, size, wanted: pgNum ?? usualPgs });
+  const fitting = fittingPgNum(remaining - reserved, { count, size, wanted: pgNum ?? usualPgs });
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
-  const short = tooFewGroupsText(osds, room, reserved + count * size * (pgNum ?? usualPgs));
+  const short = tooFewGroupsText(osds, remaining, reserved + count * size * (pgNum ?? usualPgs));
   throw needed(`${short}${pgNum === undefined ? "" : ", or request fewer placement groups with --pg-num"}`);
 }
 
 interface PgCapacity {
   readonly osds: number;
   /** How many more placement group replicas Ceph's limit allows. */
-  readonly room: number;
+  readonly remaining: number;
   /** The default number of replicas of new pools. */
   readonly usualSize: number;
 }
@@ -59,11 +59,11 @@ export async function pgCapacityOf(
   ]);
   const sharing = pools.filter(({ name }) => scope?.pools.includes(name) ?? true);
   const osds = inClass(tree.osds, scope?.deviceClass).filter(({ reweight }) => reweight > 0).length;
-  return { osds, room: pgCapacity({ pools: sharing, osds, perOsd }), usualSize };
+  return { osds, remaining: pgCapacity({ pools: sharing, osds, perOsd }), usualSize };
 }
 
-export const tooFewGroupsText = (osds: number, room: number, copies: number): string =>
-  `this change needs ${counted(copies, "more placement group replica")}, but with ${counted(osds, "OSD")}, Ceph allows only ${room} more: add a disk, or remove a pool`;
+export const tooFewGroupsText = (osds: number, remaining: number, copies: number): string =>
+  `this change needs ${counted(copies, "more placement group replica")}, but with ${counted(osds, "OSD")}, Ceph allows only ${remaining} more: add a disk, or remove a pool`;
 
 function needed(message: string): MicrocephError {
   return new MicrocephError("OSD_NEEDED", message);

@@ -156,11 +156,11 @@ labSuite("S3 gateways", () => {
     const away = three.find((node) => !ready.includes(node)) ?? "";
     await writeFile(join(folder, "s3cfg"), settingsOf("s3cmd", `http://${vip}:80`));
     await lab.waitFor(
-      "the common address to serve",
+      "the virtual IP to serve",
       () => client(away, `s3cmd -c ${folder}/s3cfg setacl --acl-public s3://photos/one`),
       { ...minutes(2), everyMs: 1000 },
     );
-    // Gateways answer with another port than that of the common address.
+    // Gateways answer with another port than that of the virtual IP.
     const printed = await cluster.run("n1", "s3", "user", "key", "alice");
     expect(printed).toContain(`ST_AUTH=http://${vip}:80/auth`);
     expect(await client(away, `${swiftOf(printed)}swift list photos`)).toBe("one\ntwo\n");
@@ -261,7 +261,7 @@ labSuite("S3 gateways", () => {
     await cluster.healthy(away);
   });
 
-  it("speak TLS, also at the common address, and take another certificate over", async () => {
+  it("speak TLS, also at the virtual IP, and take another certificate over", async () => {
     const own = (await lab.mesh("n1")).members.flatMap(({ addresses }) => addresses.slice(0, 1));
     const certificate = async (name: string, validity = "-days 30"): Promise<string[]> => {
       const names = [vip, ...own].map((address) => `IP:${address}`).join(",");
@@ -288,7 +288,7 @@ labSuite("S3 gateways", () => {
     const [one = ""] = await placedOn("n1");
     expect(await endpointOf(one)).toMatch(/^https:.*:8443$/);
     await lab.waitFor(
-      "the first certificate to be shown at the common address",
+      "the first certificate to be shown at the virtual IP",
       async () => (await shown(`${vip}:443`)).endsWith("first"),
       { ...minutes(2), everyMs: 1000 },
     );
@@ -316,7 +316,7 @@ labSuite("S3 gateways", () => {
     );
     await cluster.run("n2", "certificate", "set", "rgw", ...second);
     await lab.waitFor(
-      "the second certificate to be shown at the common address",
+      "the second certificate to be shown at the virtual IP",
       async () => (await shown(`${vip}:443`)).endsWith("second"),
       { ...minutes(2), everyMs: 1000 },
     );
@@ -396,7 +396,7 @@ labSuite("S3 gateways", () => {
     await lab.waitFor("no gateway to run", async () => runningOn().length === 0, minutes(2));
     await cluster.run("n2", "disable", "ingress", "--all");
     await lab.waitFor(
-      "nobody to have the common address, and no balancer to run",
+      "nobody to have the virtual IP, and no balancer to run",
       async (note) => {
         const left = await Promise.all(
           three.map((node) =>

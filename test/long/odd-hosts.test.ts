@@ -87,7 +87,7 @@ labSuite("odd hosts", () => {
     expect(await bound("n4", "mon")).toEqual(["fd20::14"]);
   });
 
-  it("an IPv6 common address shares port 80 with the gateway, and is no source of connections", async () => {
+  it("an IPv6 virtual IP shares port 80 with the gateway, and is no source of connections", async () => {
     await type("n4", "microceph disk add 'loop, 4GiB, 1'; microceph pool set-rf --size 1 '*'");
     await type("n4", "microceph enable rgw; microceph enable ingress --vip fd20::80");
     await soon(() => type("n4", "curl -fsS -m 5 --noproxy '*' 'http://[fd20::80]/'")).toContain(

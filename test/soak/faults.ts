@@ -38,7 +38,7 @@ export function* drawFaults(random: Random, names: readonly FaultName[]): Genera
   }
 }
 
-/** Bring a fault about; the result ends it. `vip` is the gateways' common address with its bits. */
+/** Bring a fault about; the result ends it. `vip` is the gateways' virtual IP with its bits. */
 export async function inflict(lab: Lab, fault: Fault, vip: string): Promise<() => Promise<unknown>> {
   const { host } = fault;
   switch (fault.name) {

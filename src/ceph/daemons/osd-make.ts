@@ -229,7 +229,7 @@ async function format(
   const plan = await requirePlan(deps, uuid);
   const directory = workDirectory(deps, uuid);
   const home = deps.paths.dataDir("osd", registered.osd);
-  const make = (): Promise<void> => makeStore(deps, { ...registered, uuid, folder: directory }, signal);
+  const make = (): Promise<void> => makeStore(deps, { ...registered, uuid, directory }, signal);
   await layOut(deps, plan, registered);
   await make().catch(async (error: unknown) => {
     // `ceph-osd` opens its devices exclusively several times, and fails if a disk scan has one open at that

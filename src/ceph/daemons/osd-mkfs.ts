@@ -18,7 +18,7 @@ const cause = /ERROR: error creating empty object store[ -~]*|FAILED ceph_assert
  */
 export async function makeStore(
   deps: Pick<DaemonDeps, "run" | "paths">,
-  { osd, key, uuid, folder }: NewOsd & { readonly uuid: string; readonly folder: string },
+  { osd, key, uuid, directory }: NewOsd & { readonly uuid: string; readonly directory: string },
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await runBound(
@@ -29,7 +29,7 @@ export async function makeStore(
       // microcephd is killed.
       ...["--mkfs", "-f"],
       ...["-i", String(osd), "--osd-uuid", uuid, "-c", deps.paths.cephConf],
-      ...["--osd-data", folder, "--osd-objectstore", "bluestore", "--no-mon-config"],
+      ...["--osd-data", directory, "--osd-objectstore", "bluestore", "--no-mon-config"],
       // Checking an empty store takes as long as creating it, and the OSD opens the store next anyway.
       "--bluestore-fsck-on-mkfs=false",
       // `ceph-osd` closes its devices several times, and each close waits for one poll interval.
@@ -39,9 +39,9 @@ export async function makeStore(
     ],
     { deadlineMs, secrets: [key], cause, ...(signal ? { signal } : {}) },
   );
-  if ((await readFile(join(folder, "fsid"), "utf8").catch(() => "")).trim() !== uuid) {
+  if ((await readFile(join(directory, "fsid"), "utf8").catch(() => "")).trim() !== uuid) {
     throw new MicrocephError("PROGRAM_FAILED", `ceph-osd did not finish creating the store of osd.${osd}`, {
-      data: { program: "ceph-osd", path: folder },
+      data: { program: "ceph-osd", path: directory },
     });
   }
 }

@@ -93,12 +93,12 @@ export class ClusterEvents {
     const { events, journal, cluster } = this.#deps;
     // Lease epochs start again after a recovery, so each generation has its own cursor.
     const cursor = `lease/${cluster}/${journal.head()?.generation ?? 1}`;
-    const told = this.#lease ?? { holder: null, quorum: null };
-    const next = leaseEvents({ ...told, epoch: events.cursor(cursor) ?? 0 }, report);
-    this.#lease = next.told;
+    const reported = this.#lease ?? { holder: null, quorum: null };
+    const next = leaseEvents({ ...reported, epoch: events.cursor(cursor) ?? 0 }, report);
+    this.#lease = next.reported;
     events.emitAll(next.events);
     this.#leaseCount += next.events.filter(({ type }) => type === "lease.taken").length;
-    events.setCursor(cursor, next.told.epoch);
+    events.setCursor(cursor, next.reported.epoch);
   }
 
   /** Receives the result of each poll of Ceph, which is null if the monitors did not answer. */

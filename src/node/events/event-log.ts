@@ -16,7 +16,7 @@ export interface EmitOptions {
   /** The node that observed the event, and the time. The defaults are this node and now. */
   readonly node?: string;
   readonly at?: string;
-  /** True if this node relays the event to the other members. */
+  /** True if this node relays the event to the other members. The key `told` is a stored name. */
   readonly told?: boolean;
 }
 

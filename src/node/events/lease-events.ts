@@ -17,12 +17,12 @@ export interface ReportedLease {
  * voters, some of which may lag, so an epoch below the last reported epoch is ignored.
  */
 export function leaseEvents(
-  told: ReportedLease,
+  reported: ReportedLease,
   report: QuorumReport,
-): { readonly events: readonly NewEvent[]; readonly told: ReportedLease } {
+): { readonly events: readonly NewEvent[]; readonly reported: ReportedLease } {
   const events: NewEvent[] = [];
-  let { epoch, holder } = told;
-  if (told.quorum !== null && told.quorum !== report.ok) {
+  let { epoch, holder } = reported;
+  if (reported.quorum !== null && reported.quorum !== report.ok) {
     events.push({ type: report.ok ? "quorum.restored" : "quorum.lost", data: {} });
   }
   const newer = report.ok && report.epoch !== null && report.epoch > epoch;
@@ -38,5 +38,5 @@ export function leaseEvents(
     // This epoch has already been reported, possibly before this daemon restarted.
     holder = report.holder;
   }
-  return { events, told: { epoch, holder, quorum: report.ok } };
+  return { events, reported: { epoch, holder, quorum: report.ok } };
 }

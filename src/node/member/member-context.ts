@@ -195,7 +195,7 @@ export interface LeaderContext extends PlannerDeps {
 /** A feature's planners by name, and its executors by the kind of decision. */
 export type Decisions = (
   member: MemberContext,
-  holder: LeaderContext,
+  leader: LeaderContext,
 ) => {
   readonly planners: Readonly<Record<string, Planner>>;
   readonly executors?: Executors;

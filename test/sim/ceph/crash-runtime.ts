@@ -65,7 +65,7 @@ export function removedIn(entries: readonly Entry[]): Set<string> {
   );
 }
 
-/** Of a member's runtime those parts that planners and upkeep use in these worlds. */
+/** The parts of a member's runtime that planners and reconcilers use in these worlds. */
 export function runtimeOf(parts: RuntimeParts): MemberContext {
   const { self, handle, node, store, document, entries, everyone, addresses, isAlive } = parts;
   return partialMember({

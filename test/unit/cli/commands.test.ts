@@ -677,7 +677,7 @@ describe("services", () => {
     expect((await run(api, "certificate set rgw --ssl-certificate /no --ssl-private-key /no")).code).toBe(2);
   });
 
-  test("a common address is wanted with its network", async () => {
+  test("a virtual IP is wanted with its network", async () => {
     await using api = await runServer();
     await run(api, "enable ingress --vip 10.0.0.100/24 --port 8000");
     expect(api.operations.inputOf("enableIngress")).toEqual({

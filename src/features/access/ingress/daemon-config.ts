@@ -13,7 +13,10 @@ export interface Backend {
   readonly address: string;
   readonly port: number | null;
   readonly tlsPort: number | null;
-  /** Set if the backend is a manager module and not a gateway. The ingress listens on the module's port plus one. */
+  /**
+   * The manager module, if the backend is not a gateway. The ingress listens on the module's port plus one. The key
+   * `panel` is a stored name.
+   */
   readonly panel?: HttpModule | undefined;
   /** Set if the backend is an NFS gateway. The rank identifies the gateway to its clients. */
   readonly rank?: number | undefined;

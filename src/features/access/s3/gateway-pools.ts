@@ -62,11 +62,11 @@ export function biasAutoscaler(
 /** Throws OSD_NEEDED unless Ceph's limit of placement groups leaves enough for all pools of the gateways. */
 export async function checkGatewayCapacity(ceph: CephCommands, call: CallOptions): Promise<void> {
   const missing = missingGatewayPools(await ceph.pools(call));
-  const { osds, room, usualSize } = await pgCapacityOf(ceph, call);
+  const { osds, remaining, usualSize } = await pgCapacityOf(ceph, call);
   const copies = missing.reduce((sum, { pgNum }) => sum + pgNum * usualSize, 0);
-  if (copies <= room) return;
+  if (copies <= remaining) return;
   throw new MicrocephError(
     "OSD_NEEDED",
-    `S3 gateways need ${counted(missing.length, "more pool")}: ${tooFewGroupsText(osds, room, copies)}`,
+    `S3 gateways need ${counted(missing.length, "more pool")}: ${tooFewGroupsText(osds, remaining, copies)}`,
   );
 }

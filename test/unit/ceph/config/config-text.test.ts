@@ -39,8 +39,8 @@ const ingress = (vip: string, address: string, rank?: number): string =>
 const writers: Record<string, (address: string) => string> = {
   "a gateway in haproxy.cfg": (address) => ingress(told.vip, address),
   "an NFS gateway in haproxy.cfg": (address) => ingress(told.vip, address, 0),
-  "the common address in haproxy.cfg": (address) => ingress(address, "10.0.0.1"),
-  "the common address in keepalived.conf": (vip) => keepalivedConfig({ ...told, vip }, n1, "eth0", paths),
+  "the virtual IP in haproxy.cfg": (address) => ingress(address, "10.0.0.1"),
+  "the virtual IP in keepalived.conf": (vip) => keepalivedConfig({ ...told, vip }, n1, "eth0", paths),
   "the own address in ceph.conf": (address) => renderCephConf({ ...conf, address }),
   "a monitor in ceph.conf": (address) => renderCephConf({ ...conf, monitors: [{ name: "n2", address }] }),
   "a monitor in a monitor map": (address) => addressVector([{ type: "v2", address: `${address}:3300` }]),

@@ -600,7 +600,7 @@ describe("NFS gateways", () => {
     expect(await plan("nfs")).toEqual([]);
   });
 
-  it("behind the common address are taken over at once when host and gateway are silent, by one at a time", async () => {
+  it("behind the virtual IP are taken over at once when host and gateway are silent, by one at a time", async () => {
     entries.push(nfs("n0", 0), nfs("n1", 1));
     dead = ["n1"];
     answering = ["10.0.0.1"];

@@ -41,6 +41,6 @@ it("the ingress stays on a host that reports no address for less than a minute",
   expect(await plan(160)).toEqual(["ingress.n2"]);
 });
 
-it("a common address in another network is placed at once", async () => {
+it("a virtual IP in another network is placed at once", async () => {
   expect(await ingress("198.51.100.10")(0, "192.0.2.1")).toEqual(["ingress.n2"]);
 });

@@ -17,7 +17,7 @@ const at = "2026-11-22T10:00:00.000Z";
 const handleOf = (peer: PeerId): Handle | null => (peer === a ? ("n1" as Handle) : null);
 
 /** As `type data`, after a look whether the contract has it so. */
-function told(events: readonly NewEvent[]): string[] {
+function described(events: readonly NewEvent[]): string[] {
   return events.map(({ type, data, node = a }) => {
     meshEvent.parse({ seq: 1, at, node, type, data });
     return `${type} ${JSON.stringify(data)}`;
@@ -69,7 +69,7 @@ describe("from the journal", () => {
     ["abandoned", "abandoned"],
   ])("%s is a decision that is %s, told by who wrote it", (event, state) => {
     const events = journalEvents(record(event, "ceph.mon"), () => entry("ceph.mon", null, a), handleOf);
-    expect(told(events)).toEqual([made(state, "ceph.mon", a)]);
+    expect(described(events)).toEqual([made(state, "ceph.mon", a)]);
     expect(events[0]?.node).toBe(b);
   });
 
@@ -82,7 +82,7 @@ describe("from the journal", () => {
     ["member.removed", "member.remove", { peer: a }],
   ])("%s follows from a done %s, and from no open one", (type, kind, body) => {
     const events = (event: JournalRecord["event"]): string[] =>
-      told(journalEvents(record(event, kind), () => entry(kind, body), handleOf)).slice(1);
+      described(journalEvents(record(event, kind), () => entry(kind, body), handleOf)).slice(1);
     expect(events("done")).toEqual([`${type} {"peer":"${a}","handle":"n1"}`]);
     expect(events("open")).toEqual([]);
     expect(events("abandoned")).toEqual([]);
@@ -151,7 +151,9 @@ describe("from the document", () => {
       [],
     ],
   ])("%s", (_what, before, after, expected) => {
-    expect(told(documentEvents({ ...empty, ...before }, { ...empty, ...after }, handleOf))).toEqual(expected);
+    expect(described(documentEvents({ ...empty, ...before }, { ...empty, ...after }, handleOf))).toEqual(
+      expected,
+    );
   });
 });
 
@@ -173,7 +175,7 @@ describe("from Ceph's maps", () => {
     [snapshot([], ["n1", "n2"]), snapshot([], ["n1", "n3"]), ["mon.down", "mon.up"]],
   ])("%#", (before, after, types) => {
     const events = cephEvents(before, after);
-    told(events);
+    described(events);
     expect(events.map(({ type }) => type)).toEqual(types);
   });
 });
@@ -188,9 +190,9 @@ describe("from the lease", () => {
   function after(told0: ReportedLease, ...reports: QuorumReport[]): string[] {
     let state = told0;
     return reports.flatMap((one) => {
-      const { events, told: next } = leaseEvents(state, one);
+      const { events, reported: next } = leaseEvents(state, one);
       state = next;
-      return told(events).map((text) => text.replace(/[{}"]/g, "").replace(/12D3KooW/g, ""));
+      return described(events).map((text) => text.replace(/[{}"]/g, "").replace(/12D3KooW/g, ""));
     });
   }
 
@@ -237,7 +239,7 @@ it("from the lobbies: who comes and who goes", () => {
   const sighting = (peer: PeerId) => ({ peer, name: "n", address: "10.0.0.1", state: "fresh" as const });
   const seen = (...peers: PeerId[]) => new Map(peers.map((peer) => [peer as string, sighting(peer)]));
   const types = (events: readonly NewEvent[]): string[] =>
-    told(events).map((text) => text.replace(/ .*"peer":"([^"]*)".*/, " $1"));
+    described(events).map((text) => text.replace(/ .*"peer":"([^"]*)".*/, " $1"));
   expect(types(peerEvents(seen(), seen(a)))).toEqual([`peer.seen ${a}`]);
   expect(types(peerEvents(seen(a), seen(a, b)))).toEqual([`peer.seen ${b}`]);
   expect(types(peerEvents(seen(a, b), seen(b)))).toEqual([`peer.lost ${a}`]);

@@ -49,7 +49,7 @@ const shown = (pseudo: string, clients: string[]): void => {
   services = { ...services, [exportKey(pseudo)]: one };
 };
 
-describe("the common address", () => {
+describe("the virtual IP", () => {
   it("is that of S3 and of the dashboard until somebody says whose it is", async () => {
     await want();
     expect(services.ingress).toEqual({ ...before, tlsPort: 443 });

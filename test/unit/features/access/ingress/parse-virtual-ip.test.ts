@@ -3,7 +3,7 @@ import { parseVirtualIp } from "../../../../../src/features/access/ingress/parse
 
 const networks = ["192.0.2.1/26", "fd00::1/48", "10.0.0.0/16,198.51.100.0/25"];
 
-describe("the common address", () => {
+describe("the virtual IP", () => {
   it.each([
     ["with its bits", "203.0.113.9/29", 29],
     ["as before", "192.0.2.10", 24],

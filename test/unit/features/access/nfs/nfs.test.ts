@@ -104,7 +104,7 @@ describe("exports", () => {
     expect(exportConditions(state())).toEqual([]);
   });
 
-  it("that are for some clients only are not shown at a common address, and named", async () => {
+  it("that are for some clients only are not shown at a virtual IP, and named", async () => {
     await createExport(cluster, { ...asked, pseudo_path: "/all" }, signal);
     await createExport(cluster, { ...asked, pseudo_path: "/few", clients: ["192.0.2.7"] }, signal);
     const paths = (): string[] => shownExports(state()).map(({ pseudo }) => pseudo);

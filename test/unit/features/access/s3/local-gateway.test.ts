@@ -106,7 +106,7 @@ describe("the gateway of a node", () => {
     const ingress = (at: number): Promise<void> =>
       prepareIngress(fake.deps, self, { vip: "127.0.0.9", prefix: 24, port: at, interface: "lo" });
 
-    it("leaves the common address to it as long as it is there", async () => {
+    it("leaves the virtual IP to it as long as it is there", async () => {
       await place(5);
       expect(told()).toBe(`--rgw-frontends=beast port=${port}`);
       await ingress(port + 1);

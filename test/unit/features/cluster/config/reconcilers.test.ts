@@ -10,7 +10,7 @@ const hunt = "global mon_client_hunt_interval_max_multiple";
 /** As `config dump` prints it. */
 const older = { [ping]: "6.000000" };
 
-/** A member whose daemon has just started; `look` runs the feature's upkeep so many times. */
+/** A member whose daemon has just started; `look` runs the feature's reconcilers the given number of times. */
 function started(before: Readonly<Record<string, string>>) {
   const config = { ...before };
   const state = { answers: true, votes: true, refuses: false, entries: [] as object[], calls: 0 };
