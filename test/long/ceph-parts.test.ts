@@ -330,7 +330,7 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
       import { ProcessRunner } from ${source("ceph/runner/process-runner.ts")};
       const paths = cephPaths(${JSON.stringify(node.paths.state)});
       const log = { warn() {}, error() {} };
-      const runner = new ProcessRunner({ folder: paths.supervisors }, { log });
+      const runner = new ProcessRunner({ directory: paths.supervisors }, { log });
       await runner.open();
       await prepareMds({ paths, runner, log }, { handle: "n1", key: ${JSON.stringify(keys.mds)} });
       await startMds({ paths, runner, log }, "n1");

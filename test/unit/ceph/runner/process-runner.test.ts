@@ -310,7 +310,7 @@ describe("the process runner", () => {
     const code = `
       import { ProcessRunner } from ${JSON.stringify(source)};
       const log = { warn() {}, error() {} };
-      const runner = new ProcessRunner({ folder: ${JSON.stringify(folder)} }, { log });
+      const runner = new ProcessRunner({ directory: ${JSON.stringify(folder)} }, { log });
       await runner.open();
       await runner.ensure("osd.1", ${JSON.stringify(program)});
       console.log("ready");
