@@ -117,7 +117,7 @@ const notDecided = { outcome: "unreachable", detail: "only voters decide who is 
 
 /**
  * Checks a task against the journal before the agent sees it or stores anything about it. Throws the errors of
- * `checkOrder`.
+ * `checkTask`.
  */
 async function requireDecided(
   {
