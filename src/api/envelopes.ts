@@ -1,4 +1,5 @@
 import { isErrorCode } from "../errors/codes.ts";
+import { describeInvalid, type InvalidField } from "../errors/invalid-fields.ts";
 import { type ErrorData, isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 import type { Envelope, ErrorEnvelope } from "./contract/envelope.ts";
@@ -50,8 +51,10 @@ export function codedError(error: unknown): MicrocephError {
   if (isMicrocephError(error)) return error;
   const { validation, validationContext, statusCode } = (error ?? {}) as Partial<FastifyFault>;
   if (Array.isArray(validation)) {
-    const problems = validation.map((problem) => issueText(validationContext ?? "request", problem));
-    return new MicrocephError("USAGE", problems.slice(0, 5).join("; ") || messageOf(error), { cause: error });
+    const invalid = validation
+      .slice(0, 5)
+      .map((issue) => invalidField(validationContext ?? "request", issue));
+    return invalidRequest(invalid, error);
   }
   if (statusCode === 413) return bodyTooLarge();
   if (typeof statusCode === "number" && statusCode >= 400 && statusCode < 500) {
@@ -67,10 +70,24 @@ interface FastifyFault {
   readonly statusCode: number;
 }
 
-function issueText(where: string, problem: FastifyFault["validation"][number]): string {
-  const at = (problem.instancePath ?? "").split("/").filter(Boolean).join(".");
-  const place = where === "querystring" ? "query" : where;
-  return `${place}${at ? ` ${at}` : ""}: ${problem.message ?? "not valid"}`;
+function invalidField(
+  where: string,
+  { instancePath = "", message }: FastifyFault["validation"][number],
+): InvalidField {
+  return {
+    place: where === "querystring" ? "query" : where,
+    path: instancePath.split("/").filter(Boolean),
+    problem: message ?? "not valid",
+  };
+}
+
+/** The message names each field as the API does, as in `body clients.0: …`. */
+export function invalidRequest(invalid: readonly InvalidField[], cause?: unknown): MicrocephError {
+  const message = describeInvalid(
+    { invalid },
+    ({ place, path }) => `${place}${path.length > 0 ? ` ${path.join(".")}` : ""}: `,
+  );
+  return new MicrocephError("USAGE", message ?? "the request is invalid", { data: { invalid }, cause });
 }
 
 /** The error that an error envelope carries; a code from a newer daemon becomes INTERNAL, keeping its name. */

@@ -1,8 +1,6 @@
 import type { Command } from "commander";
+import { describeInvalid } from "../errors/invalid-fields.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-
-/** How the API introduces each invalid field of a request: `body cluster_id: ` or `body clients.0: `. */
-const fieldPrefix = /(?<=^|; )(body|query|params)(?: (\w+)[\w.]*)?: /g;
 
 /** API fields whose option or argument has a different name. */
 const renamed: Readonly<Record<string, string>> = {
@@ -24,10 +22,11 @@ const renamed: Readonly<Record<string, string>> = {
  * error is returned unchanged.
  */
 export function withOptionNames(error: unknown, command: Command): unknown {
-  if (!isMicrocephError(error, "USAGE") || error.message.search(fieldPrefix) !== 0) return error;
-  const message = error.message.replace(fieldPrefix, (_prefix, place: string, field: string | undefined) =>
+  if (!isMicrocephError(error, "USAGE")) return error;
+  const message = describeInvalid(error.data, ({ place, path: [field] }) =>
     field === undefined ? "" : `invalid value for ${typedName(command, place, field)}: `,
   );
+  if (message === undefined) return error;
   return new MicrocephError("USAGE", message, { data: error.data, cause: error });
 }
 

@@ -47,8 +47,10 @@ export interface Condition extends Traits {
   readonly advice: Text | null;
   /** The problem and the advice in one line, for a terminal. No code may draw conclusions from it. */
   readonly text: string;
-  /** For a health check of Ceph: Ceph's own summary, or one line of the check's detail. */
-  readonly cephText?: string;
+  /** What Ceph or another program reported, in its own words. Rules may draw conclusions from these words. */
+  readonly quoted?: string | undefined;
+  /** True for a health check of Ceph. `quoted` is then its summary, or one line of its detail. */
+  readonly isCephs?: boolean;
 }
 
 type FromArgs<Args, Value> = Value | ((args: Args) => Value);
@@ -57,6 +59,7 @@ export type Declaration<Args> = Traits & {
   /** How long the state must last before `raiseAfter` reports it. */
   readonly delayMs?: number;
   readonly subject?: (args: Args) => Subject;
+  readonly quoted?: (args: Args) => string | undefined;
   /** What is wrong, and what follows from it, without a full stop. */
   readonly problem: FromArgs<Args, Text>;
 } & (
@@ -76,7 +79,7 @@ export interface ConditionKind<Args> {
 }
 
 export function defineCondition<Args = void>(declaration: Declaration<Args>): ConditionKind<Args> {
-  const { severity, subject, problem, advice = null, delayMs = 0, ...traits } = declaration;
+  const { severity, subject, quoted, problem, advice = null, delayMs = 0, ...traits } = declaration;
   const raise = (args: Args): Condition => {
     const given = <Value extends Severity | Text | null>(field: FromArgs<Args, Value>): Value =>
       typeof field === "function" ? field(args) : field;
@@ -85,6 +88,7 @@ export function defineCondition<Args = void>(declaration: Declaration<Args>): Co
       ...traits,
       severity: given(severity),
       subject: subject?.(args) ?? {},
+      quoted: quoted?.(args),
       ...wording,
       text: lineOf(wording),
     };

@@ -1,6 +1,5 @@
 import type { Logger } from "pino";
 import type { AvailableDisk } from "../api/contract/disks.ts";
-import type { Condition } from "../api/contract/health.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { prestartCeph } from "../ceph/command/ceph-runner.ts";
 import { PrestartedCeph } from "../ceph/command/prestarted-ceph.ts";
@@ -12,6 +11,7 @@ import type { CephNode } from "../control/ceph-node.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { features } from "../features/features.ts";
 import { removeTemporaries } from "../files/atomic-file.ts";
+import type { Condition } from "../health/condition.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";

@@ -1,9 +1,9 @@
 import type { Endpoint, InputOf } from "../api/contract/endpoint.ts";
-import type { Condition } from "../api/contract/health.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { KindRegistry } from "../control/services/registry.ts";
 import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { Endpoints } from "../features/routes.ts";
+import type { Condition } from "../health/condition.ts";
 import type { EntryKind } from "../state/document/entry-kind.ts";
 import type { Declarations } from "../state/document/key-rules.ts";
 import type { Call, HandlersOf } from "./call.ts";

@@ -1,5 +1,6 @@
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { interfaceProblem } from "./chosen-interfaces.ts";
+import { conflictConditions, conflictRow } from "./conflicts.ts";
 import { lobbyPending } from "./discovered-nodes.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
@@ -20,7 +21,6 @@ export function meshStatusOf(daemon: NodeContext): MeshStatus {
   const membership = daemon.membership.status();
   const { cluster } = daemon;
   const view = cluster === null ? null : clusterFacts(cluster);
-  const conflicts = [...membership.conflicts, ...(view?.conflicts ?? [])];
   return {
     asOf: new Date(daemon.now()).toISOString(),
     self: {
@@ -36,6 +36,6 @@ export function meshStatusOf(daemon: NodeContext): MeshStatus {
     monitors: view?.monitors ?? null,
     members: view?.members ?? [],
     pending: view?.pending ?? lobbyPending(daemon),
-    conflicts: conflicts.map(({ kind, detail }) => ({ kind, detail })),
+    conflicts: [...conflictConditions(membership.conflicts).map(conflictRow), ...(view?.conflicts ?? [])],
   };
 }

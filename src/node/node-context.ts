@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
 import type { AvailableDisk } from "../api/contract/disks.ts";
-import type { Condition } from "../api/contract/health.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import type { Exclusive } from "../ceph/disks/exclusive.ts";
 import type { KindRegistry } from "../control/services/registry.ts";
+import type { Condition } from "../health/condition.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { Membership } from "../mesh/membership/membership.ts";

@@ -2,6 +2,7 @@ import type { DraftOf, ReplyOf } from "../api/contract/endpoint.ts";
 import type { Envelope, ErrorEnvelope } from "../api/contract/envelope.ts";
 import type { Job } from "../api/contract/jobs.ts";
 import { waitingMs } from "../api/route.ts";
+import { describeInvalid } from "../errors/invalid-fields.ts";
 import { type PageCall, pageCalls } from "../features/admin/page-server/page-calls.ts";
 import type { SessionReport } from "../features/admin/page-server/session-routes.ts";
 import { type Endpoints, routes } from "../features/routes.ts";
@@ -173,5 +174,8 @@ async function send<Reply>(path: string, body: object, deadlineMs: number): Prom
   }
   if (envelope.type !== "error") return envelope.metadata as Reply;
   const { error, metadata } = envelope as ErrorEnvelope;
-  throw new Refusal(metadata.code, error, metadata.remedy);
+  const invalid = describeInvalid(metadata.data, ({ path: [field] }) =>
+    field === undefined ? "" : `the field ${field}: `,
+  );
+  throw new Refusal(metadata.code, invalid ?? error, metadata.remedy);
 }

@@ -1,6 +1,6 @@
 // The capacity report and the autoscaler finding, compared with what real Ceph does on a cluster that is in use.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Examination, Finding } from "../../src/features/monitoring/doctor/contract.ts";
+import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
 import type { Capacity, CapacityPlan } from "../../src/features/storage/capacity/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { fillUp } from "../lab/support/filling.ts";
@@ -11,7 +11,7 @@ labSuite("capacity on a used cluster", () => {
   let used: UsedCluster;
   const json = async <T>(...args: string[]): Promise<T> =>
     JSON.parse(await used.cluster.run("n2", ...args, "--format", "json")) as T;
-  const finding = async (code: string): Promise<Finding | undefined> =>
+  const finding = async (code: string): Promise<Examination["findings"][number] | undefined> =>
     (await json<Examination>("doctor")).findings.find((one) => one.code === code);
   const scaledPools = async (): Promise<string[]> => {
     const [status] = await used.commands({ prefix: "osd pool autoscale-status" });

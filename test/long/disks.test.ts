@@ -4,7 +4,7 @@ import { truncateSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { capture } from "../../scripts/lab/run.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { Condition } from "../../src/api/contract/health.ts";
+import type { ConditionReport } from "../../src/api/contract/health.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { DiskReport } from "../../src/features/storage/disks/contract.ts";
 import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
@@ -342,7 +342,7 @@ labSuite("the disks of two hosts", () => {
     await lab.waitFor(
       "the condition OSD_DOWN, told by n1",
       async (note) => {
-        const { conditions } = (await lab.get("n1", "/1.0/health")) as { conditions: Condition[] };
+        const { conditions } = (await lab.get("n1", "/1.0/health")) as { conditions: ConditionReport[] };
         note(conditions);
         return conditions.some(
           ({ code, text }) =>

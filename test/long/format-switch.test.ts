@@ -1,5 +1,6 @@
 // A cluster of the last release without format 4 is upgraded, switches its format, and then meets that release again.
 // The tests run in order.
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { FormatStatus } from "../../src/api/contract/mesh-status.ts";
@@ -9,6 +10,7 @@ import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { useVersion } from "../lab/support/released.ts";
+import { pidOf } from "../lab/support/supervised.ts";
 
 const released = "9f8c854";
 const trio = ["n1", "n2", "n3"];
@@ -56,6 +58,42 @@ labSuite(`the switch of format in a cluster of the release ${released}`, () => {
     await restart("n1", "current");
     await cluster.formed(trio);
     await soon(() => format("n1")).toEqual(waitsFor("must first be upgraded on n2"));
+  });
+
+  it("shows the same incidents on every member, whichever version has the faulty disk", async () => {
+    const seenBy = async (node: string): Promise<Pick<Incident, "id" | "code">[]> =>
+      ((await lab.cephStatus(node)).incidents ?? []).map(
+        ({ id, code, severity, title, nodes, planned, symptoms, absorbs, action }) => ({
+          ...{ id, code, severity, title, nodes, planned, symptoms, absorbs },
+          command: action.command,
+        }),
+      );
+    const agreeOn = (id: string, code: string): Promise<unknown> =>
+      lab.waitFor(
+        `all members to report the same incidents, among them ${id} ${code}`,
+        async (note) => {
+          const [first, ...others] = await Promise.all(trio.map(seenBy));
+          note([first, ...others]);
+          const isListed = first?.some((one) => one.id === id && one.code === code);
+          return isListed === true && others.every((other) => isDeepStrictEqual(other, first));
+        },
+        minutes(2),
+      );
+
+    await agreeOn("disks", "NO_DISKS");
+    for (const node of ["n1", "n2"]) await run(node, "disk add loop,1G,1");
+    await cluster.ceph("n1", "osd", "set", "noout");
+    await agreeOn("flags", "FLAGS_SET");
+    for (const { osd, path, location: node } of (await lab.cephStatus("n1")).disks) {
+      await sh(node, `mv ${path} ${path}.away`);
+      process.kill(await pidOf(lab, node, `osd.${osd}`), "SIGKILL");
+      await agreeOn(`osd:${osd}`, "DISK_MISSING");
+      await sh(node, `mv ${path}.away ${path}`);
+      await run(node, `disk stop ${osd}`);
+      await agreeOn(`osd:${osd}`, "OSD_STOPPED");
+      await run(node, `disk start ${osd}`);
+    }
+    await cluster.ceph("n1", "osd", "unset", "noout");
   });
 
   it("does not switch while the hold is set, so that a member can be downgraded", async () => {

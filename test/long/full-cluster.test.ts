@@ -126,7 +126,7 @@ labSuite("a small cluster that runs full", () => {
       (one) =>
         codesOf(one).includes("OSD_FULL") && !codesOf(one).some((code) => /(NEAR|BACKFILL)FULL/.test(code)),
     );
-    expect(report.findings.filter(({ code }) => code.endsWith("FULL"))).toEqual([
+    expect(report.findings.filter(({ code }) => code.endsWith("FULL"))).toMatchObject([
       {
         code: "OSD_FULL",
         severity: "error",

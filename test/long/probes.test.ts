@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { processesOf } from "../../scripts/lab/processes.ts";
-import type { Condition } from "../../src/api/contract/health.ts";
+import type { ConditionReport } from "../../src/api/contract/health.ts";
 import { enableManagerModules, enableServices } from "../lab/support/all-services.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { configWithDashboard } from "../lab/support/dashboard.ts";
@@ -26,9 +26,9 @@ labSuite("probes of the services", () => {
   let vip: string;
   let folder: string;
 
-  const allFailures = async (): Promise<Condition[]> =>
+  const allFailures = async (): Promise<ConditionReport[]> =>
     (await lab.cephStatus("n1")).conditions.filter(({ code }) => code === "SERVICE_NOT_ANSWERING");
-  const failures = async (): Promise<Condition[]> =>
+  const failures = async (): Promise<ConditionReport[]> =>
     (await allFailures()).filter(({ subject }) => subject?.service !== "dashboard");
   const failing = async (): Promise<string[]> =>
     (await failures()).map(({ subject }) => `${subject?.service} ${subject?.node}`).sort();

@@ -147,6 +147,7 @@ describe("the structure of src", () => {
       "errors",
       "features",
       "files",
+      "health",
       "ids",
       "process",
       "version",

@@ -9,12 +9,33 @@ export const condition = z.object({
   subject: z
     .object({
       node: z.string().optional().describe("name of a member"),
+      member: z.string().optional().describe("ID (PeerId) of that member"),
+      daemon: z.string().optional().describe("Ceph's name of a daemon, such as osd.3"),
       service: z.string().optional().describe("kind of service or daemon"),
     })
     .optional()
     .describe("what the condition is about"),
 });
-export type Condition = Shape<typeof condition>;
+export type ConditionReport = Shape<typeof condition>;
+
+/** What to do, as the web page shows it. */
+export const plainAdvice = z.object({
+  text,
+  command: text.nullable().describe("a recommended command for which the page has no button"),
+  buttons: z.array(
+    z.object({
+      kind: z.string().describe("the kind of remedy, such as replaceDisk"),
+      args: z.custom<object>().describe("the arguments of the remedy, such as the number of an OSD"),
+      label: z.string(),
+      view: z
+        .string()
+        .optional()
+        .describe("the view of the page that the button opens; omitted if the button acts"),
+      isRecommended: z.boolean().describe("false for an alternative or a last resort"),
+    }),
+  ),
+});
+export type PlainAdvice = Shape<typeof plainAdvice>;
 
 const recovery = z.object({
   degraded: z.number().describe("number of missing object replicas"),

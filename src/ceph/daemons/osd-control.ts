@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { missingReason, noticeOfReason, stoppedReason } from "../../health/older-members.ts";
+import type { OsdFault } from "../../health/osd-faults.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { makeLuksKey } from "../disks/luks.ts";
 import type { UnitStatus } from "../runner/runner.ts";
@@ -46,6 +48,7 @@ export interface OsdReport extends LocalOsd {
   readonly state: UnitStatus["state"];
   /** A description of what is wrong; null if the OSD is healthy. */
   readonly reason: string | null;
+  readonly fault: OsdFault | null;
 }
 
 export type OsdAction = "restart" | "stop" | "start";
@@ -73,21 +76,29 @@ async function reportOsd(
   const state = status?.state ?? "stopped";
   const gone = await firstGone(osd);
   const notice = await readNotice(deps, osd.osd);
-  if (notice !== null) return { ...osd, state, reason: notice };
-  if (osd.stopped) return { ...osd, state, reason: "stopped by an operator" };
+  if (notice !== null) return { ...osd, state, reason: notice, fault: noticeOfReason(notice) ?? "other" };
+  if (osd.stopped) return { ...osd, state, reason: stoppedReason, fault: "stopped" };
+  const missing = gone === null ? null : missingReason(gone);
+  const ofDevice = gone === osd.path ? "data-missing" : "part-missing";
   if (state === "running" || state === "starting") {
-    return { ...osd, state, reason: gone === null ? null : `${gone} is missing` };
+    return { ...osd, state, reason: missing, fault: gone === null ? null : ofDevice };
   }
   if (gone === null && (await isLocked(deps, osd))) {
     return {
       ...osd,
       state,
       reason: "locked: waiting for the monitors, which store the OSD's encryption key",
+      fault: "other",
     };
   }
   const lastError = status?.lastError === undefined ? await lastLoggedError(deps, unit) : status.lastError;
-  const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is missing`, lastError];
-  return { ...osd, state, reason: parts.filter((part) => part !== null && part !== "").join("; ") };
+  const parts = [status?.reason ?? "was not started", missing, lastError];
+  return {
+    ...osd,
+    state,
+    reason: parts.filter((part) => part !== null && part !== "").join("; "),
+    fault: gone === null ? "other" : ofDevice,
+  };
 }
 
 /** Start an OSD that was stopped, without waiting for it. */

@@ -1,3 +1,5 @@
+import { osdFailureLimit } from "../../health/osd-faults.ts";
+
 /** What the host of an OSD observes at one check. */
 export interface OsdSample {
   /** Milliseconds since the epoch. */
@@ -23,7 +25,7 @@ export interface OsdHistory {
 }
 
 /** Ceph's own systemd unit gives up after three starts in 30 minutes. */
-export const failureLimit = 4;
+export const failureLimit: number = osdFailureLimit;
 const failureWindowMs = 3_600_000;
 
 /** SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. An OSD aborts on an I/O error and when a thread is stuck for long. */

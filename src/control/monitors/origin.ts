@@ -1,4 +1,6 @@
 import { z } from "zod";
+import { type Condition, defineCondition } from "../../health/condition.ts";
+import { run, say } from "../../health/text.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { bootstrapBody, cephAccess, kinds } from "../decisions.ts";
 import type { Planner } from "../engine/controller.ts";
@@ -37,7 +39,13 @@ export function isDeferred(entries: readonly Entry[]): boolean {
   return originOf(entries).deferCeph === true && bootstrapOf(entries) === undefined;
 }
 
-export const deferredText = "the cluster has no Ceph yet; to start it, run: microceph cluster bootstrap-ceph";
+export const cephDeferred: Condition = defineCondition({
+  code: "CEPH_DEFERRED",
+  severity: "warning",
+  problem: say`the cluster has no Ceph yet`,
+  advice: say`to start it, ${run("bootstrapCeph")}`,
+}).raise();
+export const deferredText: string = cephDeferred.text;
 
 /**
  * Whether Ceph has been adopted but not taken over. The cluster then makes only the changes that an operator requests.

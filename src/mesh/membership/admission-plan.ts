@@ -164,7 +164,7 @@ function planNonMember(draft: Draft, facts: AdmissionFacts, node: SeenNode): voi
     if (ours) draft.steps.push({ do: "release", peer, via });
     draft.conflicts.push({
       kind: "removed-node",
-      detail: `${nameOf(node)} was removed from this cluster, but is still running with its old identity; to clear this warning, run \`microceph cluster reset\` on that node, or switch that node off`,
+      detail: `${nameOf(node)} was removed from this cluster, but is still running with its old identity`,
     });
     return;
   }
@@ -204,7 +204,7 @@ function reasonNotToClaim(
     if (!wouldAcceptOurClaim(node, facts)) {
       draft.conflicts.push({
         kind: "two-clusters",
-        detail: `${nameOf(node)} sees more than one cluster; run \`microceph mesh join CLUSTER\` on that node to choose one`,
+        detail: `${nameOf(node)} sees more than one cluster`,
       });
       return "the node sees more than one cluster: run `microceph mesh join CLUSTER` on that node to choose one";
     }
@@ -274,7 +274,7 @@ function otherClusters(seen: ReadonlyMap<PeerId, SeenNode>, { cluster }: Admissi
   }
   return [...others].map(([id, name]) => ({
     kind: "other-cluster",
-    detail: `cluster ${name} (${id}) is also on this network; clusters never merge`,
+    detail: `cluster ${name} (${id}) is also on this network`,
   }));
 }
 

@@ -99,7 +99,7 @@ export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenClust
     return [
       {
         kind: "two-clusters",
-        detail: `this node sees ${list}; run \`microceph mesh join CLUSTER\` to choose one`,
+        detail: `this node sees ${list}`,
       },
     ];
   }
@@ -108,7 +108,7 @@ export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenClust
     .filter(({ id }) => id !== lifecycle.certificate.cluster)
     .map(({ id, name }) => ({
       kind: "other-cluster",
-      detail: `cluster ${name} (${id}) is also on this network; clusters never merge`,
+      detail: `cluster ${name} (${id}) is also on this network`,
     }));
 }
 

@@ -1,17 +1,59 @@
+import { type Condition, defineCondition } from "../../health/condition.ts";
+import { mayRun, say } from "../../health/text.ts";
 import { isActiveMember } from "../../mesh/duplicates/duplicate-key.ts";
 import type { DuplicateGuard } from "./duplicate-guard.ts";
 import type { Duplicate } from "./duplicate-search.ts";
 
-export const resetCommand = "`microceph cluster reset --keep-disks`";
+const reset = mayRun("resetNode", { keepDisks: true });
+
+const blocked = defineCondition<{ name: string; address: string }>({
+  code: "NODE_BLOCKED",
+  severity: "error",
+  isLocal: true,
+  problem: ({ name, address }) =>
+    say`this machine is a duplicate of the member ${name} at ${address}, so it starts no Ceph daemon`,
+  advice: say`To make this machine a new node, ${reset} here. To let this machine replace the other machine, power the other machine off for good and ${mayRun("unblockNode")} here`,
+});
+
+const bothRunning = defineCondition<{ address: string; laterBoot: string | null }>({
+  code: "DUPLICATE_RUNNING",
+  severity: "error",
+  isLocal: true,
+  healthCheck: "two machines are running as the same member",
+  problem: ({ address }) =>
+    say`this machine and the machine at ${address} are both running as the same member, which endangers that member's data`,
+  advice: ({ laterBoot }) =>
+    say`Power off the clone now${laterBoot === null ? "" : ` (${laterBoot} booted later)`}, or ${reset} on the clone`,
+});
+
+const otherBlocked = defineCondition<Duplicate>({
+  code: "DUPLICATE_BLOCKED",
+  severity: "warning",
+  isLocal: true,
+  problem: ({ address }) =>
+    say`the machine at ${address} is a duplicate of this member, so that machine does not start any Ceph daemon`,
+  advice: say`Power it off, or ${reset} on that machine to make it a new node`,
+});
+
+export function duplicateConditions(guard: DuplicateGuard): Condition[] {
+  const blockage = guard.stage === "blocked" ? blockageOf(guard) : null;
+  if (blockage !== null) return [blockage];
+  const running = runningDuplicate(guard);
+  if (running !== undefined) return [runningCondition(guard, running)];
+  return guard.duplicates.filter(({ stage }) => stage === "blocked").map(otherBlocked.raise);
+}
+
+function blockageOf({ blockedBy, duplicates }: DuplicateGuard): Condition | null {
+  if (blockedBy === null) return null;
+  const { address } = duplicates.find(isActiveMember) ?? blockedBy;
+  return blocked.raise({ name: blockedBy.name, address });
+}
 
 /** Explains why this machine does not run as the member; null if it does. */
 export function startupObstacle(guard: DuplicateGuard): string | null {
-  const { blockedBy, stage } = guard;
-  if (stage === "running") return null;
-  if (blockedBy !== null) {
-    const { address } = guard.duplicates.find(isActiveMember) ?? blockedBy;
-    return `this machine is a duplicate of the member ${blockedBy.name} at ${address}, so it starts no Ceph daemon. To make this machine a new node, run ${resetCommand} here. To let this machine replace the other machine, power the other machine off for good and run \`microceph cluster unblock\` here`;
-  }
+  if (guard.stage === "running") return null;
+  const blockage = blockageOf(guard);
+  if (blockage !== null) return blockage.text;
   if (guard.hasNetwork)
     return "this node is checking that no other machine has its identity before it starts Ceph";
   return "this node is waiting for a network address, to check that no other machine has its identity before it starts Ceph. To skip the check, run `microceph cluster unblock`";
@@ -29,8 +71,14 @@ export function isDuplicate(guard: DuplicateGuard): boolean {
 }
 
 export function runningDuplicateText(guard: DuplicateGuard, other: Duplicate): string {
+  return runningCondition(guard, other).text;
+}
+
+function runningCondition(guard: DuplicateGuard, other: Duplicate): Condition {
   const { lastStart } = guard.own;
   const later = lastStart > other.lastStart ? "this machine" : `the machine at ${other.address}`;
-  const hint = lastStart === other.lastStart ? "" : ` (${later} booted later)`;
-  return `this machine and the machine at ${other.address} are both running as the same member, which endangers that member's data. Power off the clone now${hint}, or run ${resetCommand} on the clone`;
+  return bothRunning.raise({
+    address: other.address,
+    laterBoot: lastStart === other.lastStart ? null : later,
+  });
 }

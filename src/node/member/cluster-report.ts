@@ -8,12 +8,12 @@ import type {
   MonitorCounts,
 } from "../../api/contract/mesh-status.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { shellWord } from "../../ids/shell-word.ts";
 import { fingerprintWords } from "../../mesh/identity/fingerprint.ts";
 import type { AdmissionPlan } from "../../mesh/membership/admission-facts.ts";
 import { obstacleOf, planAdmission } from "../../mesh/membership/admission-plan.ts";
 import type { PresenceState } from "../../mesh/presence/presence.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import { conflictConditions, conflictRow } from "../conflicts.ts";
 import { osdState } from "../osd-state.ts";
 import { admissionFacts } from "./admission-planner.ts";
 import { fsidOf } from "./cluster-facts.ts";
@@ -55,10 +55,7 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | 
         firstSeen,
         ...(obstacleOf(state) !== undefined && { obstacle: state.reason }),
       })),
-    conflicts: [
-      ...admission.conflicts,
-      ...admission.pending.filter(({ stage }) => stage === "denied").map(denial),
-    ],
+    conflicts: conflictConditions(admission.conflicts, admission.pending).map(conflictRow),
   };
 }
 
@@ -133,12 +130,6 @@ function monitorsOf(
 /** The admission plan for the nodes in the members' lobbies, including denied nodes. */
 export function currentAdmissionPlan(runtime: Parameters<typeof admissionFacts>[0]): AdmissionPlan {
   return planAdmission({ ...admissionFacts(runtime), outcomes: new Map(), refusals: new Map() });
-}
-
-/** A denied node is reported as a conflict and not as pending, because it needs no approval. */
-function denial({ id, name, address }: AdmissionPlan["pending"][number]): { kind: string; detail: string } {
-  const detail = `${name} (${id}) at ${address} was denied admission; to admit it, run \`microceph mesh approve ${shellWord(name)}\``;
-  return { kind: "denied-node", detail };
 }
 
 export function admissionOf(runtime: ReadsDocument): Admission {

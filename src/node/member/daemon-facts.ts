@@ -45,12 +45,13 @@ export async function readDaemonFacts(
   const allRun = [...units, ...osds].every(({ state }) => state === "running");
   return {
     facts: {
-      osds: osds.map(({ osd, path, uuid, state, reason, encrypted, unencrypted }, at) => ({
+      osds: osds.map(({ osd, path, uuid, state, reason, fault, encrypted, unencrypted }, at) => ({
         osd,
         path,
         uuid,
         state,
         ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
+        ...(fault === null ? {} : { fault }),
         ...(encrypted && { encrypted }),
         ...(unencrypted && { unencrypted }),
         ...(devices[at]?.length ? { devices: devices[at].map(publishedDevice) } : {}),

@@ -65,6 +65,8 @@ export interface NodeFacts {
      */
     readonly state?: string | undefined;
     readonly reason?: string | undefined;
+    /** The `OsdFault` that `reason` describes. Absent from nodes of an earlier version. */
+    readonly fault?: string | undefined;
     /** Absent if the OSD's data device is not encrypted, and from nodes of an earlier version. */
     readonly encrypted?: boolean | undefined;
     /** The parts of an encrypted OSD that are on an unencrypted device; absent if there are none. */

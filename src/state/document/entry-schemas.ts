@@ -126,6 +126,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
         uuid: z.string().max(64),
         state: z.string().max(32).optional(),
         reason: z.string().max(1000).optional(),
+        fault: z.string().max(32).optional(),
         encrypted: z.boolean().optional(),
         unencrypted: z
           .array(z.enum(["wal", "db"]))

@@ -21,8 +21,6 @@ interface LostEditDeps {
 
 const noticedKey = "document/lost-edits";
 const maxValueLength = 120;
-const advice =
-  "If you still want such a change, make it again. Otherwise this warning ends by itself after a day";
 
 export function lostEdits(
   losses: readonly (Loss & { readonly key: string })[],
@@ -61,8 +59,7 @@ function describe(
   const when = `${new Date(version.at).toISOString().slice(0, 16).replace("T", " ")} UTC`;
   const title = deps.rules.titleOf(key, version.text ?? "") ?? coreTitle(key, deps.nameOf);
   const edit = `a change of ${title}, made${where} at ${when},`;
-  if (fields === null)
-    return `${edit} is not in effect, because another member had removed it meanwhile. ${advice}`;
+  if (fields === null) return `${edit} is not in effect, because another member had removed it meanwhile`;
   const { merge } = deps.rules.of(key);
   const differences = Object.entries(fields).flatMap(([name, value]) => {
     const explained = merge.explain?.(name, value, inEffect[name]);
@@ -70,7 +67,7 @@ function describe(
     return `${isPeerId(name) ? deps.nameOf(name) : name}: ${shown(inEffect[name])} instead of ${shown(value)}`;
   });
   if (differences.length === 0) return null;
-  return `${edit} conflicts with a change on another member. The result is ${differences.join("; ")}. ${advice}`;
+  return `${edit} conflicts with a change on another member. The result is ${differences.join("; ")}`;
 }
 
 function shown(value: Json | undefined): string {

@@ -32,7 +32,9 @@ export function mapNodes(status: MapFacts, links: LinkFaults | undefined): MapNo
   // Ceph's check does not say whose link is at fault.
   const isNetworkSlow = incidents.some(({ code }) => code.startsWith("OSD_SLOW_PING_TIME"));
   return members.map((member) => {
-    const own = incidents.filter(({ nodes }) => nodes.includes(member.name));
+    const own = incidents.filter(
+      (one) => one.members?.includes(member.id) ?? one.nodes.includes(member.name),
+    );
     return {
       ...nodeState(member, own, links),
       name: member.name,

@@ -1,10 +1,10 @@
 import { Ellipsis, type IconNode } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useRef } from "preact/hooks";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import { Refusal } from "../api.ts";
 import { useCanChange } from "../context.ts";
 import { type Report, useAction } from "../hooks.ts";
+import { labelled } from "../model/words.ts";
 import { useDialog } from "./dialog.tsx";
 import { Icon } from "./icon.tsx";
 import { useToast } from "./toast.tsx";
@@ -54,7 +54,7 @@ export function ActionButton({
   const action = useAction();
   const toast = useToast();
   if (!useCanChange() && !forViewers) return null;
-  const fail = (error: unknown): void => toast(refusalSentence(Refusal.of(error).message), "error");
+  const fail = (error: unknown): void => toast(labelled("Error", Refusal.of(error).message), "error");
   const start = (): void => action.run((report) => run(report).then(toast, fail));
   return <Button {...appearance} busy={action.progress !== null} onClick={start} />;
 }

@@ -1,20 +1,17 @@
 import type { VNode } from "preact";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import type { Refusal } from "../api.ts";
 import type { Action, Answer } from "../hooks.ts";
-import { plainWords } from "../model/words.ts";
+import { labelled } from "../model/words.ts";
 import { Notice, Prose } from "./layout.tsx";
 
 export function Refused({ refusal }: { readonly refusal: Refusal | undefined }): VNode | null {
   if (refusal === undefined) return null;
-  // A remedy that names a command or an option is of no use in a browser.
-  const remedy = /`|--/.test(refusal.remedy) ? "" : refusal.remedy;
-  // A mistake in a form needs no code to look up.
-  const code = refusal.code === "USAGE" ? "" : refusal.code;
+  // A mistake in a form needs no code to look up, and its advice is about the options of a command.
+  const { code, remedy } = refusal.code === "USAGE" ? { code: "", remedy: "" } : refusal;
   return (
     <div role="alert">
       <Notice tone="error">
-        <Prose text={refusalSentence(refusal.message)} /> {remedy} <small>{code}</small>
+        <Prose text={labelled("Error", refusal.message)} /> <Prose text={remedy} /> <small>{code}</small>
       </Notice>
     </div>
   );
@@ -55,7 +52,7 @@ interface ProgressBarProps {
 export function ProgressBar({ step, percent }: ProgressBarProps): VNode {
   return (
     <div class="progress">
-      <span>{plainWords(step).replace(/^[a-z](?=[a-z]+ing\b)/, (letter) => letter.toUpperCase())}</span>
+      <span>{step}</span>
       {percent ? (
         <progress key="known" aria-label="Progress" max={100} value={percent} />
       ) : (

@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
+import { withFullStop } from "../../health/text.ts";
 import { Refusal } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { Dialog, useDialog } from "./dialog.tsx";
@@ -35,7 +35,7 @@ export function FormDialog({ title, wide, onSubmit, ...form }: FormDialogProps):
       close();
     } catch (error) {
       if (isOpen.current) throw error;
-      toast(`${title}: ${refusalSentence(Refusal.of(error).message)}`, "error");
+      toast(`${title}: ${withFullStop(Refusal.of(error).message)}`, "error");
     }
   };
   return (

@@ -1,24 +1,23 @@
 import type { Survival } from "../../features/storage/capacity/contract.ts";
-import { isBlocked, risksData } from "../../features/storage/capacity/survival.ts";
 import { counted } from "../../ids/counted.ts";
 
 /** Which further failures the cluster survives. It speaks of data loss only if the placement model predicts one. */
 export function survivalWords(survival: Survival): readonly [headline: string, text: string] {
-  const { hosts, disks } = survival;
+  const { hosts, disks, isBlocked, risksData } = survival;
   if (hosts === null || disks === null)
     return ["Unknown", "The cluster cannot tell right now which failures it would survive."];
-  if (isBlocked(survival))
+  if (isBlocked)
     return ["No margin", "Some data is already unavailable, because too few of its copies are online."];
   if (hosts > 0) return [`${counted(hosts, "node")} can fail`, "Your data would stay safe and available."];
   if (disks > 0) {
-    const ofNode = risksData(survival)
+    const ofNode = risksData
       ? "If a whole node is lost, data can be lost with it."
       : "If a whole node fails, access can pause, but no data is lost.";
     return [`${counted(disks, "disk")} can fail`, `Your data would stay safe and available. ${ofNode}`];
   }
   return [
     "No margin",
-    risksData(survival)
+    risksData
       ? "Some data has only one copy. If the disk with that copy fails, the data is lost."
       : "If one more disk fails, access can pause, but no data is lost.",
   ];

@@ -1,8 +1,8 @@
 import { Archive, ArchiveRestore, CalendarClock, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
 import type { VNode } from "preact";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { sentence } from "../../features/monitoring/incidents/words.ts";
 import type { BackupTarget } from "../../features/protection/backup/contract.ts";
+import { withFullStop } from "../../health/text.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
@@ -67,12 +67,12 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
       {running && <Running {...running} />}
       {last?.error && (
         <Notice tone="error">
-          <Prose text={sentence(`The backup on ${localTime(last.at)} failed: ${last.error}`)} />
+          <Prose text={withFullStop(`The backup on ${localTime(last.at)} failed: ${last.error}`)} />
         </Notice>
       )}
       {check?.error && (
         <Notice tone="error">
-          <Prose text={sentence(`The check on ${localTime(check.at)} failed: ${check.error}`)} />
+          <Prose text={withFullStop(`The check on ${localTime(check.at)} failed: ${check.error}`)} />
         </Notice>
       )}
       <Facts

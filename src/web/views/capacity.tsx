@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { spreadOf } from "../../features/admin/page-server/sentences.ts";
-import { sentence } from "../../features/monitoring/incidents/words.ts";
 import type { Capacity, PoolCapacity } from "../../features/storage/capacity/contract.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
+import { withFullStop } from "../../health/text.ts";
 import { useStatus } from "../context.ts";
 import { Details, Facts, Lines, Meter, Notice } from "../kit/layout.tsx";
 import { survivalWords } from "../model/protection.ts";
@@ -82,7 +82,7 @@ export function Protection({ report }: Props): VNode {
         </p>
       ))}
       <Details>
-        <Lines lines={[`Survives right now: ${survives.text}`, ...survives.reasons].map(sentence)} />
+        <Lines lines={[`Survives right now: ${survives.text}`, ...survives.reasons].map(withFullStop)} />
         <Facts rows={pools.map((pool) => [pool.pool, spreadOf(pool)])} />
         {asOf !== null && <small>Checked on {localTime(asOf)}.</small>}
       </Details>

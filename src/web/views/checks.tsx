@@ -1,5 +1,4 @@
 import type { VNode } from "preact";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import { spaceSentence } from "../../features/monitoring/advise/advice-text.ts";
 import { besidesIncidents } from "../../features/monitoring/incidents/incident-text.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
@@ -8,7 +7,8 @@ import { useAnswer } from "../hooks.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Card, Details, Lines, Notice, Prose, View } from "../kit/layout.tsx";
-import { plainWords } from "../model/words.ts";
+import { cephTerms } from "../model/words.ts";
+import { Advice } from "./remedy-button.tsx";
 
 export function Checks(): VNode {
   return (
@@ -32,9 +32,10 @@ function Findings(): VNode {
               {incidents.length > 0 && "The overview shows the current problems."}
             </p>
             {silent.length > 0 && <Notice tone="error">{listed(silent)} did not answer.</Notice>}
-            {besidesIncidents(findings, incidents).map(({ severity, text, remedy }) => (
+            {besidesIncidents(findings, incidents).map(({ severity, text, remedy, plain }) => (
               <Notice key={text} tone={severity}>
-                <Prose text={plainWords([text, remedy ?? []].flat().map(refusalSentence).join(" "))} />
+                <Prose text={plain?.title ?? [text, remedy ?? []].flat().join("; ")} />
+                {plain?.advice && <Advice advice={plain.advice} />}
               </Notice>
             ))}
           </>
@@ -54,7 +55,8 @@ function Recommendations(): VNode {
             {recommendations.length === 0 && (
               <p class="quiet">There is nothing to recommend for these disks.</p>
             )}
-            <Lines lines={recommendations.map(({ text }) => plainWords(text))} />
+            <Lines lines={recommendations.map(({ text }) => text)} />
+            {recommendations.length > 0 && <small>{cephTerms}</small>}
             <Details>
               <Lines lines={space.map(spaceSentence)} />
               {recommendations

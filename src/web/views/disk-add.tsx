@@ -3,8 +3,8 @@ import { useState } from "preact/hooks";
 import type { InventoryDisk } from "../../api/contract/disks.ts";
 import { naturally } from "../../cli/render/words.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import type { DiskReport } from "../../features/storage/disks/contract.ts";
+import { isOsdDisk } from "../../health/older-members.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { type Answer, type Report, useAnswer } from "../hooks.ts";
@@ -15,7 +15,7 @@ import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Badge, Card, Details, Notice } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { useToast } from "../kit/toast.tsx";
-import { plainWords, size } from "../model/words.ts";
+import { labelled, size } from "../model/words.ts";
 
 export type UnusedDisk = InventoryDisk & { readonly node: string; readonly key: string };
 
@@ -33,7 +33,7 @@ export function useUnusedDisks(): Answer<UnusedDisk[]> {
       )
       .filter(
         ({ node, path, device, reasons }) =>
-          !reasons.some((reason) => /^is osd\.\d+ already$/.test(reason)) &&
+          !isOsdDisk(reasons) &&
           !used.some((one) => one.location === node && (one.path === path || one.path === device)),
       )
       .sort((a, b) => naturally(a.key, b.key));
@@ -104,11 +104,11 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
     const job = await callConfirmed("addDisks", request, typed, node);
     const { result } = await finish(
       job,
-      (step, percent) => report(`Adding the disk: ${plainWords(step)}`, percent),
+      (step, percent) => report(`Adding the disk: ${step}`, percent),
       node,
     );
     const { report: lines, warnings = [] } = result as DiskReport;
-    for (const warning of warnings) toast(refusalSentence(warning), "warning");
+    for (const warning of warnings) toast(labelled("Note", warning), "warning");
     const failed = lines.find((line) => line.report === "Failure");
     if (failed !== undefined) throw new Refusal("", failed.error);
     return `Added ${chosen?.device ?? "a file"} in ${node}.`;
@@ -168,7 +168,7 @@ export function UnusedDisks(): VNode | null {
               available ? (
                 <Badge tone="info">Empty</Badge>
               ) : (
-                <small>The disk {plainWords(reasons.join(", and "))}.</small>
+                <small>The disk {reasons.join(", and ")}.</small>
               ),
           },
         ]}

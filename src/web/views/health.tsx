@@ -6,11 +6,9 @@ import { counted } from "../../ids/counted.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Icon, toneIcons } from "../kit/icon.tsx";
 import { Details, Lines, Notice, Prose } from "../kit/layout.tsx";
-import { plainTitle } from "../model/incident-title.ts";
-import { adviceOf } from "../model/remedies.ts";
-import { plainWords } from "../model/words.ts";
+import { plainIncident } from "../model/plain-incident.ts";
 import { linkTo } from "../router.ts";
-import { RemedyButton } from "./remedy-button.tsx";
+import { Advice } from "./remedy-button.tsx";
 
 interface HealthProps {
   readonly verdict: Verdict;
@@ -50,12 +48,11 @@ interface IncidentCardProps {
 }
 
 function IncidentCard({ incident, above }: IncidentCardProps): VNode {
-  const { severity, title, data, services, automatic, evidence, symptoms, action } = incident;
-  const headline = plainTitle(incident);
-  const advice = adviceOf(incident);
+  const { severity, title, evidence, symptoms, action } = incident;
+  const { title: headline, data, effects: others, advice } = plainIncident(incident);
   // The state of the data is the same for all incidents, so it is not repeated.
-  const dataText = above.some((one) => one.data?.text === data?.text) ? undefined : data?.text;
-  const effects = [dataText ?? [], services, automatic ?? []].flat().join(" ");
+  const dataText = above.some((one) => plainIncident(one).data === data) ? null : data;
+  const effects = [dataText ?? [], others].flat().join(" ");
   const details = headline === title ? evidence : [title, ...evidence];
   return (
     <article class={`card health incident ${severity}`} aria-label={headline}>
@@ -68,18 +65,10 @@ function IncidentCard({ incident, above }: IncidentCardProps): VNode {
         </h2>
         {effects && (
           <p class="quiet">
-            <Prose text={plainWords(effects)} />
+            <Prose text={effects} />
           </p>
         )}
-        <p>
-          <Prose text={advice.text} />
-        </p>
-        {advice.command !== null && <Copy block label="the command" text={advice.command} />}
-        <div class="row">
-          {advice.remedies.map((remedy) => (
-            <RemedyButton key={remedy.kind} remedy={remedy} />
-          ))}
-        </div>
+        <Advice advice={advice} />
         <Details>
           {details.length > 0 && <Lines lines={details} />}
           <p>
@@ -100,7 +89,7 @@ export function HealthBanner({ verdict: { tone, sentence, incidents = [] } }: He
     <section aria-label="Health">
       <Notice tone={tone}>
         <b>
-          <Prose text={incidents[0] ? plainTitle(incidents[0]) : plainWords(sentence)} />
+          <Prose text={incidents[0] ? plainIncident(incidents[0]).title : sentence} />
         </b>{" "}
         {incidents.length > 1 && `The cluster has ${counted(incidents.length - 1, "more problem")}. `}
         {incidents.length > 0 && <a href={linkTo("overview")}>See what to do</a>}

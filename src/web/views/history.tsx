@@ -1,7 +1,6 @@
 import { Search } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { sentence } from "../../features/monitoring/incidents/words.ts";
 import { Activity } from "../account/activity.tsx";
 import { call } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
@@ -50,7 +49,7 @@ function Decisions(): VNode {
               rows={all.filter(({ reason }) => reason.toLowerCase().includes(word)).reverse()}
               keyOf={({ id }) => id}
               columns={[
-                { title: "Decision", cell: ({ reason }) => sentence(reason) },
+                { title: "Decision", cell: ({ reason }) => reason },
                 {
                   title: "Time",
                   class: "number",
@@ -76,7 +75,7 @@ function Decisions(): VNode {
         <h3>What the cluster plans</h3>
         <Shown answer={plan}>
           {({ planned }) => (
-            <Facts rows={planned.map(({ subject, reasons }) => [subject, reasons.map(sentence).join(" ")])} />
+            <Facts rows={planned.map(({ subject, reasons }) => [subject, reasons.join("; ")])} />
           )}
         </Shown>
       </Details>

@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import type { MaintenanceReport } from "../../features/cluster/maintenance/contract.ts";
 import type { RemovalReply } from "../../features/lifecycle/members/contract.ts";
+import type { MemberRef } from "../../health/condition.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { type Report, useAnswer } from "../hooks.ts";
@@ -12,6 +12,7 @@ import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Notice } from "../kit/layout.tsx";
 import { useToast } from "../kit/toast.tsx";
 import { fewestRedundantNodes, lossObstacle, remainingNodesText } from "../model/node-loss.ts";
+import { labelled } from "../model/words.ts";
 import { Plan } from "./plan.tsx";
 
 interface Named {
@@ -25,20 +26,24 @@ interface MaintenanceRequest {
 }
 
 /** The job succeeds even if one of its steps fails, so this throws the error of that step. */
-async function runMaintenance(request: MaintenanceRequest, report: Report): Promise<MaintenanceReport> {
+async function runMaintenance(
+  request: MaintenanceRequest,
+  report: Report,
+  name = request.node,
+): Promise<MaintenanceReport> {
   const { result } = await finish(await call("maintenance", request), report);
   const outcome = result as unknown as MaintenanceReport;
   if (outcome.done) return outcome;
   const reason = outcome.steps.find(({ error }) => error !== "")?.error ?? "a step has failed";
   throw new Refusal(
     "MAINTENANCE_FAILED",
-    `Maintenance of ${request.node} cannot ${request.status === "maintenance" ? "start" : "end"}: ${reason}`,
+    `Maintenance of ${name} cannot ${request.status === "maintenance" ? "start" : "end"}: ${reason}`,
   );
 }
 
-export async function endMaintenance(node: string, report: Report): Promise<string> {
-  await runMaintenance({ node, status: "non-maintenance" }, report);
-  return `${node} is back in service.`;
+export async function endMaintenance({ id, name }: MemberRef, report: Report): Promise<string> {
+  await runMaintenance({ node: id, status: "non-maintenance" }, report, name);
+  return `${name} is back in service.`;
 }
 
 export function StartMaintenance({ name }: Named): VNode {
@@ -94,7 +99,7 @@ export function RemoveNode({ name }: Named): VNode {
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("removeMember", request, typed), report);
         const { warning } = result as RemovalReply;
-        if (warning) toast(refusalSentence(warning), "warning");
+        if (warning) toast(labelled("Note", warning), "warning");
         return `Removed ${name} from the cluster.`;
       }}
     >

@@ -84,7 +84,7 @@ function NodeActions({ member }: { readonly member: MemberStatus }): VNode {
         <ActionButton
           label="End maintenance"
           name={`End maintenance of ${name}`}
-          run={(report) => endMaintenance(name, report)}
+          run={(report) => endMaintenance(member, report)}
         />
       ) : (
         <DialogButton label="Start maintenance" name={`Start maintenance of ${name}`} icon={Wrench}>

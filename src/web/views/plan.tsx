@@ -1,10 +1,9 @@
 import type { VNode } from "preact";
 import type { Outlook } from "../../api/contract/outlook.ts";
 import type { Refusal } from "../../api/contract/shape.ts";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import { Details, Facts, Lines, Notice, Prose } from "../kit/layout.tsx";
 import { predictionOf } from "../model/outlook.ts";
-import { plainWords, size } from "../model/words.ts";
+import { cephTerms, labelled, size } from "../model/words.ts";
 
 interface PlanProps {
   /** When the prediction applies, such as "Afterwards". */
@@ -35,7 +34,7 @@ export function Plan({
     <>
       {refused && (
         <Notice tone="error">
-          <Prose text={advice ?? plainWords(refusalSentence(refused.message))} />
+          <Prose text={advice ?? labelled("Not possible", refused.message)} />
         </Notice>
       )}
       {!refused && prediction && (
@@ -46,12 +45,13 @@ export function Plan({
       )}
       {warnings.map((warning) => (
         <Notice key={warning} tone="warning">
-          <Prose text={plainWords(refusalSentence(warning))} />
+          <Prose text={labelled("Note", warning)} />
         </Notice>
       ))}
+      {outlook && (warnings.length > 0 || (refused && !advice)) && <small>{cephTerms}</small>}
       {(prediction || steps.length > 0 || advice) && (
         <Details>
-          {refused && advice && <p>{refusalSentence(refused.message)}</p>}
+          {refused && advice && <p>{labelled("Not possible", refused.message)}</p>}
           {steps.length > 0 && <Lines lines={steps} />}
           <Facts
             rows={(outlook?.pools ?? []).map((pool) => [

@@ -1,14 +1,17 @@
 import type { VNode } from "preact";
 import type { DraftOf } from "../../api/contract/endpoint.ts";
+import type { PlainAdvice } from "../../api/contract/health.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import type { Endpoints } from "../../features/routes.ts";
 import type { AdoptedDisk } from "../../features/storage/disks/contract.ts";
+import type { ButtonKind, Remedy } from "../../health/remedies.ts";
 import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";
+import { Copy } from "../kit/copy.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
-import type { Remedy } from "../model/remedies.ts";
+import { Prose } from "../kit/layout.tsx";
 import { localTime } from "../model/words.ts";
 import { linkTo } from "../router.ts";
 import { AddDisk } from "./disk-add.tsx";
@@ -18,33 +21,52 @@ import { endMaintenance, RemoveNode } from "./node-changes.tsx";
 import { PurgeSnapshots } from "./snapshots-purge.tsx";
 import { Upgrade } from "./system.tsx";
 
-export function RemedyButton({ remedy }: { readonly remedy: Remedy }): VNode {
-  const { kind, label, subject, node, isRecommended } = remedy;
-  const look = { label, tone: isRecommended ? "primary" : undefined } as const;
-  const osd = Number(subject);
+/** What to do about an incident or a finding, with a button for each remedy that the page can carry out. */
+export function Advice({ advice: { text, command, buttons } }: { readonly advice: PlainAdvice }): VNode {
+  return (
+    <>
+      <p>
+        <Prose text={text} />
+      </p>
+      {command !== null && <Copy block label="the command" text={command} />}
+      {buttons.length > 0 && (
+        <div class="row">
+          {buttons.map((button) => (
+            <RemedyButton key={button.label} button={button} />
+          ))}
+        </div>
+      )}
+    </>
+  );
+}
+
+function RemedyButton({ button }: { readonly button: PlainAdvice["buttons"][number] }): VNode | null {
+  const look = { label: button.label, tone: button.isRecommended ? "primary" : undefined } as const;
+  if (button.view !== undefined) return <LinkButton {...look} href={linkTo(button.view)} />;
+  const { kind, args } = button as unknown as Remedy<ButtonKind>;
   const opens = (dialog: VNode): VNode => <DialogButton {...look}>{dialog}</DialogButton>;
   const sends = (request: () => Promise<unknown>, success: string): VNode => (
     <ActionButton {...look} run={() => request().then(() => success)} />
   );
   switch (kind) {
     case "replaceDisk":
-      return opens(<ReplaceDisk osd={osd} />);
+      return opens(<ReplaceDisk osd={args.osd} />);
     case "removeDisk":
-      return opens(<RemoveDisk osd={osd} />);
+      return opens(<RemoveDisk osd={args.osd} />);
     case "startDisk":
-      return <ActionButton {...look} run={(report) => runDisk("startOsd", osd, report)} />;
+      return <ActionButton {...look} run={(report) => runDisk("startOsd", args.osd, report)} />;
     case "restartDisk":
-      return <ActionButton {...look} run={(report) => runDisk("restartOsd", osd, report)} />;
+      return <ActionButton {...look} run={(report) => runDisk("restartOsd", args.osd, report)} />;
     case "restartService":
-      return <ActionButton {...look} run={(report) => restartService(remedy, report)} />;
+      return <ActionButton {...look} run={(report) => restartService(args, report)} />;
     case "adoptDisks":
-      return <ActionButton {...look} run={(report) => adoptDisks(node, report)} />;
+      return <ActionButton {...look} run={(report) => adoptDisks(args, report)} />;
     case "addDisk":
       return opens(<AddDisk />);
     case "endMaintenance":
-      return <ActionButton {...look} run={(report) => endMaintenance(node, report)} />;
+      return <ActionButton {...look} run={(report) => endMaintenance(args.member, report)} />;
     case "removeNode":
-      return opens(<RemoveNode name={node} />);
+      return opens(<RemoveNode name={args.member.name} />);
     case "cancelShutdown":
       return sends(
         async () => finish(await call("cancelShutdown", {}), () => undefined),
@@ -65,33 +87,34 @@ export function RemedyButton({ remedy }: { readonly remedy: Remedy }): VNode {
     case "explain":
       return (
         <DialogButton {...look} forViewers>
-          <Explanation title="What the cluster has tried" subject={subject} />
+          <Explanation title="What the cluster has tried" subject={args.subject} />
         </DialogButton>
       );
-    case "backups":
-    case "snapshots":
-    case "alerts":
-      return <LinkButton {...look} href={linkTo(kind)} />;
-    case "checks":
-      return <LinkButton {...look} href={linkTo("doctor")} />;
-    case "work":
+    case "showJobs":
       return <LinkButton {...look} href={linkTo("disks")} />;
+    default:
+      // Only a member with a later version names a remedy that is not listed above.
+      kind satisfies never;
+      return null;
   }
 }
 
-async function restartService({ subject, node }: Remedy, report: Report): Promise<string> {
+async function restartService(
+  { service: name, member }: Remedy<"restartService">["args"],
+  report: Report,
+): Promise<string> {
   // The daemon has named the service, and validates the name again.
-  const service = subject as DraftOf<Endpoints["restartService"]>["service"];
-  await finish(await call("restartService", { service }, node), report, node);
-  return `Restarted the service on ${node}.`;
+  const service = name as DraftOf<Endpoints["restartService"]>["service"];
+  await finish(await call("restartService", { service }, member.id), report, member.id);
+  return `Restarted the service on ${member.name}.`;
 }
 
-async function adoptDisks(node: string, report: Report): Promise<string> {
-  const { result } = await finish(await call("adoptDisks", {}, node), report, node);
+async function adoptDisks({ member }: Remedy<"adoptDisks">["args"], report: Report): Promise<string> {
+  const { result } = await finish(await call("adoptDisks", {}, member.id), report, member.id);
   const found = (result as { readonly report: readonly AdoptedDisk[] }).report;
   const failed = found.find((disk) => disk.report === "Failure");
   if (failed !== undefined) throw new Refusal("", failed.error);
-  return `Found ${counted(found.length, "disk")} of this cluster in ${node}.`;
+  return `Found ${counted(found.length, "disk")} of this cluster in ${member.name}.`;
 }
 
 function UseReserve(): VNode {

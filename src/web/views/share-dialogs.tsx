@@ -11,7 +11,7 @@ import { Shown } from "../kit/feedback.tsx";
 import { Choice } from "../kit/form.tsx";
 import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Notice } from "../kit/layout.tsx";
-import { plainWords, size } from "../model/words.ts";
+import { size } from "../model/words.ts";
 
 const instructions: Readonly<Record<string, string>> = {
   Windows: "Paste this into the address bar of File Explorer.",
@@ -29,7 +29,7 @@ export function ConnectShare({ name }: { readonly name: string }): VNode {
               ({ protocol, problem }) =>
                 problem && (
                   <Notice key={protocol} tone="warning">
-                    {protocol.toUpperCase()} is not available right now: {plainWords(problem)}.
+                    {protocol.toUpperCase()} is not available right now: {problem}.
                   </Notice>
                 ),
             )}

@@ -10,7 +10,6 @@ import { Shown } from "../kit/feedback.tsx";
 import { Badge, Card, Empty, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { offers } from "../model/share-request.ts";
-import { plainWords } from "../model/words.ts";
 import { linkTo } from "../router.ts";
 import { Exports } from "./exports.tsx";
 import { QuotaUsage } from "./quota.tsx";
@@ -113,7 +112,7 @@ function ShareState({ share: { endpoints } }: { readonly share: ShareRow }): VNo
   return (
     <>
       <Badge tone="error">{problems.length < endpoints.length ? "Partly available" : "Unavailable"}</Badge>
-      <small>{plainWords(problems.join("; "))}</small>
+      <small>{problems.join("; ")}</small>
     </>
   );
 }

@@ -1,7 +1,6 @@
 import { CalendarClock, CalendarOff, Camera, FolderOpen, History, Trash2 } from "lucide";
 import type { VNode } from "preact";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import type { PolicyRow, SnapshotRow } from "../../features/protection/snapshots/contract.ts";
 import { waitsForCopiesText } from "../../features/protection/snapshots/purge-text.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
@@ -13,7 +12,7 @@ import type { Fields } from "../kit/form.tsx";
 import { ConfirmDialog, FormDialog, type Outcome } from "../kit/form-dialog.tsx";
 import { Badge, Card, Empty, Notice, Prose, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
-import { localTime } from "../model/words.ts";
+import { labelled, localTime } from "../model/words.ts";
 import { linkTo, usePath } from "../router.ts";
 import { KeepFields, keepRuleOf, keepText } from "./keep-rule.tsx";
 import { FileBrowser, Restore } from "./snapshots-files.tsx";
@@ -201,7 +200,7 @@ function ConfirmPolicy({
         callConfirmed("setSnapshotPolicy", request, typed).then(() => "Saved the schedule.")
       }
     >
-      <Notice tone="warning">{refusalSentence(reason)}</Notice>
+      <Notice tone="warning">{labelled("Note", reason)}</Notice>
       <p>
         If you save the schedule anyway, those snapshots are deleted. The new schedule keeps {keepText(keep)}{" "}
         snapshots.

@@ -1,7 +1,6 @@
 import { CircleArrowUp, Power } from "lucide";
 import type { VNode } from "preact";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { refusalSentence } from "../../features/admin/page-server/sentences.ts";
 import type { ShutdownReport } from "../../features/cluster/shutdown/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../features/lifecycle/upgrade/contract.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
@@ -18,6 +17,7 @@ import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Card, Facts, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { useToast } from "../kit/toast.tsx";
+import { labelled } from "../model/words.ts";
 import { useViewer } from "../session.tsx";
 import { Plan } from "./plan.tsx";
 import { useRunningJobs, Work } from "./work.tsx";
@@ -99,7 +99,7 @@ export function Upgrade(): VNode {
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("upgrade", {}, typed), report);
         for (const warning of (result as unknown as UpgradeReply).warnings)
-          toast(refusalSentence(warning), "warning");
+          toast(labelled("Note", warning), "warning");
         return "The upgrade has finished.";
       }}
     >

@@ -8,7 +8,7 @@ import { DialogButton } from "../kit/button.tsx";
 import { ProgressBar } from "../kit/feedback.tsx";
 import { FormDialog } from "../kit/form-dialog.tsx";
 import { Card } from "../kit/layout.tsx";
-import { plainWords } from "../model/words.ts";
+import { cephTerms } from "../model/words.ts";
 
 const jobTitles: Readonly<Record<string, string>> = {
   "disk.add": "Adding a disk",
@@ -61,12 +61,11 @@ export function Work({ jobs }: { readonly jobs: readonly RunningJob[] }): VNode 
         ))}
         {open.map(({ id, reason, trouble }) => (
           <li key={id}>
-            <ProgressBar
-              step={`Adjusting the cluster: ${plainWords(trouble ? `${reason} (${trouble})` : reason)}`}
-            />
+            <ProgressBar step={`Adjusting the cluster: ${trouble ? `${reason} (${trouble})` : reason}`} />
           </li>
         ))}
       </ul>
+      {jobs.length + open.length > 0 && <small>{cephTerms}</small>}
     </Card>
   );
 }
@@ -75,7 +74,7 @@ function JobRow({ job: { id, kind, node, step, progress } }: { readonly job: Run
   const title = jobTitles[kind] ?? `Running “${kind.replaceAll(".", " ")}”`;
   return (
     <li>
-      <ProgressBar step={`${title} (${node}): ${plainWords(step)}`} percent={progress} />
+      <ProgressBar step={`${title} (${node}): ${step}`} percent={progress} />
       {cancellableKinds.includes(kind) && (
         <DialogButton label="Stop">
           <FormDialog

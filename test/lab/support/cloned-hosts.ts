@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "vitest";
 import { run } from "../../../scripts/lab/run.ts";
-import type { Condition } from "../../../src/api/contract/health.ts";
+import type { ConditionReport } from "../../../src/api/contract/health.ts";
 import { occupyPort } from "./busy-port.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
@@ -25,8 +25,8 @@ export async function restoreHost(lab: Lab, host: string, image: string, hostNam
   await lab.run(host, ["hostname", hostName]);
 }
 
-export async function conditionsOf(lab: Lab, host: string): Promise<readonly Condition[]> {
-  return ((await lab.get(host, "/1.0/health")) as { conditions: Condition[] }).conditions;
+export async function conditionsOf(lab: Lab, host: string): Promise<readonly ConditionReport[]> {
+  return ((await lab.get(host, "/1.0/health")) as { conditions: ConditionReport[] }).conditions;
 }
 
 /** Waits until the host reports the condition, and returns its text. */

@@ -220,7 +220,7 @@ export class SimWorld implements World {
       ...offline.map(() => ({ code: "MEMBER_FAILED", severity: "warning", text: "" })),
       ...healthChecks(this.#ceph).map((code) => ({ code, severity: "warning", text: "" })),
       ...conditions,
-      ...findings.map(({ code, severity, remedy }) => ({ code, severity, text: remedy ?? "" })),
+      ...findings,
     ];
   }
 

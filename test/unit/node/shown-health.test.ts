@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
 import type { CephHealth } from "../../../src/api/contract/health.ts";
+import { probeConditions } from "../../../src/features/cluster/services/probes.ts";
+import { linkConditions } from "../../../src/features/lifecycle/members/link-conditions.ts";
 import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
-import { warning } from "../../../src/features/monitoring/status/condition.ts";
+import { conflictConditions } from "../../../src/node/conflicts.ts";
 import { shownHealth } from "../../../src/node/shown-health.ts";
 import {
   type Change,
@@ -9,21 +11,26 @@ import {
   disk,
   factsAfter,
   quorumLost,
+  ref,
   set,
 } from "../features/monitoring/incidents/scenario.ts";
 
+const linkBroken = linkConditions([
+  { id: "1", name: "n1", presence: "alive", unreached: ["2", "3"] },
+  { id: "2", name: "n2", presence: "alive", unreached: ["3"] },
+  { id: "3", name: "n3", presence: "alive", unreached: [] },
+]);
+const notAnswering = probeConditions([], [{ id: "1", name: "n1", presence: "alive" }], {
+  1: { notAnswering: [{ service: "rgw", problem: "hangs", lastError: null }] },
+});
+
 it.each([
-  ["HEALTH_OK", "LINK_BROKEN", "HEALTH_WARN", ["LINK_BROKEN"]],
-  ["HEALTH_OK", "OSD_DOWN", "HEALTH_WARN", ["OSD_DOWN"]],
-  ["HEALTH_OK", "SERVICE_NOT_ANSWERING", "HEALTH_WARN", ["SERVICE_NOT_ANSWERING"]],
-  ["HEALTH_OK", "REMOVED_NODE", "HEALTH_OK", []],
-  ["HEALTH_ERR", "LINK_BROKEN", "HEALTH_ERR", []],
-] as const)("Ceph's %s with %s is shown as %s, with the checks %j", (status, code, shown, checks) => {
-  const health = shownHealth(
-    { status, checks: [] } as unknown as CephHealth,
-    [warning(code, ""), warning(code, "")],
-    [],
-  );
+  ["HEALTH_OK", "HEALTH_WARN", ["LINK_BROKEN"], linkBroken],
+  ["HEALTH_OK", "HEALTH_WARN", ["SERVICE_NOT_ANSWERING"], notAnswering],
+  ["HEALTH_OK", "HEALTH_OK", [], conflictConditions([{ kind: "removed-node", detail: "" }])],
+  ["HEALTH_ERR", "HEALTH_ERR", [], linkBroken],
+] as const)("Ceph's %s is shown as %s, with the checks %j", (status, shown, checks, conditions) => {
+  const health = shownHealth({ status, checks: [] } as unknown as CephHealth, conditions, []);
   expect([health?.status, health?.checks.map((check) => check.code)]).toEqual([shown, checks]);
 });
 
@@ -31,7 +38,11 @@ const failing = { role: "data", name: "sdb", model: "", serial: "", bytes: 1, si
 
 it.each<[string, Change, string]>([
   ["a disk that SMART accuses", disk(3, { devices: [failing] }), "HEALTH_WARN"],
-  ["a standby manager that exits", set({ exits: [{ node: "n2", kind: "mgr", error: null }] }), "HEALTH_WARN"],
+  [
+    "a standby manager that exits",
+    set({ exits: [{ member: ref("n2"), kind: "mgr", error: null }] }),
+    "HEALTH_WARN",
+  ],
   ["voters that are stalled", quorumLost(60), "HEALTH_WARN"],
   ["a layout without redundancy", condition("TWO_VOTERS", "two voters"), "HEALTH_OK"],
 ])("Ceph's HEALTH_OK with %s", (_, change, status) => {

@@ -1,43 +1,104 @@
 import { expect, it } from "vitest";
+import { smbUnreachable } from "../../../src/features/access/smb/conditions.ts";
+import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
 import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
-import { adviceOf } from "../../../src/web/model/remedies.ts";
-import { check, factsAfter } from "../features/monitoring/incidents/scenario.ts";
+import { backupFailed } from "../../../src/features/protection/backup/condition-kinds.ts";
+import { plainIncident } from "../../../src/web/model/plain-incident.ts";
+import { labelled } from "../../../src/web/model/words.ts";
+import { diskCauses } from "../features/monitoring/incidents/disk-causes.ts";
+import { otherCauses } from "../features/monitoring/incidents/other-causes.ts";
+import {
+  type Change,
+  check,
+  crashes,
+  factsAfter,
+  hostDead,
+  osdExited,
+  raised,
+  ref,
+  set,
+} from "../features/monitoring/incidents/scenario.ts";
 
-const advise = (text: string, command: string | null): ReturnType<typeof adviceOf> =>
-  adviceOf({ code: "ANY", nodes: ["n2"], action: { text, command } });
+function incidentAfter(...changes: Change[]): Incident {
+  const [incident] = deriveIncidents(factsAfter(...changes));
+  if (incident === undefined) throw new Error("there is no incident");
+  return incident;
+}
+const shown = (...changes: Change[]): ReturnType<typeof plainIncident> =>
+  plainIncident(incidentAfter(...changes));
+const failedDisk = osdExited(3, "Unexpected IO error.");
 
-it("turns a recommended command into a button, and refers to the button", () => {
-  expect(
-    advise("Install a new disk in n2, and run this with its path:", "microceph disk replace 12 PATH"),
-  ).toEqual({
-    text: "Install a new disk in n2, and choose “Replace disk”.",
-    remedies: [
-      { kind: "replaceDisk", label: "Replace disk", subject: "12", node: "n2", isRecommended: true },
-    ],
+it("shows names and the errors of other programs unchanged", () => {
+  const error = "Host key verification failed; if the share members is full, run: microceph doctor";
+  const { title, advice } = shown(
+    raised(backupFailed.raise({ name: "replica", at: "2026-03-01T02:00:00Z", error })),
+  );
+  expect(title).toBe(`The backup to replica failed at 2026-03-01 02:00 UTC: ${error}.`);
+  expect(advice.buttons).toMatchObject([{ label: "Go to backups", args: { name: "replica" } }]);
+  expect(labelled("Error", "the share members is full")).toBe("Error: the share members is full.");
+});
+
+it("offers to explain why SMB shares are offline", () => {
+  expect(shown(raised(smbUnreachable.raise("no member holds the address"))).advice.buttons).toMatchObject([
+    { label: "Show why", args: { subject: "smb" } },
+  ]);
+});
+
+it("turns a recommended remedy into a button", () => {
+  expect(shown(failedDisk).advice).toEqual({
+    text: "Install a new disk in n3, and replace the old disk with it.",
+    buttons: [{ kind: "replaceDisk", args: { osd: 3 }, label: "Replace disk", isRecommended: true }],
     command: null,
   });
 });
 
-it("does not recommend a last resort", () => {
-  const text = "Start it. Only if it is permanently lost, run `microceph cluster remove n2 --dead`.";
-  expect(advise(text, null)).toMatchObject({
-    text: "Start it. Only if it is permanently lost, choose “Remove node”.",
-    remedies: [{ kind: "removeNode", node: "n2", isRecommended: false }],
+it("does not recommend a last resort, and names its node by ID", () => {
+  expect(shown(hostDead(3))).toMatchObject({
+    title: "Node n3 does not answer.",
+    advice: {
+      text: expect.stringMatching(/Only if it is permanently lost, choose “Remove node”\.$/),
+      buttons: [{ kind: "removeNode", args: { member: ref("n3") }, isRecommended: false }],
+    },
   });
 });
 
-it("refers to the page's own view instead of a command that only shows something", () => {
-  const text = "Find the OSD with `microceph capacity`, then add a disk to its host or delete data.";
-  expect(advise(text, null).text).toBe(
-    "Find the disk under Disks, then add a disk to its node or delete data.",
-  );
-});
-
-it("offers no button if the daemon names no command", () => {
-  expect(advise("Do not erase or discard this disk.", null).remedies).toEqual([]);
+it("offers no button for a disk that may hold the only copy", () => {
+  expect(shown(failedDisk, set({ snapshot: null })).advice).toMatchObject({ buttons: [], command: null });
 });
 
 it("shows a command for which the page has no button", () => {
-  const [flags] = deriveIncidents(factsAfter(check("OSDMAP_FLAGS", "noout flag(s) set")));
-  expect(flags && adviceOf(flags)).toMatchObject({ remedies: [], command: "ceph osd unset noout" });
+  expect(shown(check("OSDMAP_FLAGS", "noout flag(s) set")).advice).toEqual({
+    text: "When you no longer need the flags, run:",
+    buttons: [],
+    command: "ceph osd unset noout",
+  });
+});
+
+it("names a crashed daemon without Ceph's terms", () => {
+  expect([shown(crashes("osd.2", 1)).title, shown(crashes("mgr.n2", 1)).title]).toEqual([
+    "Disk 2 on n2 has crashed.",
+    "A storage service on n2 has crashed.",
+  ]);
+});
+
+it.each([...diskCauses, ...otherCauses])(
+  "words %s without Ceph's terms, and without a circular remedy",
+  (_, change) => {
+    const incident = incidentAfter(change);
+    const { title, data, effects } = plainIncident(incident);
+    // These repeat what Ceph or the scenario has written.
+    if (!["FLAGS_SET", "OSD_FULL"].includes(incident.code))
+      expect([title, data, ...effects].join(" ")).not.toMatch(
+        /\b(?:osd|hosts?|members?|replicas?|scrub)\b|[{|}]/i,
+      );
+    expect(JSON.stringify(incident.action)).not.toMatch(/microceph (?:doctor|status)/);
+  },
+);
+
+it("shows the incident of an older member with its command", () => {
+  const { plain: _, ...older } = incidentAfter(failedDisk);
+  expect(plainIncident(older)).toMatchObject({
+    title: older.title,
+    advice: { buttons: [], command: "microceph disk replace 3 PATH" },
+  });
 });

@@ -14,6 +14,8 @@ const working: DiskFacts = {
   node: "n1",
   path: "/dev/sdb",
   process: "running",
+  member: "id-n1",
+  fault: null,
   reason: null,
   map: { up: true, in: true },
   downSince: null,
@@ -21,7 +23,7 @@ const working: DiskFacts = {
   devices: [device],
   damagedGroups: [],
 };
-const present = new Set(["n1"]);
+const present = new Set(["id-n1"]);
 
 it.each<[string, Partial<DiskFacts>, boolean, string[]]>([
   ["Working", {}, true, []],

@@ -1,5 +1,6 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { mayRun, say } from "../../../health/text.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Guards } from "../../../node/feature.ts";
@@ -8,7 +9,6 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsCephAccess, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { plannedMembers } from "../../../node/member/planned-members.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import type { Share } from "../shares/share-schema.ts";
 import { sharesOf } from "../shares/stored-shares.ts";
 import type { ClientRow } from "./contract.ts";
@@ -56,22 +56,22 @@ export function listClients(cluster: KnowsCephAccess & Pick<MemberContext, "docu
 const commandFor = ({ kind, name }: Pick<ClientRecord, "kind" | "name">): string =>
   `\`microceph connect ${kind} ${name}\``;
 
+const monitorsOutdated = defineCondition<ClientRow>({
+  code: "CLIENT_MONITORS_OUTDATED",
+  severity: "warning",
+  problem: ({ name, known_monitors: known, monitors }) =>
+    known === 0
+      ? say`the client ${name} does not know the address of any current monitor, so it cannot connect after its next restart`
+      : say`the client ${name} knows the address of only 1 of the ${monitors} monitors, so it cannot connect if that monitor stops or moves`,
+  advice: ({ kind, name }) =>
+    say`${mayRun("connectClient", { kind, name })} and paste the {output|client's new setup} on the client`,
+});
+
 /** Warn about each client that knows no monitor, or only one of several. */
 export function clientConditions(clients: readonly ClientRow[]): Condition[] {
-  return clients.flatMap((client) => {
-    const { name, known_monitors: known, monitors } = client;
-    if (known >= Math.min(2, monitors)) return [];
-    const problem =
-      known === 0
-        ? `the client ${name} does not know the address of any current monitor, so it cannot connect after its next restart`
-        : `the client ${name} knows the address of only 1 of the ${monitors} monitors, so it cannot connect if that monitor stops or moves`;
-    return [
-      warning(
-        "CLIENT_MONITORS_OUTDATED",
-        `${problem}; run ${commandFor(client)} and paste the output on the client`,
-      ),
-    ];
-  });
+  return clients
+    .filter(({ known_monitors: known, monitors }) => known < Math.min(2, monitors))
+    .map(monitorsOutdated.raise);
 }
 
 /** Undefined for an unknown or ambiguous name, which the guarded request reports in its own words. */

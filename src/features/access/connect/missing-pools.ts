@@ -1,6 +1,16 @@
-import type { Condition } from "../../../api/contract/health.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, withCommand } from "../../../health/text.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import type { ClientRecord } from "./records.ts";
+
+const poolMissing = defineCondition<Pick<ClientRecord, "name" | "pool">>({
+  code: "CLIENT_POOL_MISSING",
+  severity: "warning",
+  problem: ({ name, pool }) =>
+    say`The client ${name} cannot use its images, because the pool ${`${pool}`} does not exist`,
+  advice: ({ name, pool }) =>
+    say`If you renamed the pool, restore its name${withCommand("ceph", { calls: [`osd pool rename NEW-NAME ${shellWord(`${pool}`)}`] })}. If you removed the pool, ${run("removeClient", { name })}`,
+});
 
 /** A client's key and its setup name its pool, so the client loses access when the pool is renamed. */
 export function missingPoolConditions(
@@ -9,10 +19,5 @@ export function missingPoolConditions(
 ): Condition[] {
   return clients
     .filter(({ pool }) => pool !== null && !pools.some(({ name }) => name === pool))
-    .map(({ name, pool }) =>
-      warning(
-        "CLIENT_POOL_MISSING",
-        `The client ${name} cannot use its images, because the pool ${pool} does not exist. If you renamed the pool, restore its name with \`ceph osd pool rename NEW-NAME ${pool}\`. If you removed the pool, run: microceph connect remove ${name}`,
-      ),
-    );
+    .map(poolMissing.raise);
 }

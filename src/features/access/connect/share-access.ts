@@ -1,5 +1,6 @@
-import type { Condition } from "../../../api/contract/health.ts";
-import { info, warning } from "../../monitoring/status/condition.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { commandOf, remedy } from "../../../health/remedies.ts";
+import { mayRun, run, say } from "../../../health/text.ts";
 import type { ShareSettings } from "../shares/share-schema.ts";
 import type { ClientRecord } from "./records.ts";
 
@@ -17,22 +18,31 @@ export function reachableShares(client: Client, shares: Shares): string[] {
 }
 
 export function narrowCommand({ kind, name }: Pick<Client, "kind" | "name">): string {
-  return `microceph connect ${kind} ${name} --narrow`;
+  return commandOf(remedy("narrowClient", { kind, name }));
 }
+
+const reachesShares = defineCondition<Client & { readonly shares: readonly string[] }>({
+  code: "CLIENT_REACHES_SHARES",
+  // A key that the operator has chosen gets only a notice.
+  severity: ({ chosen }) => (chosen ? "info" : "warning"),
+  problem: ({ name, shares }) =>
+    say`the key of the client ${name} can read and change these shares without a password: ${shares.slice(0, 5).join(", ")}${shares.length > 5 ? ` and ${shares.length - 5} more` : ""}`,
+  advice: ({ kind, name, fs, chosen }) => {
+    const accept = chosen
+      ? ""
+      : say`If you want that, ${mayRun("widenClient", { kind, name, fs: fs ?? "" })}. `;
+    return say`${accept}To give the client a separate folder instead of its present files, ${run("narrowClient", { kind, name })}`;
+  },
+});
 
 /** Null if the key reaches no share. */
 export function exposureText(client: Client, all: Shares): string | null {
-  const shares = reachableShares(client, all);
-  if (shares.length === 0) return null;
-  const more = shares.length > 5 ? ` and ${shares.length - 5} more` : "";
-  const accept = `If you want that, run \`microceph connect ${client.kind} ${client.name} --fs ${client.fs}\`. `;
-  return `the key of the client ${client.name} can read and change these shares without a password: ${shares.slice(0, 5).join(", ")}${more}. ${client.chosen ? "" : accept}To give the client a separate folder instead of its present files, run: ${narrowCommand(client)}`;
+  return shareAccessConditions([client], all)[0]?.text ?? null;
 }
 
-/** A key that the operator has chosen gets only a notice. */
-export function shareAccessConditions(clients: readonly Client[], shares: Shares): Condition[] {
+export function shareAccessConditions(clients: readonly Client[], all: Shares): Condition[] {
   return clients.flatMap((client) => {
-    const text = exposureText(client, shares);
-    return text === null ? [] : (client.chosen ? info : warning)("CLIENT_REACHES_SHARES", text);
+    const shares = reachableShares(client, all);
+    return shares.length === 0 ? [] : reachesShares.raise({ ...client, shares });
   });
 }

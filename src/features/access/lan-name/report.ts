@@ -1,8 +1,8 @@
-import type { Condition } from "../../../api/contract/health.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { Call } from "../../../node/call.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { type LanName, lanNameOf } from "../../cluster/host-names/spec.ts";
-import { info, warning } from "../../monitoring/status/condition.ts";
 import { CertificateExpiry } from "../s3/certificate-expiry.ts";
 import { Announcer } from "./announcer.ts";
 import { type NameReport, type ResponderState, responderState } from "./contract.ts";
@@ -66,9 +66,15 @@ function stateOf(name: LanName, responder: ResponderState | null): NameReport["s
   return responder?.requested === name.requested && responder.claimed !== null ? "announced" : "pending";
 }
 
-/** Two clusters with the default name are normal, so only the loss of a name that the operator chose is a warning. */
-export function conflictConditions({ enabled, name, requested, label }: LanName): Condition[] {
-  if (!enabled || label === requested) return [];
-  const text = `another device on the network had the name ${requested}.local, so the cluster is now ${label}.local; to choose a name, run: microceph name set NAME`;
-  return [(name === null ? info : warning)("NAME_CONFLICT", text)];
+const nameConflict = defineCondition<LanName>({
+  code: "NAME_CONFLICT",
+  // Two clusters with the default name are normal, so only the loss of a name that the operator chose is a warning.
+  severity: ({ name }) => (name === null ? "info" : "warning"),
+  problem: ({ requested, label }) =>
+    say`another device on the network had the name ${requested}.local, so the cluster is now ${label}.local`,
+  advice: say`to choose a name, ${run("setLanName")}`,
+});
+
+export function conflictConditions(name: LanName): Condition[] {
+  return name.enabled && name.label !== name.requested ? [nameConflict.raise(name)] : [];
 }

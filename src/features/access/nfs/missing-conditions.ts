@@ -1,7 +1,15 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+
+const exportMissing = defineCondition<{ name: string; missing: readonly string[] }>({
+  code: "NFS_EXPORT_MISSING",
+  severity: "warning",
+  problem: ({ name, missing }) =>
+    say`the NFS gateway on ${name} could not mount ${missing.join(", ")} and keeps retrying`,
+  advice: say`check that the directory exists. To see the directory of each export, ${run("listExports")}`,
+});
 
 /** Gateways that run without some of their exports. */
 export function missingConditions(
@@ -11,7 +19,6 @@ export function missingConditions(
   return members.flatMap(({ id, name, presence }) => {
     const missing = nodes[id]?.missingExports ?? [];
     if (presence !== "alive" || missing.length === 0) return [];
-    const text = `the NFS gateway on ${name} could not mount ${missing.join(", ")} and keeps retrying: check that the directory exists (microceph nfs export list)`;
-    return [warning("NFS_EXPORT_MISSING", text)];
+    return exportMissing.raise({ name, missing });
   });
 }

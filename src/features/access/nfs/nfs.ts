@@ -1,11 +1,12 @@
 import { constants } from "node:os";
 import { z } from "zod";
-import type { Condition } from "../../../api/contract/health.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { isRefusal } from "../../../ceph/command/arguments.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { say, withCommand } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type {
@@ -21,7 +22,6 @@ import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { namesOf, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import type { FileSystemRow } from "../../storage/file-systems/contract.ts";
 import { listFileSystems } from "../../storage/file-systems/file-systems.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
@@ -238,24 +238,30 @@ export function removeExport(cluster: WritesDocument, pseudo: string): NfsExport
   return rowOf(one);
 }
 
+const sameExportId = defineCondition<{ pseudo: string; behind: string }>({
+  code: "NFS_EXPORT_HIDDEN",
+  severity: "warning",
+  problem: ({ pseudo, behind }) =>
+    say`no NFS gateway serves ${pseudo}: this export has the same ID as the export ${behind}, because both were created at the same time`,
+  advice: ({ pseudo }) =>
+    say`remove this export${withCommand("removeExport", { name: pseudo })}, then create it again`,
+});
+
+const clientsHidden = defineCondition<{ pseudo: string }>({
+  code: "NFS_EXPORT_HIDDEN",
+  severity: "warning",
+  problem: ({ pseudo }) =>
+    say`no NFS gateway serves ${pseudo}: the export is restricted to certain clients, but the {ingress|virtual IP service} hides the clients' addresses from the gateways`,
+  advice: say`remove NFS from the {ingress|virtual IP service}${withCommand("ingressWithoutNfs")}, and let one gateway follow the virtual IP${withCommand("nfsAtVirtualIp")}`,
+});
+
 /** A warning for each export that is configured but that no gateway serves. */
 export function exportConditions(state: Pick<ClusterState, "services" | "virtualIp">): Condition[] {
   const served = shownExports(state);
-  const reasons = [
-    ...hiddenExports(served).map(({ pseudo, behind }) => ({
-      pseudo,
-      why: `this export has the same ID as the export ${behind}, because both were created at the same time; remove this export with \`microceph nfs export remove\`, then create it again`,
-    })),
-    ...exportsOf(state.services)
-      .filter(({ pseudo }) => !served.some((one) => one.pseudo === pseudo))
-      .map(({ pseudo }) => ({
-        pseudo,
-        why: "the export is restricted to certain clients, but the ingress hides the clients' addresses from the gateways; remove NFS from the ingress (microceph enable ingress --vip ADDRESS --service rgw --service dashboard), and let one gateway follow the virtual IP (microceph enable nfs --cluster-id NAME --follow-vip)",
-      })),
-  ];
-  return reasons.map(({ pseudo, why }) =>
-    warning("NFS_EXPORT_HIDDEN", `no NFS gateway serves ${pseudo}: ${why}`),
+  const unserved = exportsOf(state.services).filter(
+    ({ pseudo }) => !served.some((one) => one.pseudo === pseudo),
   );
+  return [...hiddenExports(served).map(sameExportId.raise), ...unserved.map(clientsHidden.raise)];
 }
 
 /** Throws FILE_SYSTEM_EXPORTED, so that a file system is not removed while NFS clients may have it mounted. */

@@ -1,27 +1,26 @@
 import { X509Certificate } from "node:crypto";
-import type { Condition } from "../../../api/contract/health.ts";
 import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { nearExpiry, type Validity, validityOf } from "../../cluster/certificates/expiry.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { s3Kind } from "./kind.ts";
 
+const expires = defineCondition<{ hosts: readonly string[]; day: string; hasExpired: boolean }>({
+  code: "CERTIFICATE_EXPIRES",
+  severity: ({ hasExpired }) => (hasExpired ? "error" : "warning"),
+  problem: ({ hosts, day, hasExpired }) =>
+    say`the TLS certificate of the S3 gateway on ${hosts.join(", ")} ${hasExpired ? `expired on ${day}, so clients refuse to connect` : `expires on ${day}`}`,
+  advice: say`to renew it, ${run("setGatewayCertificate")}`,
+});
+
 const callTimeoutMs = 10_000;
 
 export function expiryCondition(validity: Validity, hosts: readonly string[], now: number): Condition[] {
   const expiry = nearExpiry(validity, now);
-  if (expiry === null) return [];
-  const { hasExpired, day } = expiry;
-  const subject = `the TLS certificate of the S3 gateway on ${hosts.join(", ")}`;
-  const problem = hasExpired ? `expired on ${day}, so clients refuse to connect` : `expires on ${day}`;
-  return [
-    {
-      code: "CERTIFICATE_EXPIRES",
-      severity: hasExpired ? "error" : "warning",
-      text: `${subject} ${problem}; to renew it, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
-    },
-  ];
+  return expiry === null ? [] : [expires.raise({ ...expiry, hosts })];
 }
 
 /** Knows when the certificates of the deployed gateways expire. Each is read from the monitors once. */

@@ -1,7 +1,8 @@
 import { X509Certificate } from "node:crypto";
-import type { Condition } from "../../../api/contract/health.ts";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { Call } from "../../../node/call.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
@@ -17,8 +18,15 @@ import {
 } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
 import { allHostsOf, sharedHostsOf } from "../../cluster/host-names/hosts.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { s3Kind } from "./kind.ts";
+
+const incomplete = defineCondition<readonly string[]>({
+  code: "CERTIFICATE_INCOMPLETE",
+  severity: "warning",
+  problem: (hosts) =>
+    say`S3 clients reject the gateways' certificate at ${hosts.join(", ")}, which the cluster's certificate authority does not cover`,
+  advice: say`To create a new authority, whose certificate every client must then install, ${run("replaceAuthority")}`,
+});
 
 const callTimeoutMs = 20_000;
 
@@ -66,9 +74,7 @@ export class CertificateRenewal implements Resident {
     const lacking = unlistedHosts(known.leaf, servedHosts(cluster)).filter(
       (host) => authority === null || !covers(authority, host),
     );
-    if (lacking.length === 0) return [];
-    const text = `S3 clients reject the gateways' certificate at ${lacking.join(", ")}, which the cluster's certificate authority does not cover. To create a new authority, whose certificate every client must then install, run: microceph certificate authority --replace`;
-    return [warning("CERTIFICATE_INCOMPLETE", text)];
+    return lacking.length === 0 ? [] : [incomplete.raise(lacking)];
   }
 
   async follow(): Promise<void> {

@@ -1,5 +1,6 @@
+import { defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 import { checkVirtualIp } from "./gateways.ts";
@@ -10,6 +11,14 @@ import { reportShare, reportShares } from "./report.ts";
 import { keepExportsAligned } from "./share-exports.ts";
 import { shareEntry, sharesOf } from "./stored-shares.ts";
 
+const notOffered = defineCondition<{ name: string }>({
+  code: "SHARE_NOT_OFFERED",
+  severity: "warning",
+  problem: ({ name }) =>
+    say`no client can reach the share ${name}, because SMB and NFS were turned off on two {members|nodes} at the same time`,
+  advice: ({ name }) => say`to offer it again, ${run("offerShare", { name })}`,
+});
+
 /** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
 export const feature: Feature<typeof shareEndpoints> = {
   endpoints: shareEndpoints,
@@ -19,12 +28,7 @@ export const feature: Feature<typeof shareEndpoints> = {
   conditions: ({ cluster }) =>
     sharesOf(cluster?.document.view().services ?? {})
       .filter(({ smb, nfs }) => !smb && !nfs)
-      .map(({ name }) =>
-        warning(
-          "SHARE_NOT_OFFERED",
-          `no client can reach the share ${name}, because SMB and NFS were turned off on two members at the same time; to offer it again, run: microceph share set ${name} --smb true`,
-        ),
-      ),
+      .map(notOffered.raise),
   guards: {
     createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
       const { services } = cluster.document.view();

@@ -1,19 +1,50 @@
-import type { Condition } from "../../../api/contract/health.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { mention, run, say, withCommand } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { unawareMembers } from "../../../node/services/known-kinds.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { smbAddress } from "./address.ts";
 import { smbKind } from "./kind.ts";
+
+export const smbUnreachable = defineCondition<string>({
+  code: "SMB_UNREACHABLE",
+  severity: "warning",
+  problem: (reason) => say`SMB shares are offline: ${reason}`,
+  advice: say`for details, ${run("explain", { subject: "smb" })}`,
+});
+
+const notApplied = defineCondition<{ name: string; error: string }>({
+  code: "SMB_SETTINGS_NOT_APPLIED",
+  severity: "warning",
+  problem: ({ name, error }) =>
+    say`the SMB gateway on ${name} has not applied the current shares and users, and keeps retrying: ${error}`,
+  advice: say`correct the cause. If a user's password cannot be read, set it again${withCommand("setPassword", { name: "NAME" })}`,
+});
+
+const connectionLimit = defineCondition<{ name: string; limit: number }>({
+  code: "SMB_CONNECTION_LIMIT",
+  severity: "warning",
+  problem: ({ name, limit }) =>
+    say`the SMB gateway on ${name} has reached its limit of ${limit} connections, and refuses further clients`,
+  advice: ({ name }) =>
+    say`Disconnect clients that you do not use, or give ${name} a larger memory budget; see ${mention("showMemory")}`,
+});
+
+const lacksSmb = defineCondition<{ name: string }>({
+  code: "MEMBER_TOO_OLD",
+  severity: "warning",
+  problem: ({ name }) =>
+    say`${name} runs a version of MicroCeph Mesh without SMB support, so it cannot apply this cluster's decisions`,
+  advice: ({ name }) => say`upgrade MicroCeph Mesh on ${name}`,
+});
 
 export function unreachableConditions(
   cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "publicAddress">,
 ): Condition[] {
   const { problem } = smbAddress(cluster);
-  if (problem === null) return [];
-  return [warning("SMB_UNREACHABLE", `SMB shares are offline: ${problem}; see \`microceph explain smb\``)];
+  return problem === null ? [] : [smbUnreachable.raise(problem)];
 }
 
 /** A user whose access was taken away may still have it while the gateway runs with its previous settings. */
@@ -22,8 +53,7 @@ export function outdatedConditions(cluster: KnowsMembers): Condition[] {
   return namedMembers(cluster).flatMap(({ id, name, alive }) => {
     const error = nodes[id]?.shareUpdateError;
     if (!alive || error === undefined) return [];
-    const text = `the SMB gateway on ${name} has not applied the current shares and users, and keeps retrying: ${error}`;
-    return [warning("SMB_SETTINGS_NOT_APPLIED", text)];
+    return notApplied.raise({ name, error });
   });
 }
 
@@ -32,8 +62,7 @@ export function connectionLimitConditions(cluster: KnowsMembers): Condition[] {
   return namedMembers(cluster).flatMap(({ id, name, alive }) => {
     const limit = nodes[id]?.reachedShareLimit;
     if (!alive || limit === undefined) return [];
-    const text = `the SMB gateway on ${name} has reached its limit of ${limit} connections, and refuses further clients. Disconnect clients that you do not use, or give ${name} a larger memory budget; see \`microceph memory\``;
-    return [warning("SMB_CONNECTION_LIMIT", text)];
+    return connectionLimit.raise({ name, limit });
   });
 }
 
@@ -43,10 +72,5 @@ export function olderMemberConditions(cluster: KnowsMembers): Condition[] {
   const { nodes } = cluster.document.view();
   return unawareMembers(cluster, smbKind)
     .filter(({ id }) => nodes[id] !== undefined)
-    .map(({ name }) =>
-      warning(
-        "MEMBER_TOO_OLD",
-        `${name} runs a version of MicroCeph Mesh without SMB support, so it cannot apply this cluster's decisions; upgrade MicroCeph Mesh on ${name}`,
-      ),
-    );
+    .map(lacksSmb.raise);
 }

@@ -1,5 +1,7 @@
 import type { Shape } from "../../../api/contract/shape.ts";
 import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
+import { defineCondition } from "../../../health/condition.ts";
+import { run, say, thisNode } from "../../../health/text.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
@@ -8,11 +10,18 @@ import { Announcer } from "../../access/lan-name/announcer.ts";
 import { Certificates } from "../../cluster/certificates/certificates.ts";
 import { sharedHostsOf } from "../../cluster/host-names/hosts.ts";
 import { lanHostName } from "../../cluster/host-names/spec.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { logoutPrefix } from "./ended-sessions.ts";
 import { PageHost } from "./page-host.ts";
 import { pageEntry } from "./page-spec.ts";
+
+const notServed = defineCondition<string>({
+  code: "PAGE_NOT_SERVED",
+  severity: "warning",
+  isLocal: true,
+  problem: (reason) => say`${thisNode} does not serve the web page: ${reason}`,
+  advice: say`correct the cause, and then on ${thisNode} ${run("servePage")}`,
+});
 
 /** The time that another member gets to report its certificate. */
 const requestTimeoutMs = 5_000;
@@ -25,9 +34,8 @@ export const feature: Feature<typeof uiEndpoints> = {
   resident: PageHost,
   conditions: (node) => {
     const { trouble, certificateWarning } = node.resident(PageHost);
-    const text = `this node does not serve the web page: ${trouble}`;
-    if (trouble !== null) return [warning("PAGE_NOT_SERVED", text)];
-    return certificateWarning === null ? [] : [warning("PAGE_CERTIFICATE_EXPIRES", certificateWarning)];
+    if (trouble !== null) return [notServed.raise(trouble)];
+    return certificateWarning === null ? [] : [certificateWarning];
   },
   handlers: {
     openPage: (request, { daemon }) => openPage(daemon, request),

@@ -4,6 +4,7 @@ import { ApiClient } from "../../../api/client.ts";
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import type { Condition } from "../../../health/condition.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import { expelledBy } from "../../../node/member/expulsions.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
@@ -39,7 +40,7 @@ export class PageHost implements Resident {
   readonly #turns = new Exclusive();
   #server: PageServer | null = null;
   #trouble: string | null = null;
-  #certificateWarning: string | null = null;
+  #certificateWarning: Condition | null = null;
   #stopped = false;
 
   constructor(node: NodeContext) {
@@ -74,7 +75,7 @@ export class PageHost implements Resident {
     return this.#trouble;
   }
 
-  get certificateWarning(): string | null {
+  get certificateWarning(): Condition | null {
     return this.#server === null ? null : this.#certificateWarning;
   }
 

@@ -1,7 +1,6 @@
 import { counted } from "../../../cli/render/words.ts";
 import type { Incident } from "../../monitoring/incidents/contract.ts";
 import { confirmedIncidents, isOnlySlow } from "../../monitoring/incidents/overdue.ts";
-import { sentence } from "../../monitoring/incidents/words.ts";
 import type { StatusReport } from "../../monitoring/status/contract.ts";
 import type { PoolCapacity } from "../../storage/capacity/contract.ts";
 import { listed } from "../../storage/capacity/words.ts";
@@ -14,11 +13,6 @@ export interface Verdict {
   readonly more: readonly string[];
   /** The sentence is the title of the first incident. */
   readonly incidents?: readonly Incident[];
-}
-
-/** A refusal for somebody who filled in a form: `body clients.0: …` names a field as the API does. */
-export function refusalSentence(message: string): string {
-  return sentence(message.replace(/^body (\w+)[.\d]*: /, "the field $1: "));
 }
 
 /**
@@ -67,8 +61,7 @@ export function verdictOf(status: StatusReport, addingOn: readonly string[] = []
     };
   }
   const doubt = doubtOf(status);
-  if (doubt !== null)
-    return { tone: "warning", label: toneLabels.warning, sentence: sentence(doubt), more: [] };
+  if (doubt !== null) return { tone: "warning", label: toneLabels.warning, sentence: doubt, more: [] };
   const parts = `${counted(members.length, "node")} and ${counted(health?.osds.up ?? 0, "disk")}`;
   return {
     tone: "ok",
@@ -106,10 +99,10 @@ function isPartOfAdding({ code, nodes, data }: Incident, addingOn: readonly stri
 /** States that are too brief or too early to be an incident, but in which the cluster must not be called healthy. */
 function doubtOf({ health, members }: StatusReport): string | null {
   const absent = members.find(({ presence }) => presence !== "alive");
-  if (absent !== undefined) return `${absent.name} does not answer`;
-  if (health === null) return "Ceph has not answered this node yet";
-  if (health.osds.up < health.osds.total) return "some disks are offline";
-  return health.status === "HEALTH_OK" ? null : `Ceph reports ${health.status}`;
+  if (absent !== undefined) return `${absent.name} does not answer.`;
+  if (health === null) return "Ceph has not answered this node yet.";
+  if (health.osds.up < health.osds.total) return "Some disks are offline.";
+  return health.status === "HEALTH_OK" ? null : `Ceph reports ${health.status}.`;
 }
 
 const placeWords: Readonly<Record<string, string>> = { osd: "disk", host: "node" };

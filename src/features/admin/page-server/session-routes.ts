@@ -1,8 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { z } from "zod";
-import { syncReply } from "../../../api/envelopes.ts";
+import { invalidRequest, syncReply } from "../../../api/envelopes.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { firstIssue } from "../../../state/document/entry-schemas.ts";
 import { type AccountSession, isAccountSession } from "../accounts/account-sessions.ts";
 import { passwordRequest, type SignIn, signInRequest, twoStepRequest } from "../accounts/sign-in.ts";
 import type { Role } from "../accounts/state.ts";
@@ -102,7 +101,14 @@ function tokenOf(request: FastifyRequest): string {
 function bodyOf<Body>(request: FastifyRequest, schema: z.ZodType<Body>): Body {
   const parsed = schema.safeParse(request.body);
   if (parsed.success) return parsed.data;
-  throw new MicrocephError("USAGE", `body ${firstIssue(parsed.error)}`);
+  const issues = parsed.error.issues.slice(0, 1);
+  throw invalidRequest(
+    issues.map(({ path, message }) => ({
+      place: "body",
+      path: path.map(String),
+      problem: message.slice(0, 200),
+    })),
+  );
 }
 
 function linkHandler({ redeem }: SessionRouteDeps): (request: FastifyRequest) => Promise<unknown> {

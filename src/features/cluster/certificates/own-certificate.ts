@@ -1,8 +1,19 @@
 import { X509Certificate } from "node:crypto";
 import { type CertificatePair, certificatePair } from "../../../control/services/given-certificate.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, thisNode } from "../../../health/text.ts";
 import type { Json } from "../../../ids/json.ts";
 import { nearExpiry, validityOf, warningMs } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
+
+const expires = defineCondition<{ day: string; hasExpired: boolean }>({
+  code: "PAGE_CERTIFICATE_EXPIRES",
+  severity: "warning",
+  isLocal: true,
+  problem: ({ day, hasExpired }) =>
+    say`the certificate that you installed for the web page of ${thisNode} ${hasExpired ? "expired" : "expires"} on ${day}`,
+  advice: say`to renew it, ${run("setPageCertificate")}`,
+});
 
 export interface CertificateStore {
   get(key: string): unknown;
@@ -46,14 +57,13 @@ export async function certificateOf(
 }
 
 /** A warning shortly before and after the operator's certificate expires; null at other times. */
-export function expiryWarning(store: CertificateStore, now: number): string | null {
+export function expiryWarning(store: CertificateStore, now: number): Condition | null {
   const stored = certificatePair.safeParse(store.get(storeKey)).data;
   if (stored === undefined || !isInstalled(stored)) return null;
   const validity = validityOf(stored.certificate);
   const expiry = nearExpiry(validity, now);
   if (expiry === null || now > validity.to + warningMs) return null;
-  const problem = `${expiry.hasExpired ? "expired" : "expires"} on ${expiry.day}`;
-  return `the certificate that you installed for the web page of this node ${problem}; to renew it, run: microceph ui --ssl-certificate FILE --ssl-private-key FILE`;
+  return expires.raise(expiry);
 }
 
 /** True if the certificate comes from the operator, and not from `certificateOf`. */

@@ -1,32 +1,14 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { isActiveMember } from "../../../mesh/duplicates/duplicate-key.ts";
 import type { Call } from "../../../node/call.ts";
 import {
-  resetCommand,
+  duplicateConditions,
   runningDuplicate,
   runningDuplicateText,
-  startupObstacle,
 } from "../../../node/duplicates/duplicate-text.ts";
 import type { Feature, Handler } from "../../../node/feature.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
 import { assertStarted } from "../../../node/runtime-of.ts";
-import { fault, warning } from "../../monitoring/status/condition.ts";
 import { duplicateEndpoints } from "./contract.ts";
-
-function conditions({ duplicates: guard }: NodeContext): Condition[] {
-  if (guard.stage === "blocked") return [fault("NODE_BLOCKED", startupObstacle(guard) ?? "")];
-  const running = runningDuplicate(guard);
-  if (running !== undefined) return [fault("DUPLICATE_RUNNING", runningDuplicateText(guard, running))];
-  return guard.duplicates
-    .filter(({ stage }) => stage === "blocked")
-    .map(({ address }) =>
-      warning(
-        "DUPLICATE_BLOCKED",
-        `the machine at ${address} is a duplicate of this member, so that machine does not start any Ceph daemon. Power it off, or run ${resetCommand} on that machine to make it a new node`,
-      ),
-    );
-}
 
 const unblock: Handler<"unblock"> = async ({ confirm }, { daemon }) => {
   const guard = daemon.duplicates;
@@ -64,7 +46,7 @@ function refuseOnDuplicate(_: unknown, { daemon }: Call): void {
 /** Reports machines that share one node key, and lets an operator choose the machine that keeps it. */
 export const feature: Feature<typeof duplicateEndpoints> = {
   endpoints: duplicateEndpoints,
-  conditions,
+  conditions: ({ duplicates }) => duplicateConditions(duplicates),
   guards: {
     planRemoval: refuseOnDuplicate,
     removeMember: refuseOnDuplicate,

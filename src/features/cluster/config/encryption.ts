@@ -1,15 +1,15 @@
 import { z } from "zod";
-import type { Condition } from "../../../api/contract/health.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { applyEncryption, readEncryption } from "../../../ceph/command/network-encryption.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { shortList } from "../../../ceph/plan/key-users.ts";
 import { encryptionSetting } from "../../../control/monitors/desired-encryption.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { restartInTurn } from "../restarts/restart-in-turn.ts";
 import { rollingKinds, untilTurn } from "../restarts/restart-turn.ts";
 import { type EncryptionReply, encryptionRequest } from "./contract.ts";
@@ -29,11 +29,17 @@ export const showEncryption: Handler<"networkEncryption"> = async (_, { ceph, cl
   restarted: [],
 });
 
+const changePending = defineCondition<string>({
+  code: "ENCRYPTION_PENDING",
+  severity: "warning",
+  problem: (mode) =>
+    say`Network encryption is being changed to ${mode}, and {daemons|services} that have not restarted still use the previous mode`,
+  advice: (mode) => say`If no job is restarting them, ${run("setEncryption", { name: mode })}`,
+});
+
 export function encryptionConditions(cluster: Document): Condition[] {
   const mode = pendingMode(cluster);
-  if (mode === undefined) return [];
-  const text = `Network encryption is being changed to ${mode}, and daemons that have not restarted still use the previous mode. If no job is restarting them, run: microceph cluster encryption set ${mode}`;
-  return [warning("ENCRYPTION_PENDING", text)];
+  return mode === undefined ? [] : [changePending.raise(mode)];
 }
 
 export const setNetworkEncryption: Handler<"setNetworkEncryption"> = async (

@@ -1,16 +1,18 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Condition } from "../../../health/condition.ts";
 import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
+import { conflictConditions } from "../../../node/conflicts.ts";
 import { candidate, discoveredNodes } from "../../../node/discovered-nodes.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { admissionOf } from "../../../node/member/cluster-report.ts";
+import { admissionOf, currentAdmissionPlan } from "../../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
 import { checkFormatSetting, formatSetting } from "../../../node/member/format-plan.ts";
 import { checkSetting } from "../../../node/member/losses.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
 import { openWindow } from "../../../node/node-reset.ts";
 import { parsePeer } from "../../../node/static-peers.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
 import { settingsConditions } from "./settings-conditions.ts";
@@ -20,9 +22,9 @@ const dayMs = 86_400_000;
 /** Discovery, admission and the cluster's settings. */
 export const feature: Feature<typeof meshEndpoints> = {
   endpoints: meshEndpoints,
-  conditions: ({ settings }, { conflicts }) => [
-    ...conflicts.map(({ kind, detail }) => warning(kind.toUpperCase().replaceAll("-", "_"), detail)),
-    ...settingsConditions(settings),
+  conditions: (node, { conflicts }) => [
+    ...(conflicts.length === 0 ? [] : currentConflicts(node)),
+    ...settingsConditions(node.settings),
   ],
   decisions: (member) => ({ planners: { admissionPeriod: admissionPeriodPlanner(member) } }),
   handlers: {
@@ -111,6 +113,14 @@ export const feature: Feature<typeof meshEndpoints> = {
     },
   },
 };
+
+function currentConflicts({ membership, cluster }: NodeContext): Condition[] {
+  const admission = cluster && currentAdmissionPlan(cluster);
+  return conflictConditions(
+    [...membership.status().conflicts, ...(admission?.conflicts ?? [])],
+    admission?.pending,
+  );
+}
 
 function named(peers: readonly { id: string; name: string; fingerprint: string }[]): NamedNodes {
   return peers.map(({ id, name, fingerprint }) => ({ id, name, fingerprint }));

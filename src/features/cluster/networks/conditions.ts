@@ -1,14 +1,14 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
 import { placedMonitors } from "../../../control/monitors/ceph-planner.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { recommend, run, say } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { addressIn } from "../../../node/interface-facts.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { areMonitorsStranded } from "./monitor-move.ts";
 import { virtualIpConflicts } from "./virtual-ip-conflicts.ts";
 
@@ -16,6 +16,47 @@ interface Member {
   readonly id: PeerId;
   readonly name: string;
 }
+
+const outsideNetwork = defineCondition<{
+  member: Member;
+  network: string;
+  addresses: readonly string[];
+  isStranded: boolean;
+}>({
+  code: "OUTSIDE_PUBLIC_NETWORK",
+  severity: "warning",
+  subject: ({ member }) => ({ member }),
+  problem: ({ member, network, addresses }) =>
+    say`${member.name} has no address in {Ceph's public|the storage} network ${network} (it has ${addresses.join(", ")}), so its {daemons|services} are unreachable`,
+  advice: ({ network, isStranded }) =>
+    isStranded
+      ? say`restore that network, or move Ceph to another subnet${recommend("movePublicNetwork")}`
+      : say`to add this {host|node}'s subnet to the {public|storage} network, ${run("extendPublicNetwork", { network })}`,
+});
+
+interface Link {
+  readonly member: Member;
+  readonly interface: string;
+  readonly address: string;
+}
+
+const linkDown = defineCondition<Link & { hasCarrier: boolean }>({
+  code: "NETWORK_LINK_DOWN",
+  severity: "warning",
+  subject: ({ member }) => ({ member }),
+  problem: ({ member, interface: link, address, hasCarrier }) =>
+    say`${link} of ${member.name} ${hasCarrier ? "has lost its address" : "has no carrier"}, so Ceph cannot use the address ${address}`,
+  advice: ({ member, interface: link, hasCarrier }) =>
+    say`check ${hasCarrier ? say`the DHCP server and the {host|node}'s network configuration` : "the cable and the switch"}. If ${link} is no longer used, run on ${member.name}${recommend("disableLink", { name: link })}`,
+});
+
+const usesWifi = defineCondition<Link>({
+  code: "CEPH_ON_WIFI",
+  severity: "warning",
+  problem: ({ member, interface: link, address }) =>
+    say`Ceph on ${member.name} uses Wi-Fi (${link}, ${address}), which slows down every write and can make the {host|node} appear to fail`,
+  advice: ({ member }) => say`connect ${member.name} by cable and switch its Wi-Fi off`,
+});
 
 /** Members whose Ceph daemons are unreachable or use Wi-Fi, and virtual IPs that several members hold. */
 export function networkConditions({ cluster }: NodeContext, { members }: MeshStatus): Condition[] {
@@ -42,24 +83,23 @@ function outsidePublicNetwork(
   const network = cluster.publicNetwork();
   const addresses = cluster.addressesOf(id);
   if (network === null || addresses.length === 0 || addressIn(addresses, network) !== null) return [];
-  const remedy = areMonitorsStranded(cluster)
-    ? "restore that network, or move Ceph to another subnet: microceph cluster network set --public SUBNET --move"
-    : `to add this host's subnet to the public network, run: microceph cluster network set --public ${network},SUBNET`;
-  const text = `${name} has no address in Ceph's public network ${network} (it has ${addresses.join(", ")}), so its daemons are unreachable; ${remedy}`;
-  return [{ ...warning("OUTSIDE_PUBLIC_NETWORK", text), subject: { node: name } }];
+  return [
+    outsideNetwork.raise({
+      member: { id, name },
+      network,
+      addresses,
+      isStranded: areMonitorsStranded(cluster),
+    }),
+  ];
 }
 
 function linkOutages(cluster: ReadsDocument, { id, name }: Member): Condition[] {
   const links = cluster.document.view().nodes[id]?.cephLinks ?? [];
-  return links.flatMap(({ interface: link, address, outage }) => {
-    if (outage === undefined) return [];
-    const [fault, check] =
-      outage === "no-carrier"
-        ? ["has no carrier", "the cable and the switch"]
-        : ["has lost its address", "the DHCP server and the host's network configuration"];
-    const text = `${link} of ${name} ${fault}, so Ceph cannot use the address ${address}; check ${check}. If ${link} is no longer used, run on ${name}: ip link set ${link} down`;
-    return [{ ...warning("NETWORK_LINK_DOWN", text), subject: { node: name } }];
-  });
+  return links.flatMap((link) =>
+    link.outage === undefined
+      ? []
+      : linkDown.raise({ ...link, member: { id, name }, hasCarrier: link.outage !== "no-carrier" }),
+  );
 }
 
 function onWifi(
@@ -71,7 +111,5 @@ function onWifi(
   const monitors = placedMonitors(cluster.journal.entries()).flatMap(({ addresses }) => addresses);
   const used = [cluster.publicAddress(id), ...monitors.map(({ address }) => hostOf(address))];
   const link = wireless.find(({ address }) => used.includes(address));
-  if (link === undefined) return [];
-  const text = `Ceph on ${name} uses Wi-Fi (${link.interface}, ${link.address}), which slows down every write and can make the host appear to fail; connect ${name} by cable and switch its Wi-Fi off`;
-  return [warning("CEPH_ON_WIFI", text)];
+  return link === undefined ? [] : [usesWifi.raise({ ...link, member: { id, name } })];
 }

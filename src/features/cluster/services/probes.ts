@@ -1,15 +1,15 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
 import { lastLoggedError } from "../../../ceph/daemons/last-error.ts";
 import { httpModules } from "../../../ceph/plan/http-modules.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+import type { FailedProbe, NodeFacts } from "../../../state/document/cluster-document.ts";
 import { probeModule } from "../mgr-modules/probe.ts";
 import { type Observation, ServiceWatch } from "./service-watch.ts";
 
@@ -125,6 +125,17 @@ async function observeService(member: Member, kind: ServiceKind, signal: AbortSi
   };
 }
 
+const notAnswering = defineCondition<FailedProbe & { member: MemberRef; title: string }>({
+  code: "SERVICE_NOT_ANSWERING",
+  severity: "warning",
+  healthCheck: "a service does not answer",
+  subject: ({ member, service }) => ({ member, service }),
+  quoted: ({ lastError }) => lastError ?? undefined,
+  problem: ({ member, title, problem, lastError }) =>
+    say`the ${title} on ${member.name} ${problem}${lastError === null ? "" : `; its last error was: ${lastError}`}`,
+  advice: ({ service }) => say`for details, ${run("explain", { subject: service })}`,
+});
+
 /** The services that online members report as not answering. */
 export function probeConditions(
   kinds: readonly Pick<ServiceKind, "type" | "title">[],
@@ -134,13 +145,9 @@ export function probeConditions(
   return members
     .filter(({ presence }) => presence === "alive")
     .flatMap(({ id, name }) =>
-      (nodes[id]?.notAnswering ?? []).map(({ service, problem, lastError }): Condition => {
-        const title = kinds.find(({ type }) => type === service)?.title ?? `${service} module`;
-        const error = lastError === null ? "" : `; its last error was: ${lastError}`;
-        return {
-          ...warning("SERVICE_NOT_ANSWERING", `the ${title} on ${name} ${problem}${error}`),
-          subject: { node: name, service },
-        };
+      (nodes[id]?.notAnswering ?? []).map((probe) => {
+        const title = kinds.find(({ type }) => type === probe.service)?.title ?? `${probe.service} module`;
+        return notAnswering.raise({ ...probe, member: { id, name }, title });
       }),
     );
 }

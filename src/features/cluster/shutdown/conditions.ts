@@ -1,9 +1,24 @@
-import type { Condition } from "../../../api/contract/health.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { returnTimeoutMinutes } from "./member-return.ts";
 import { shutdownRecords } from "./records.ts";
+
+const shutDown = defineCondition<string>({
+  code: "CLUSTER_SHUT_DOWN",
+  severity: "warning",
+  problem: (names) => say`The cluster is being shut down, so Ceph is stopping or has stopped on ${names}`,
+  advice: say`To start Ceph again without a reboot, ${run("cancelShutdown")}`,
+});
+
+const starting = defineCondition<string>({
+  code: "CLUSTER_STARTING",
+  severity: "warning",
+  problem: (names) =>
+    say`The cluster is starting after a shutdown, and waits for these {members or their OSDs|nodes or their disks}: ${names}`,
+  advice: say`Power them on. If they have not returned within ${returnTimeoutMinutes} minutes after the {monitors have|cluster has} started, {Ceph restores their replicas|the cluster restores their copies} elsewhere.`,
+});
 
 export function shutdownConditions({ cluster }: NodeContext): Condition[] {
   if (cluster === null) return [];
@@ -16,11 +31,6 @@ export function shutdownConditions({ cluster }: NodeContext): Condition[] {
       .map(({ name }) => name)
       .sort()
       .join(", ");
-  if (stopped.length > 0) {
-    const text = `The cluster is being shut down, so Ceph is stopping or has stopped on ${names(stopped)}. To start Ceph again without a reboot, run: microceph cluster shutdown --cancel`;
-    return [warning("CLUSTER_SHUT_DOWN", text)];
-  }
-  if (absent.length === 0) return [];
-  const text = `The cluster is starting after a shutdown, and waits for these members or their OSDs: ${names(absent)}. Power them on. If they have not returned within ${returnTimeoutMinutes} minutes after the monitors have started, Ceph restores their replicas elsewhere.`;
-  return [warning("CLUSTER_STARTING", text)];
+  if (stopped.length > 0) return [shutDown.raise(names(stopped))];
+  return absent.length === 0 ? [] : [starting.raise(names(absent))];
 }

@@ -1,6 +1,6 @@
-import type { Condition } from "../../../api/contract/health.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, type Text } from "../../../health/text.ts";
 import { counted } from "../../../ids/counted.ts";
-import { fault } from "../../monitoring/status/condition.ts";
 import type { RollbackPlan } from "./contract.ts";
 
 export interface RollbackMember {
@@ -23,8 +23,6 @@ export interface JournalFindings {
   readonly dropped: readonly string[];
 }
 
-const command = "microceph cluster recover --rolled-back";
-
 /** The member whose OSDs are furthest ahead of the monitors. */
 export function newestMaps(
   members: readonly RollbackMember[],
@@ -46,21 +44,53 @@ function undoRollback(members: readonly RollbackMember[]): string {
   return `power off the monitors' hosts (${hosts.join(", ")}), and return each host to the state that it had just before the rollback`;
 }
 
+function repair(members: readonly RollbackMember[]): Text {
+  const host = soleHost(members);
+  return host === undefined ? say`${undoRollback(members)}` : say`on ${host.name}, ${run("recoverRollback")}`;
+}
+
+const monitorRolledBack = defineCondition<{
+  members: readonly RollbackMember[];
+  name: string;
+  osdEpoch: number;
+  isHalted: boolean;
+}>({
+  code: "MONITOR_ROLLED_BACK",
+  severity: "error",
+  healthCheck: "the monitors have older maps than the OSDs",
+  // The usual advice for these checks blames hosts and disks, which are not at fault.
+  causes: [
+    "NO_ANSWER",
+    "PG_AVAILABILITY",
+    "PG_DEGRADED",
+    "OSD_DOWN",
+    "OSD_HOST_DOWN",
+    "SLOW_OPS",
+    "MDS_SLOW_METADATA_IO",
+  ],
+  problem: ({ members, name, osdEpoch, isHalted }) =>
+    say`the {OSDs|disks} of ${name} have a newer cluster map (epoch ${osdEpoch}) than the monitors, so ${soleHost(members)?.name ?? "every monitor's host"} was probably rolled back to a snapshot${isHalted ? ". Its monitor was stopped to protect the newer data" : ""}`,
+  advice: ({ members, isHalted }) =>
+    isHalted
+      ? say`To bring Ceph back, keep all {hosts|nodes} running, and ${repair(members)}`
+      : say`to keep your data, stop all clients, change nothing in Ceph, and do the following before the monitors reach that epoch: ${repair(members)}`,
+});
+
+const voterRolledBack = defineCondition<RollbackMember>({
+  code: "VOTER_ROLLED_BACK",
+  severity: "error",
+  problem: ({ name }) =>
+    say`the only voter, ${name}, is missing recent cluster changes that another {member|node} has recorded, so ${name} was probably rolled back to a snapshot`,
+  advice: (host) => say`to let the cluster make changes again, ${repair([host])}`,
+});
+
 /** `isHalted` is true if the only monitor has been stopped because of the rollback. */
 export function rollbackConditions(members: readonly RollbackMember[], isHalted: boolean): Condition[] {
-  const host = soleHost(members);
-  const remedy = host === undefined ? undoRollback(members) : `on ${host.name}, run: ${command}`;
   const maps = newestMaps(members);
-  if (maps !== undefined) {
-    const cause = `the OSDs of ${maps.name} have a newer cluster map (epoch ${maps.osdEpoch}) than the monitors, so ${host?.name ?? "every monitor's host"} was probably rolled back to a snapshot`;
-    const advice = isHalted
-      ? ". Its monitor was stopped to protect the newer data. To bring Ceph back, keep all hosts running, and"
-      : "; to keep your data, stop all clients, change nothing in Ceph, and do the following before the monitors reach that epoch:";
-    return [fault("MONITOR_ROLLED_BACK", `${cause}${advice} ${remedy}`)];
-  }
+  if (maps !== undefined) return [monitorRolledBack.raise({ ...maps, members, isHalted })];
+  const host = soleHost(members);
   if (host === undefined || !members.some(({ missesDecisions }) => missesDecisions)) return [];
-  const text = `the only voter, ${host.name}, is missing recent cluster changes that another member has recorded, so ${host.name} was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
-  return [fault("VOTER_ROLLED_BACK", text)];
+  return [voterRolledBack.raise(host)];
 }
 
 export function rollbackPlan(members: readonly RollbackMember[], journal: JournalFindings): RollbackPlan {

@@ -1,33 +1,44 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
+import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { say } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { isMaintainedByShutdown } from "../../cluster/shutdown/records.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { lostSettingConditions } from "./host-settings.ts";
 import { leftOutConditions } from "./left-out-conditions.ts";
 import { linkConditions } from "./link-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";
 import { revocationConditions } from "./unrotated-keys.ts";
 
+const memberOutdated = defineCondition<MemberRef>({
+  code: "MEMBER_OUTDATED",
+  severity: "warning",
+  problem: ({ name }) =>
+    say`${name} runs a version that is too old for this cluster, so the other {members|nodes} refuse it`,
+  advice: ({ name }) => say`upgrade MicroCeph Mesh on ${name}`,
+});
+
+const memberFailed = defineCondition<MemberRef>({
+  code: "MEMBER_FAILED",
+  severity: "warning",
+  problem: ({ name }) => say`${name} does not answer`,
+  advice: say`check its power, its network and its microcephd`,
+});
+
+const twoVoters = defineCondition({
+  code: "TWO_VOTERS",
+  severity: "warning",
+  problem: say`the cluster has two voters, so it cannot tolerate the failure of either one until a third voter has joined`,
+  advice: say`keep both voters running until then`,
+});
+
 /** Who does not answer, and what is missing before the next one may fail. */
 export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Condition[] {
   const found = mesh.members
     .filter(({ presence, outdated }) => presence === "failed" || outdated)
-    .map(({ name, outdated }) =>
-      outdated
-        ? warning(
-            "MEMBER_OUTDATED",
-            `${name} runs a version that is too old for this cluster, so the other members refuse it; upgrade MicroCeph Mesh on ${name}`,
-          )
-        : warning("MEMBER_FAILED", `${name} does not answer`),
-    );
-  if (mesh.members.filter(({ voter }) => voter).length === 2) {
-    const text =
-      "the cluster has two voters, so it cannot tolerate the failure of either one until a third voter has joined";
-    found.push(warning("TWO_VOTERS", text));
-  }
+    .map(({ id, name, outdated }) => (outdated ? memberOutdated : memberFailed).raise({ id, name }));
+  if (mesh.members.filter(({ voter }) => voter).length === 2) found.push(twoVoters.raise());
   const nodes = cluster?.document.view().nodes ?? {};
   const members = cluster === null ? [] : namedMembers(cluster);
   return [

@@ -1,12 +1,31 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import { quorumSize } from "../../../ceph/plan/quorum.ts";
+import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import { electorateOf, votersSetting } from "../../../node/member/electorate.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { countedTypes } from "../../../node/services/service-entries.ts";
 import { configuredBudget } from "../../cluster/memory/budget-setting.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+
+const settingsLost = defineCondition<{ member: MemberRef; missing: readonly string[]; hasDisks: boolean }>({
+  code: "SETTINGS_NOT_RESTORED",
+  severity: "warning",
+  problem: ({ member, missing }) =>
+    say`${member.name} has the name of a failed {member|node}, but not its settings (${missing.join(", ")})`,
+  advice: ({ member: { id, name }, hasDisks }) =>
+    hasDisks
+      ? say`if it has that {member|node}'s disks, on ${name} ${run("adoptDisks", { member: { id, name } })}`
+      : say`to keep these settings, set them again before you remove the failed {member|node}`,
+});
+
+const votersLost = defineCondition<readonly string[]>({
+  code: "VOTERS_NOT_RESTORED",
+  severity: "warning",
+  problem: say`the setting ${votersSetting} names {members|nodes} that were reinstalled or removed, so the cluster has too few voters and monitors`,
+  advice: (handles) =>
+    say`to name the {members|nodes} that may vote now, on a voter ${run("setVoters", { handles })}`,
+});
 
 /** The types of the daemons that an operator can enable or disable on named members. */
 export function pinnableTypes({ deps }: KnowsServices): string[] {
@@ -39,12 +58,11 @@ export function lostSettingConditions(cluster: KnowsMembers & KnowsServices): Co
     const own = hostSettings(cluster, successor);
     const missing = [...hostSettings(cluster, former)].flatMap(([key, text]) => (own.has(key) ? [] : text));
     if (missing.length === 0) return [];
-    const remedy =
-      osdsOf(cluster, former.id).length > 0
-        ? `if it has that member's disks, run this command on ${former.name}: microceph disk adopt`
-        : "to keep these settings, set them again before you remove the failed member";
-    const text = `${former.name} has the name of a failed member, but not its settings (${missing.join(", ")}); ${remedy}`;
-    return warning("SETTINGS_NOT_RESTORED", text);
+    return settingsLost.raise({
+      member: successor,
+      missing,
+      hasDisks: osdsOf(cluster, former.id).length > 0,
+    });
   });
   return [...conditions, ...lostVoterConditions(cluster, members)];
 }
@@ -59,7 +77,5 @@ function lostVoterConditions(cluster: KnowsMembers, members: readonly NamedMembe
   const allowed = present.filter(({ id }) => electorate.has(id)).map(({ handle }) => handle);
   const needed = Math.min(electorate.size, quorumSize(present.length));
   if (allowed.length >= needed) return [];
-  const list = [...allowed, ...Array.from({ length: needed - allowed.length }, () => "NODE")].join();
-  const text = `the setting ${votersSetting} names members that were reinstalled or removed, so the cluster has too few voters and monitors; to name the members that may vote now, on a voter run: microceph mesh setting set ${votersSetting} ${list}`;
-  return [warning("VOTERS_NOT_RESTORED", text)];
+  return [votersLost.raise([...allowed, ...Array.from({ length: needed - allowed.length }, () => "NODE")])];
 }

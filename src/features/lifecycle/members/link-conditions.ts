@@ -1,6 +1,18 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+import { slowPings, waitingRequests } from "../../../health/ceph-checks.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { say } from "../../../health/text.ts";
+
+const linkBroken = defineCondition<{ name: string; others: readonly string[] }>({
+  code: "LINK_BROKEN",
+  severity: "warning",
+  causes: ["MON_NETSPLIT", "PG_AVAILABILITY", ...slowPings, ...waitingRequests],
+  affectsData: true,
+  healthCheck: "some members cannot reach each other",
+  problem: ({ name, others }) =>
+    say`${name} cannot reach ${others.join(", ")}, although other {members|nodes} can`,
+  advice: say`repair the network between the nodes that cannot reach each other. If writes are blocked and no other {member|node} is down, shut down one of the two nodes`,
+});
 
 /** `unreached`: ids of those that it does not reach, as it last said. */
 type Linked = Pick<MemberStatus, "id" | "name" | "presence"> & { readonly unreached: readonly string[] };
@@ -20,8 +32,6 @@ export function linkConditions(members: readonly Linked[]): Condition[] {
   return involved.flatMap((one, index) => {
     const apart = involved.slice(index + 1).filter((other) => misses(one, other) || misses(other, one));
     if (apart.length === 0) return [];
-    const names = apart.map(({ name }) => name).join(", ");
-    const text = `${one.name} cannot reach ${names}, although other members can: repair the network between the nodes that cannot reach each other. If writes are blocked and no other member is down, shut down one of the two nodes`;
-    return [warning("LINK_BROKEN", text)];
+    return linkBroken.raise({ name: one.name, others: apart.map(({ name }) => name) });
   });
 }

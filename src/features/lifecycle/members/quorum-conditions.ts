@@ -1,10 +1,33 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MeshStatus, MonitorCounts } from "../../../api/contract/mesh-status.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { info, warning } from "../../monitoring/status/condition.ts";
+import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 
 /** Milliseconds in which a monitor that is started is in quorum. */
 export const monitorStartMs = 60_000;
+
+const monitorsFew = defineCondition<MonitorCounts & { dead: MemberRef | undefined }>({
+  code: "MONITORS_FEW",
+  severity: "warning",
+  causes: ["MON_DOWN"],
+  delayMs: monitorStartMs,
+  problem: ({ wanted, total, inQuorum, missing }) => {
+    const spare = inQuorum - Math.floor(total / 2) - 1;
+    const names = missing.length === 0 ? "" : ` (${missing.join(", ")} missing)`;
+    return say`${inQuorum} of ${wanted} monitors are {in quorum|working}${names}, and {Ceph|the cluster} tolerates ${spare > 0 ? `the failure of ${spare} more` : "no further failure"}`;
+  },
+  advice: ({ dead }) =>
+    dead === undefined
+      ? say`for details, ${run("explain", { subject: "mon" })}`
+      : say`if ${dead.name} is permanently lost, ${run("removeNode", { member: dead })}`,
+});
+
+const inMaintenance = defineCondition<MemberRef>({
+  code: "IN_MAINTENANCE",
+  severity: "info",
+  subject: (member) => ({ member }),
+  problem: ({ name }) => say`${name} is in maintenance`,
+  advice: (member) => say`when you are done, ${run("endMaintenance", { member })}`,
+});
 
 /** Monitors that are wanted and not there, and members that are away on purpose. */
 export function quorumConditions(
@@ -14,29 +37,19 @@ export function quorumConditions(
 ): Condition[] {
   const { monitors, members } = mesh;
   const found: Condition[] = [];
-  if (monitors && monitors.inQuorum < monitors.wanted && monitorsShortMs >= monitorStartMs) {
-    found.push(warning("MONITORS_FEW", fewMonitors(monitors, members)));
+  if (monitors && monitors.inQuorum < monitors.wanted) {
+    const dead = members.find(
+      ({ name, presence, outdated }) => presence === "failed" && !outdated && monitors.missing.includes(name),
+    );
+    found.push(
+      ...monitorsFew.raiseAfter(monitorsShortMs, {
+        ...monitors,
+        dead: dead && { id: dead.id, name: dead.name },
+      }),
+    );
   }
-  for (const { name, handle, maintenance } of members) {
-    if (!maintenance || isShutDown(handle)) continue;
-    const text = `${name} is in maintenance; when you are done, run: microceph cluster maintenance exit ${shellWord(name)}`;
-    found.push(info("IN_MAINTENANCE", text));
+  for (const { id, name, handle, maintenance } of members) {
+    if (maintenance && !isShutDown(handle)) found.push(inMaintenance.raise({ id, name }));
   }
   return found;
-}
-
-function fewMonitors(
-  { wanted, total, inQuorum, missing }: MonitorCounts,
-  members: MeshStatus["members"],
-): string {
-  const spare = inQuorum - Math.floor(total / 2) - 1;
-  const names = missing.length === 0 ? "" : ` (${missing.join(", ")} missing)`;
-  const dead = members.find(
-    ({ name, presence, outdated }) => presence === "failed" && !outdated && missing.includes(name),
-  );
-  const help =
-    dead === undefined
-      ? "for details, run: microceph explain mon"
-      : `if ${dead.name} is permanently lost, run: microceph cluster remove ${shellWord(dead.name)} --dead`;
-  return `${inQuorum} of ${wanted} monitors are in quorum${names}, and Ceph tolerates ${spare > 0 ? `the failure of ${spare} more` : "no further failure"}; ${help}`;
 }

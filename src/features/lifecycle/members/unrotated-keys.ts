@@ -1,7 +1,7 @@
-import type { Condition } from "../../../api/contract/health.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 
 /** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
 export const unrotatedPrefix = "unrotated-keys.";
@@ -26,11 +26,14 @@ export function unrotatedFor({ document, journal }: RevocationFacts): string[] {
   );
 }
 
+const revocationIncomplete = defineCondition<string>({
+  code: "REVOCATION_INCOMPLETE",
+  severity: "warning",
+  problem: (handle) =>
+    say`The revoked {member|node} ${handle} still knows valid keys of {Ceph's daemons|the cluster's services}`,
+  advice: say`Keep that machine off the network. If no key rotation is running, ${run("rotateKeys")}`,
+});
+
 export function revocationConditions(facts: RevocationFacts): Condition[] {
-  return unrotatedFor(facts).map((handle) =>
-    warning(
-      "REVOCATION_INCOMPLETE",
-      `The revoked member ${handle} still knows valid keys of Ceph's daemons. Keep that machine off the network. If no key rotation is running, run: microceph cluster rotate-keys`,
-    ),
-  );
+  return unrotatedFor(facts).map(revocationIncomplete.raise);
 }

@@ -1,15 +1,15 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import type { Condition } from "../../../api/contract/health.ts";
 import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.ts";
 import { monState } from "../../../ceph/daemons/mon.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { authKey } from "../../../control/renew-key.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 
 const entity = "client.admin";
 const callTimeoutMs = 15_000;
@@ -79,16 +79,18 @@ export const restoreAdminKey: ReconcilerFactory = (member) => {
   ];
 };
 
+const keyRestored = defineCondition({
+  code: "ADMIN_KEY_RESTORED",
+  severity: "warning",
+  problem: say`The key of client.admin was deleted from Ceph. The cluster needs this key and has restored it, so every copy of the key is valid again`,
+  advice: say`To replace the key, ${run("rotateKeys")}`,
+});
+
 /** The warning lasts for as long as the cluster uses the secret that was deleted. */
 export function adminKeyConditions({ cluster }: Pick<NodeContext, "cluster">): Condition[] {
   const restored = cluster?.document.view().settings[restoredSetting];
   if (restored === undefined) return [];
   const key = cluster?.deps.cephNode.access?.adminKey;
   if (key === undefined || fingerprintOf(key) !== restored) return [];
-  return [
-    warning(
-      "ADMIN_KEY_RESTORED",
-      "The key of client.admin was deleted from Ceph. The cluster needs this key and has restored it, so every copy of the key is valid again. To replace the key, run: microceph cluster rotate-keys",
-    ),
-  ];
+  return [keyRestored.raise()];
 }

@@ -1,12 +1,12 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { osdName, run, say } from "../../../health/text.ts";
 import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { Poller } from "../../../node/poller.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { fault } from "../../monitoring/status/condition.ts";
 import { DiskKeyCheck } from "./disk-key-check.ts";
 
 /** The document has one such setting for each OSD that no stored key opens. The OSD's UUID follows the lostKeyPrefix. */
@@ -84,8 +84,18 @@ export class DiskKeyWatch extends Poller implements Resident {
   }
 }
 
+const keyLost = defineCondition<{ osd: number; host: string }>({
+  code: "DISK_KEY_LOST",
+  severity: "error",
+  healthCheck: "an encrypted OSD will stay locked after its next restart",
+  problem: ({ osd, host }) =>
+    say`The {monitors have|cluster has} no key that opens the encrypted ${osdName(osd)} on ${host}, so the {OSD|disk}'s data will be unreadable forever once ${host} restarts`,
+  advice: ({ osd, host }) =>
+    say`Replace ${osdName(osd)} before ${host} restarts. If several {OSDs|disks} are affected, replace one at a time. On ${host}, ${run("replaceDisk", { osd, encrypt: true })}`,
+});
+
 export function lostKeyText(osd: number, host: string): string {
-  return `The monitors have no key that opens the encrypted osd.${osd} on ${host}, so the OSD's data will be unreadable forever once ${host} restarts. Replace osd.${osd} before ${host} restarts. If several OSDs are affected, replace one at a time. On ${host}, run: microceph disk replace ${osd} PATH --encrypt`;
+  return keyLost.raise({ osd, host }).text;
 }
 
 /** The fault ends when a key opens the OSD again, or when the OSD is removed or replaced, which changes its UUID. */
@@ -96,6 +106,6 @@ export function diskKeyConditions({ cluster }: Pick<NodeContext, "cluster">): Co
   return namedMembers(cluster).flatMap(({ id, name }) =>
     osdsOf(cluster, id)
       .filter(({ uuid }) => `${lostKeyPrefix}${uuid}` in settings)
-      .map(({ osd }) => fault("DISK_KEY_LOST", lostKeyText(osd, name))),
+      .map(({ osd }) => keyLost.raise({ osd, host: name })),
   );
 }

@@ -20,6 +20,8 @@ import {
   recordSample,
 } from "../../../ceph/plan/osd-failures.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
+import { noticeOfReason, noticeReason } from "../../../health/older-members.ts";
+import type { OsdNotice } from "../../../health/osd-faults.ts";
 import type { OsdId } from "../../../ids/ids.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
@@ -32,9 +34,6 @@ const osdMapSchema = z.object({
   osds: z.array(z.object({ osd: z.int(), uuid: z.string().max(64), up: z.int(), up_from: z.int() })),
 });
 type MappedOsd = z.infer<typeof osdMapSchema>["osds"][number];
-
-const failing = `it crashed or stalled ${failureLimit} times within an hour`;
-const unmapped = "it is not in Ceph's OSD map, probably because of `ceph osd purge`";
 
 export interface OsdWatchDeps {
   readonly daemons: DaemonDeps;
@@ -109,16 +108,11 @@ export class OsdWatch {
       !isDataUnavailable((await ceph.status(call)).pgs) &&
       (await ceph.okToStop([osd], call)) === true;
     if (!isSpare) {
-      const advice = `add another disk, then run: microceph disk remove ${osd}`;
-      await this.#report(
-        osd,
-        `${failing}, and is restarted anyway because some data is unavailable without it; ${advice}`,
-      );
+      await this.#report(osd, "failing-needed");
       return;
     }
     daemons.log.error({ osd }, "the OSD keeps crashing or stalling, so it is stopped; check its disk");
-    const advice = `replace its disk (microceph disk replace ${osd} PATH) or try again (microceph disk start ${osd})`;
-    await setNotice(daemons, osd, `${failing}, so it was stopped; ${advice}`);
+    await this.#store(osd, "failing-stopped");
     await stopFailingOsd(daemons, osd);
     this.#deps.onChange();
   }
@@ -146,21 +140,25 @@ export class OsdWatch {
   async #reportUnmapped({ osd }: LocalOsd, osds: readonly MappedOsd[]): Promise<void> {
     const { daemons } = this.#deps;
     const isNumberTaken = osds.some((other) => other.osd === osd);
-    const advice = isNumberTaken
-      ? `its OSD number has been given to another OSD; to release the old disk, delete ${daemons.paths.dataDir("osd", osd)}`
-      : `to erase its disk, run: microceph disk remove ${osd}`;
-    await this.#report(osd, `${unmapped}; ${advice}`);
+    await this.#report(osd, isNumberTaken ? "renumbered" : "unmapped");
     if ((await daemons.runner.status(unitName("osd", osd)))?.state === "waiting") await stopOsd(daemons, osd);
   }
 
   async #clearNotice({ osd, stopped }: LocalOsd): Promise<void> {
     const { daemons } = this.#deps;
-    if (!stopped && (await readNotice(daemons, osd))?.startsWith(unmapped)) await startOsd(daemons, osd);
+    const notice = noticeOfReason(await readNotice(daemons, osd));
+    if (!stopped && (notice === "unmapped" || notice === "renumbered")) await startOsd(daemons, osd);
     await this.#report(osd, null);
   }
 
-  async #report(osd: OsdId, notice: string | null): Promise<void> {
-    if (await setNotice(this.#deps.daemons, osd, notice)) this.#deps.onChange();
+  async #report(osd: OsdId, notice: OsdNotice | null): Promise<void> {
+    if (await this.#store(osd, notice)) this.#deps.onChange();
+  }
+
+  /** @returns whether the notice changed */
+  #store(osd: OsdId, notice: OsdNotice | null): Promise<boolean> {
+    const { daemons } = this.#deps;
+    return setNotice(daemons, osd, notice && noticeReason(notice, osd, daemons.paths.dataDir("osd", osd)));
   }
 }
 

@@ -1,8 +1,7 @@
-import { deferredText, isDeferred } from "../../../control/monitors/origin.ts";
+import { cephDeferred, deferredText, isDeferred } from "../../../control/monitors/origin.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { warning } from "../../monitoring/status/condition.ts";
 import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
 import { placementEndpoints } from "./contract.ts";
 import { applyPolicy, placementEntry, placementJob, placementStatus, requireStorageRole } from "./policy.ts";
@@ -16,8 +15,7 @@ export const feature: Feature<typeof placementEndpoints> = {
   endpoints: placementEndpoints,
   entries: [placementEntry],
   jobs: [bootstrapCephJob, placementJob],
-  conditions: ({ cluster }) =>
-    isDeferred(cluster?.journal.entries() ?? []) ? [warning("CEPH_DEFERRED", deferredText)] : [],
+  conditions: ({ cluster }) => (isDeferred(cluster?.journal.entries() ?? []) ? [cephDeferred] : []),
   guards: {
     addDisks: (request, call) => {
       requireCeph(request, call);

@@ -1,12 +1,47 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { OlderKeyHealth } from "../../../ceph/command/key-health.ts";
 import { olderClientChecks } from "../../../ceph/plan/key-mutes.ts";
 import { type KeyedMember, olderClients } from "../../../ceph/plan/key-renewal.ts";
 import { shortList } from "../../../ceph/plan/key-users.ts";
-import { info, warning } from "../../monitoring/status/condition.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, withCommand } from "../../../health/text.ts";
 
 const namedClients = 5;
 const weakType = "the older, weaker type (CVE-2025-30156)";
+
+const olderKeys = { code: "OLDER_KEYS", severity: "warning" } as const;
+const upgrade = say`To replace them, ${run("upgrade")}`;
+
+const ownKeys = defineCondition<number>({
+  ...olderKeys,
+  problem: (count) => say`${count} of the cluster's own keys ${count === 1 ? "has" : "have"} ${weakType}`,
+  advice: upgrade,
+});
+
+const clientKeys = defineCondition<readonly string[]>({
+  ...olderKeys,
+  problem: (clients) => say`These clients have keys of ${weakType}: ${shortList(clients, namedClients)}`,
+  advice: say`If a client's kernel is older than Linux 7.0, or its Ceph lacks the newer key type, keep its key${withCommand("keepOlderKey")}. Otherwise replace its key${withCommand("rekeyClient")}.`,
+});
+
+const ticketKeys = defineCondition({
+  ...olderKeys,
+  problem: say`Ceph still encrypts some authentication tickets with keys of ${weakType}`,
+  advice: say`These keys expire by themselves within a few hours.`,
+});
+
+const acceptedKeys = defineCondition({
+  ...olderKeys,
+  problem: say`Ceph still accepts or uses keys of ${weakType}`,
+  advice: upgrade,
+});
+
+const chosenKeys = defineCondition<readonly string[]>({
+  code: "OLDER_KEYS_CHOSEN",
+  severity: "info",
+  problem: (clients) =>
+    say`These clients have keys of ${weakType} on purpose, because Linux before 7.0 and older Ceph versions support only that type: ${shortList(clients, namedClients)}`,
+  advice: say`No action is needed.`,
+});
 
 /** Reports the older keys that the operator chose as a notice, and all other older keys as a warning. */
 export function keyConditions(
@@ -16,39 +51,28 @@ export function keyConditions(
 ): Condition[] {
   const clients = olderClients({ older: health.holders, daemons });
   const kept = clients.filter((entity) => chosen.includes(entity));
-  const problem = describeProblem(health, clients, chosen);
-  const notice = `These clients have keys of ${weakType} on purpose, because Linux before 7.0 and older Ceph versions support only that type: ${shortList(kept, namedClients)}. No action is needed.`;
-  return [
-    ...(problem === null ? [] : [warning("OLDER_KEYS", problem)]),
-    ...(kept.length === 0 ? [] : [info("OLDER_KEYS_CHOSEN", notice)]),
-  ];
+  return [...unwantedKeys(health, clients, chosen), ...(kept.length === 0 ? [] : [chosenKeys.raise(kept)])];
 }
 
-function describeProblem(
+function unwantedKeys(
   { holders, checks, mutes }: OlderKeyHealth,
   clients: readonly string[],
   chosen: readonly string[],
-): string | null {
+): Condition[] {
   // An operator's mute silences our warning too. Our own mutes can be out of date, so they do not.
   const active = checks
     .map(({ code }) => code)
     .filter((code) => !mutes.some((mute) => mute.code === code && !mute.isOurs));
-  if (active.length === 0) return null;
+  if (active.length === 0) return [];
   const own = holders.length - clients.length;
-  if (own > 0) {
-    return `${own} of the cluster's own keys ${own === 1 ? "has" : "have"} ${weakType}. Run: microceph cluster upgrade run`;
-  }
+  if (own > 0) return [ownKeys.raise(own)];
   const unchosen = clients.filter((entity) => !chosen.includes(entity));
-  if (unchosen.length > 0) {
-    return `These clients have keys of ${weakType}: ${shortList(unchosen, namedClients)}. If a client's kernel is older than Linux 7.0, or its Ceph lacks the newer key type, keep its key with \`microceph client keep-older NAME\`. Otherwise replace its key with \`microceph client rekey NAME\`.`;
-  }
+  if (unchosen.length > 0) return [clientKeys.raise(unchosen)];
   const others = active.filter((code) => !olderClientChecks.includes(code));
   if (others.length === 1 && others[0] === "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE") {
-    return `Ceph still encrypts some authentication tickets with keys of ${weakType}. These keys expire by themselves within a few hours.`;
+    return [ticketKeys.raise()];
   }
   const isAcceptedForNobody =
     chosen.length === 0 && active.some((code) => !mutes.some((one) => one.code === code));
-  return others.length > 0 || isAcceptedForNobody
-    ? `Ceph still accepts or uses keys of ${weakType}. Run: microceph cluster upgrade run`
-    : null;
+  return others.length > 0 || isAcceptedForNobody ? [acceptedKeys.raise()] : [];
 }

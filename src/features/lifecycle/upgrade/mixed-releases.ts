@@ -1,8 +1,20 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, type Text } from "../../../health/text.ts";
 import { longestLeap, majorOf } from "../../../version/runtime-choice.ts";
 import type { MemberPrograms } from "../../cluster/restarts/member-programs.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+
+export const upgradeAdvice: Text = say`Install the same package on every {member|node}, then ${run("upgrade")}`;
+
+const releasesDiffer = defineCondition<{ list: string; isTooFar: boolean }>({
+  code: "CEPH_RELEASES_DIFFER",
+  severity: "warning",
+  problem: ({ list }) => say`{Members|Nodes} have different Ceph releases: ${list}`,
+  advice: ({ isTooFar }) =>
+    isTooFar
+      ? say`Releases this far apart cannot work together, so {daemons|services} on the newer {members|nodes} will not start. On the older {members|nodes}, upgrade Ceph by at most two releases at a time, or install the older release on all {members|nodes}.`
+      : upgradeAdvice,
+});
 
 /** Warn if members start their daemons from different Ceph releases, which Ceph supports only during an upgrade. */
 export function mixedReleaseConditions(members: readonly MemberPrograms[]): Condition[] {
@@ -22,11 +34,9 @@ export function mixedReleaseConditions(members: readonly MemberPrograms[]): Cond
           .join(", ")}`,
     )
     .join("; ");
-  const advice =
-    Math.max(...releases) - Math.min(...releases) > longestLeap
-      ? "Releases this far apart cannot work together, so daemons on the newer members will not start. On the older members, upgrade Ceph by at most two releases at a time, or install the older release on all members."
-      : "Install the same package on every member, then run: microceph cluster upgrade run";
-  return [warning("CEPH_RELEASES_DIFFER", `Members have different Ceph releases: ${list}. ${advice}`)];
+  return [
+    releasesDiffer.raise({ list, isTooFar: Math.max(...releases) - Math.min(...releases) > longestLeap }),
+  ];
 }
 
 /** Throws CEPH_RELEASES_DIFFER if an OSD on this member could not boot, because a monitor's release is too far from its own. */

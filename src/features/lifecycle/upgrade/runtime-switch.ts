@@ -1,13 +1,30 @@
 import { readlink } from "node:fs/promises";
-import type { Condition } from "../../../api/contract/health.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { say } from "../../../health/text.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { removeUnusedRuntimes } from "../../../node/unused-runtimes.ts";
 import { activeRuntime, runtimeOfExecutable } from "../../../process/runtime.ts";
 import { majorOf } from "../../../version/runtime-choice.ts";
-import { info } from "../../monitoring/status/condition.ts";
+import { upgradeAdvice } from "./mixed-releases.ts";
+
+const releasePending = defineCondition<{ name: string; installed: string; running: string }>({
+  code: "UPGRADE_PENDING",
+  severity: "info",
+  problem: ({ name, installed, running }) =>
+    say`Ceph ${installed} is installed on ${name}, which keeps running Ceph ${running} until you upgrade the cluster`,
+  advice: upgradeAdvice,
+});
+
+const restartPending = defineCondition<{ name: string; daemons: readonly string[] }>({
+  code: "UPGRADE_PENDING",
+  severity: "info",
+  problem: ({ name, daemons }) =>
+    say`These {daemons|services} on ${name} still run the binaries of an earlier package: ${daemons.join(", ")}`,
+  advice: upgradeAdvice,
+});
 
 /** The setting that holds the newest Ceph release, such as `20`, that `cluster upgrade run` has approved. */
 export const approvedReleaseSetting = "upgrade.approved-release";
@@ -41,14 +58,10 @@ export class RuntimeSwitch implements Resident {
 
   conditions(): Condition[] {
     const { cephRuntime, versions, settings } = this.#node;
-    const next = "Install the same package on every member, then run: microceph cluster upgrade run";
-    if (cephRuntime.pending !== null) {
-      const text = `Ceph ${cephRuntime.pending.ceph} is installed on ${settings.name}, which keeps running Ceph ${versions.ceph} until you upgrade the cluster. ${next}`;
-      return [info("UPGRADE_PENDING", text)];
-    }
-    if (this.#outdated === null || this.#outdated.length === 0) return [];
-    const text = `These daemons on ${settings.name} still run the binaries of an earlier package: ${this.#outdated.join(", ")}. ${next}`;
-    return [info("UPGRADE_PENDING", text)];
+    const { name } = settings;
+    if (cephRuntime.pending !== null)
+      return [releasePending.raise({ name, installed: cephRuntime.pending.ceph, running: versions.ceph })];
+    return this.#outdated?.length ? [restartPending.raise({ name, daemons: this.#outdated })] : [];
   }
 
   async #reconcile(): Promise<void> {

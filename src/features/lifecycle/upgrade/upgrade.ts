@@ -51,7 +51,7 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   }
   if (monMap.monitors.length < 3 && steps.some(({ type }) => type === "mon")) {
     warnings.push(
-      "the cluster has fewer than three monitors, so Ceph pauses for a few seconds while a monitor restarts",
+      "all access pauses for a few seconds while a monitor restarts, because the cluster has fewer than three monitors",
     );
   }
   return {

@@ -23,7 +23,7 @@ export const feature: Feature<typeof benchEndpoints> = {
       const facts = nodes[id as PeerId];
       return facts === undefined || presence === "failed"
         ? []
-        : [{ name, osds: facts.osds, slowLinks: facts.slowLinks }];
+        : [{ id, name, osds: facts.osds, slowLinks: facts.slowLinks }];
     });
     return performanceConditions(online, node.resident(Performance).latencies.outliers);
   },

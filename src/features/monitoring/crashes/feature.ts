@@ -20,7 +20,7 @@ export const feature: Feature<typeof crashEndpoints> = {
   conditions: (node, { members }) => {
     const nodes = node.cluster?.document.view().nodes ?? {};
     return members.flatMap(({ id, name, presence }) =>
-      presence === "failed" ? [] : killConditions(name, nodes[id as PeerId]?.killed ?? []),
+      presence === "failed" ? [] : killConditions({ id, name }, nodes[id as PeerId]?.killed ?? []),
     );
   },
   reconcilers: (member) => {

@@ -1,13 +1,14 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { counted, line } from "../../../cli/render/words.ts";
+import type { Severity } from "../../../health/condition.ts";
 import { labelled } from "../../cluster/mesh/status-text.ts";
 import { headroomRows } from "../../storage/capacity/headroom-text.ts";
 import { incidentLines } from "../incidents/incident-lines.ts";
 import { besidesIncidents } from "../incidents/incident-text.ts";
-import type { Examination, Finding } from "./contract.ts";
+import type { Examination } from "./contract.ts";
 
-const styles: Readonly<Record<Finding["severity"], Style>> = { error: "red", warning: "yellow", info: "dim" };
+const styles: Readonly<Record<Severity, Style>> = { error: "red", warning: "yellow", info: "dim" };
 
 export const commands: CliCommand[] = [
   command("doctor", "Check all members and their network for problems, and suggest fixes").run(

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { plainAdvice } from "../../../api/contract/health.ts";
 import { type Shape, text } from "../../../api/contract/shape.ts";
 import { headroom } from "../../storage/capacity/contract.ts";
 import { incidentList } from "../incidents/contract.ts";
@@ -9,8 +10,11 @@ const finding = z.object({
   severity: z.enum(["info", "warning", "error"]),
   text,
   remedy: text.nullable().describe("what to do; null if `text` already says so"),
+  plain: z
+    .object({ title: text, advice: plainAdvice.nullable() })
+    .optional()
+    .describe("the finding in the words of the web page, which avoids Ceph's terms"),
 });
-export type Finding = Shape<typeof finding>;
 
 const examination = z.object({
   examined: z.array(z.string()).describe("names of the nodes that were examined"),

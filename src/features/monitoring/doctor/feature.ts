@@ -1,5 +1,15 @@
 import { z } from "zod";
 import { time } from "../../../api/contract/shape.ts";
+import { cephChecks, checkCondition } from "../../../health/ceph-checks.ts";
+import {
+  type Condition,
+  defineCondition,
+  hasCode,
+  severities,
+  withCodes,
+} from "../../../health/condition.ts";
+import { pageAdvice } from "../../../health/report.ts";
+import { clause, say, sentence } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { Feature } from "../../../node/feature.ts";
@@ -10,20 +20,31 @@ import type { CallsMembers, ReadsJournal } from "../../../node/member/member-rol
 import { readFrom } from "../../../node/member-job.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { withRollbackRemedies } from "../../lifecycle/host-rollback/doctor-remedies.ts";
 import { CapacityWatch, headroomOf } from "../../storage/capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
-import { asTyped } from "../incidents/words.ts";
-import { cephChecks, conditionRemedies, unexplainedChecks } from "./ceph-checks.ts";
 import { compareNodes, type Examined } from "./compare.ts";
-import { doctorEndpoints, type Examination, type Finding, nodeExamination } from "./contract.ts";
+import { doctorEndpoints, type Examination, nodeExamination } from "./contract.ts";
 import { DiskTests } from "./disk-tests.ts";
 import { examineNode } from "./examine-node.ts";
 import { setupFindings } from "./setup.ts";
 
 const askMs = 20_000;
 const clockSchema = z.object({ asOf: time });
-const ranks: readonly Finding["severity"][] = ["error", "warning", "info"];
+
+const nodeWaits = defineCondition<string>({
+  code: "NODE_WAITS",
+  severity: "warning",
+  problem: (waitingFor) => say`${waitingFor}`,
+  advice: say`the node continues by itself as soon as it can`,
+});
+
+const memberSilent = defineCondition<string>({
+  code: "MEMBER_SILENT",
+  severity: "warning",
+  problem: (name) =>
+    say`${name} is online but could not be checked: its daemon is hung or runs an older release`,
+  advice: (name) => say`check the log of microcephd on ${name}`,
+});
 
 /** What is wrong, or soon will be, with a remedy for each. */
 export const feature: Feature<typeof doctorEndpoints> = {
@@ -49,26 +70,25 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   const nodes = asked.filter((one) => one !== null);
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
   await renewal;
-  const capacity = watch?.assessment().findings ?? [];
-  // Each capacity finding also exists as a condition, which lacks the remedy. Only the finding is reported.
-  const conditions = daemon.conditions(mesh).filter(({ code }) => !capacity.some((one) => one.code === code));
+  const conditions = daemon.conditions(mesh);
   // The condition NODE_BLOCKED has the same text.
   const waitingFor = daemon.duplicates.stage === "blocked" ? null : mesh.self.waitingFor;
   const findings = [
-    ...conditions.map((one): Finding => ({ ...one, remedy: conditionRemedies[one.code] ?? null })),
-    ...capacity.map((one) => ({ ...one, remedy: one.remedy && asTyped(one.remedy, settings.snap) })),
-    ...(waitingFor === null ? [] : [waits(waitingFor)]),
-    ...members.filter(({ alive }, at) => alive && asked[at] === null).map(({ name }) => hangs(name)),
+    ...conditions,
+    ...(waitingFor === null ? [] : [nodeWaits.raise(waitingFor)]),
+    ...members
+      .filter(({ alive }, at) => alive && asked[at] === null)
+      .map(({ name }) => memberSilent.raise(name)),
     ...setupFindings(mesh.pending, cluster?.cephView.health?.osds.total),
-    ...cephFindings(cluster, capacity, settings.snap),
+    ...cephFindings(cluster, conditions),
     ...compareNodes(nodes, nameOf),
   ];
   return {
     examined: nodes.map(({ name }) => name),
     silent: members.filter((_, at) => asked[at] === null).map(({ name }) => name),
-    findings: withRollbackRemedies(findings).sort(
-      (a, b) => ranks.indexOf(a.severity) - ranks.indexOf(b.severity),
-    ),
+    findings: withRollbackAdvice(findings)
+      .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
+      .map((finding) => findingReport(finding, settings.snap)),
     incidents: currentIncidents(daemon),
     ...headroomOf(daemon),
   };
@@ -95,23 +115,37 @@ async function ask(
   }
 }
 
-function waits(text: string): Finding {
-  return { code: "NODE_WAITS", severity: "warning", text, remedy: null };
-}
-
-function hangs(name: string): Finding {
+function findingReport(
+  { code, severity, problem, advice }: Condition,
+  snap: string | undefined,
+): Examination["findings"][number] {
   return {
-    ...{ code: "MEMBER_SILENT", severity: "warning" },
-    text: `${name} is online but could not be checked: its daemon is hung or runs an older release`,
-    remedy: `check the log of microcephd on ${name}`,
+    code,
+    severity,
+    text: clause(problem, { view: "terminal", snap }),
+    remedy: advice && clause(advice, { view: "terminal", snap }),
+    plain: {
+      title: sentence(problem, { view: "page", snap }).text,
+      advice: advice && pageAdvice(advice, { snap }),
+    },
   };
 }
 
+/** Following the usual advice for the consequences of a rollback could lose data. */
+function withRollbackAdvice(findings: readonly Condition[]): Condition[] {
+  const [rollback] = withCodes(findings, "MONITOR_ROLLED_BACK");
+  return findings.map((finding) =>
+    rollback?.causes?.includes(finding.code)
+      ? { ...finding, advice: say`resolve ${rollback.code} first` }
+      : finding,
+  );
+}
+
+/** Leaves out the fullness checks that one of our conditions describes by name, or that only repeat an OSD's check. */
 function cephFindings(
   cluster: (ReadsJournal & Pick<MemberContext, "cephView">) | null,
-  ours: readonly Finding[],
-  snap: string | undefined,
-): Finding[] {
+  ours: readonly Condition[],
+): Condition[] {
   if (cluster === null || fsidOf(cluster.journal.entries()) === null) return [];
   const { health } = cluster.cephView;
   const unheard = {
@@ -119,13 +153,16 @@ function cephFindings(
     severity: "HEALTH_ERR",
     summary: "Ceph has not responded since microcephd started",
   };
-  return unexplainedChecks(health?.checks ?? [unheard], ours).map(({ code, severity, summary }) => {
-    const known = cephChecks[code];
-    return {
-      code,
-      severity: severity === "HEALTH_ERR" ? "error" : "warning",
-      text: known === undefined ? `Ceph says: ${summary}` : `${known.text} (Ceph: ${summary})`,
-      remedy: asTyped(known?.remedy ?? "ceph health detail", snap),
-    };
-  });
+  const checks = (health?.checks ?? [unheard]).map((check) => checkCondition(check));
+  const isRepeated = ({ code }: Condition): boolean =>
+    code.endsWith("FULL") &&
+    (hasCode(ours, code) ||
+      (code.startsWith("POOL_") && checks.some(({ causes }) => causes?.includes(code))));
+  return checks
+    .filter((check) => !isRepeated(check))
+    .map((check) =>
+      cephChecks[check.code]?.problem === undefined
+        ? check
+        : { ...check, problem: say`${check.problem} (Ceph: ${check.quoted ?? ""})` },
+    );
 }

@@ -5,8 +5,8 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { overfullOsds } from "../../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
+import { hasCode } from "../../../health/condition.ts";
 import { inconsistentGroups } from "./rules/disks.ts";
-import { hasCode } from "./symptoms.ts";
 
 export interface EvidenceDeps {
   readonly ceph: Pick<CephCommands, "run">;

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { plainAdvice } from "../../../api/contract/health.ts";
 import { type Shape, text } from "../../../api/contract/shape.ts";
 import { osdParams } from "../../storage/disks/contract.ts";
 
@@ -11,13 +12,11 @@ const dataEffect = z.object({
     ),
   text,
 });
-export type DataEffect = Shape<typeof dataEffect>;
 
 const action = z.object({
   text: text.describe("what the user should do, in whole sentences"),
   command: text.nullable().describe("the shell command for this action; words in capitals are placeholders"),
 });
-export type Action = Shape<typeof action>;
 
 /** One root cause, with everything that follows from it. The texts may change while it lasts, but the ID does not. */
 export const incident = z.object({
@@ -35,6 +34,7 @@ export const incident = z.object({
   automatic: text.nullable().describe("what the cluster will do by itself, and when"),
   action,
   nodes: z.array(z.string()).describe("names of the members that have the fault"),
+  members: z.array(z.string()).optional().describe("IDs (PeerIds) of the members that have the fault"),
   planned: z.boolean().describe("true if an operator asked for this state, as in maintenance"),
   local: z.boolean().describe("true if no member except the reporting member can observe the incident"),
   symptoms: z
@@ -45,6 +45,15 @@ export const incident = z.object({
     .describe(
       "IDs of other incidents that this incident includes, and that are therefore not listed separately",
     ),
+  plain: z
+    .object({
+      title: text,
+      data: text.nullable(),
+      effects: z.array(text).describe("the effect on services, and what the cluster will do by itself"),
+      advice: plainAdvice,
+    })
+    .optional()
+    .describe("the incident in the words of the web page, which avoids Ceph's terms"),
 });
 export type Incident = Shape<typeof incident>;
 

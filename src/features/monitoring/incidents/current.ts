@@ -1,5 +1,7 @@
-import type { CephHealth, Condition } from "../../../api/contract/health.ts";
+import type { CephHealth } from "../../../api/contract/health.ts";
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
+import type { Condition } from "../../../health/condition.ts";
+import { publishedFault } from "../../../health/older-members.ts";
 import { inventories, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "../../../node/member/losses.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -34,7 +36,7 @@ export function currentIncidents(
     now: node.now(),
     mesh,
     conditions,
-    findings: member?.capacity.assessment().findings ?? [],
+    missingMonitors: (mesh.monitors && cluster?.monitors.counts?.missing) ?? [],
     health,
     details: member?.evidence.details(health?.checks ?? []) ?? {},
     quorum: cluster?.cephView.quorum ?? [],
@@ -64,9 +66,9 @@ export function currentDiskHealth(node: NodeContext): DiskHealth[] {
   const { cluster } = member.capacity;
   const { health } = cluster.cephView;
   const present = meshStatusOf(node).members.filter(({ presence }) => presence === "alive");
-  const names = new Set(present.map(({ name }) => name));
+  const ids = new Set(present.map(({ id }) => id));
   return diskFacts(cluster, member.evidence).map((disk) =>
-    diskHealthOf(disk, names, health !== null && health.answers !== false),
+    diskHealthOf(disk, ids, health !== null && health.answers !== false),
   );
 }
 
@@ -88,9 +90,19 @@ function diskFacts(
   const reported = members.flatMap(({ id, name }) =>
     (nodes[id]?.osds ?? [])
       .filter(({ uuid }) => hosts.get(uuid) === id)
-      .map(({ osd, uuid, path, state = null, reason = null, devices = [] }): DiskFacts => {
+      .map((published): DiskFacts => {
+        const { osd, uuid, path, state = null, devices = [] } = published;
         const leaving = removals[uuid] !== undefined;
-        return { ...fromCeph(osd), node: name, path, process: state, reason, leaving, devices };
+        return {
+          ...fromCeph(osd),
+          ...publishedFault(published),
+          node: name,
+          member: id,
+          path,
+          process: state,
+          leaving,
+          devices,
+        };
       }),
   );
   const known = new Set(reported.map(({ osd }) => osd));
@@ -101,9 +113,11 @@ function diskFacts(
       ({ osd, host }): DiskFacts => ({
         ...fromCeph(osd),
         node: members.find(({ handle }) => handle === host)?.name ?? host,
+        member: members.find(({ handle }) => handle === host)?.id ?? null,
         path: null,
         process: null,
         reason: null,
+        fault: null,
         leaving: false,
         devices: [],
       }),
@@ -124,6 +138,6 @@ function exits(cluster: KnowsMembers): DaemonExit[] {
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).flatMap(({ id, name }) => {
     const known = nodes[id]?.exits ?? nodes[id]?.failing?.map((kind) => ({ kind, error: null })) ?? [];
-    return known.map((exit) => ({ ...exit, node: name }));
+    return known.map((exit) => ({ ...exit, member: { id, name } }));
   });
 }

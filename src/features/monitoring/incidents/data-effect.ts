@@ -1,16 +1,23 @@
 import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
 import type { PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
+import { type Condition, hasCode } from "../../../health/condition.ts";
+import { say, type Text } from "../../../health/text.ts";
 import { listed, poolList } from "../../storage/capacity/words.ts";
-import type { DataEffect } from "./contract.ts";
+import type { Incident } from "./contract.ts";
 import type { DiskFacts, IncidentFacts } from "./facts.ts";
-import { hasCode, type Symptom } from "./symptoms.ts";
+import { isPaused } from "./symptoms.ts";
 
-const unknown = (reason: string): DataEffect => ({
+export interface DataEffect {
+  readonly state: NonNullable<Incident["data"]>["state"];
+  readonly text: Text;
+}
+
+const unknown = (reason: Text): DataEffect => ({
   state: "unknown",
-  text: `The state of your data is unknown, because ${reason}.`,
+  text: say`The state of your data is unknown, because ${reason}.`,
 });
-const blocked = (text: string): DataEffect => ({ state: "blocked", text });
+const blocked = (text: Text): DataEffect => ({ state: "blocked", text });
 
 /** Placement groups peer for a few seconds after every change of the CRUSH map. */
 const briefPeeringMs = 30_000;
@@ -37,16 +44,16 @@ function isActiveOrPeering(state: string): boolean {
  */
 export function dataEffect(
   facts: IncidentFacts,
-  symptoms: readonly Symptom[],
+  symptoms: readonly Condition[],
   stopped: readonly DiskFacts[],
 ): DataEffect | null {
   const { health, groupStates, disks } = facts;
   if (disks.length === 0) return null;
-  if (health === null || health.answers === false) return unknown("Ceph's monitors do not answer this node");
+  if (health === null || health.answers === false)
+    return unknown(say`Ceph's monitors do not answer this node`);
   const hasState = (pattern: RegExp): boolean => groupStates.some((state) => pattern.test(state));
   if (hasCode(symptoms, "OBJECT_UNFOUND") || hasState(/unfound/)) {
-    const text =
-      "No running disk has the newest version of some objects, so reads and writes of those objects are blocked.";
+    const text = say`No running disk has the newest version of some objects, so reads and writes of those objects are blocked.`;
     return { state: "damaged", text };
   }
 
@@ -65,18 +72,21 @@ export function dataEffect(
     .toSorted((a, b) => a.keepsData.osds - b.keepsData.osds);
   if (hasDamage) {
     const missing = worst === undefined ? "" : ` In addition, only ${remaining(worst)}.`;
-    return { state: "damaged", text: `Some of your data has a damaged copy until it is repaired.${missing}` };
+    return {
+      state: "damaged",
+      text: say`Some of your data has a damaged copy until it is repaired.${missing}`,
+    };
   }
   if (hasCode(symptoms, "MDS_DAMAGE")) {
     return {
       state: "damaged",
-      text: "The metadata of a file system is damaged, so files might be unreadable.",
+      text: say`The metadata of a file system is damaged, so files might be unreadable.`,
     };
   }
   if (pools === null || hasCode(symptoms, "MGR_DOWN"))
-    return unknown("this node has no current report from a Ceph manager");
+    return unknown(say`this node has no current report from a Ceph manager`);
   if (pools.some((pool) => pool.unknown + pool.unreadable > 0) || hasState(/stale|laggy|^(?!.*\bactive\b)/)) {
-    return unknown("Ceph has no current report on parts of the data");
+    return unknown(say`{Ceph|the cluster} has no current report on parts of the data`);
   }
 
   const names = (buckets: readonly string[]): string => {
@@ -90,24 +100,24 @@ export function dataEffect(
     if (hasState(/degraded|undersized/)) {
       return {
         state: "reduced",
-        text: "Your data is available, but some of it has fewer copies than configured.",
+        text: say`Your data is available, but some of it has fewer copies than configured.`,
       };
     }
-    const text = "Your data is safe and available, with all its copies.";
-    return { state: "safe", text: exposed.length === 0 ? text : `Your data is available. ${exposure}` };
+    const text = say`Your data is safe and available, with all its copies.`;
+    return { state: "safe", text: exposed.length === 0 ? text : say`Your data is available. ${exposure}` };
   }
   if (exposed.length > 0) {
-    return { state: "reduced", text: `Your data is available, but only ${remaining(worst)}. ${exposure}` };
+    return { state: "reduced", text: say`Your data is available, but only ${remaining(worst)}. ${exposure}` };
   }
   const critical = pools.flatMap(({ tolerates }) => tolerates.criticalHosts);
   const next =
     critical.length === 0 ? "" : ` Another failure on ${names(critical)} would pause reads and writes.`;
-  return { state: "reduced", text: `Your data is safe and available: ${remaining(worst)}.${next}` };
+  return { state: "reduced", text: say`Your data is safe and available: ${remaining(worst)}.${next}` };
 }
 
 /** Whether clients wait for data. An outage is then no longer planned, and no stopped disk may be given up. */
 export function isDataUnavailable(
-  { symptoms }: { readonly symptoms: readonly Symptom[] },
+  { symptoms }: { readonly symptoms: readonly Condition[] },
   data: DataEffect | null,
 ): boolean {
   return data?.state === "blocked" || (data?.state === "damaged" && hasCode(symptoms, "OBJECT_UNFOUND"));
@@ -127,31 +137,33 @@ function modelledBlockage(pools: readonly PoolForecast[], hasDamage: boolean): D
   const unreadable = pools.filter((pool) => pool.unreadable > 0);
   if (unreadable.length > 0) {
     return blocked(
-      `Some data in ${poolList(unreadable)} has no usable copy on a running disk. That data is lost unless a disk with a copy comes back.`,
+      say`Some data in ${poolList(unreadable)} has no usable copy on a running disk. That data is lost unless a disk with a copy comes back.`,
     );
   }
   const waiting = pools.filter((pool) => pool.belowMinSize > 0);
   const [worst] = waiting.toSorted((a, b) => a.keepsData.osds - b.keepsData.osds);
   if (worst === undefined) return null;
   const loss = hasDamage
-    ? "A scrub has found damaged copies, so the stopped disks might hold the only intact copies."
+    ? say`A {scrub|routine check} has found damaged copies, so the stopped disks might hold the only intact copies.`
     : "No data is lost.";
-  return blocked(`Reads and writes wait in ${poolList(waiting)}, because only ${remaining(worst)}. ${loss}`);
+  return blocked(
+    say`Reads and writes wait in ${poolList(waiting)}, because only ${remaining(worst)}. ${loss}`,
+  );
 }
 
 function reportedBlockage(
-  symptoms: readonly Symptom[],
+  symptoms: readonly Condition[],
   hasState: (pattern: RegExp) => boolean,
 ): DataEffect | null {
   if (hasCode(symptoms, "PG_AVAILABILITY") || hasState(/\b(?:down|incomplete|peered)\b/)) {
-    return blocked("Some of your data cannot be read or written now.");
+    return blocked(say`Some of your data cannot be read or written now.`);
   }
-  if (symptoms.some(({ code, text }) => code === "OSDMAP_FLAGS" && /\bpause(?:rd|wr)\b/.test(text))) {
-    return blocked("All reads and writes wait.");
+  if (isPaused(symptoms)) {
+    return blocked(say`All reads and writes wait.`);
   }
-  if (hasCode(symptoms, "OSD_FULL")) return blocked("Writes wait, because a disk is full.");
+  if (hasCode(symptoms, "OSD_FULL")) return blocked(say`Writes wait, because a disk is full.`);
   if (hasCode(symptoms, "LINK_BROKEN", "SLOW_OPS")) {
-    return unknown("some requests might be waiting for a slow disk or a broken link");
+    return unknown(say`some requests might be waiting for a slow disk or a broken link`);
   }
   return null;
 }

@@ -1,3 +1,6 @@
+import { type Condition, hasCode, severities, withCodes } from "../../../health/condition.ts";
+import { pageAdvice } from "../../../health/report.ts";
+import { sentence, type Text } from "../../../health/text.ts";
 import type { Incident } from "./contract.ts";
 import type { IncidentFacts } from "./facts.ts";
 import {
@@ -21,10 +24,8 @@ import {
   silentHosts,
 } from "./rules/hosts.ts";
 import { rollback } from "./rules/rollback.ts";
-import { consequences, unexplained } from "./rules/unexplained.ts";
+import { unexplained } from "./rules/unexplained.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
-import { hasCode, type Symptom } from "./symptoms.ts";
-import { asTyped } from "./words.ts";
 
 /** Wider causes come first, because they absorb the narrower ones that follow from them. */
 const rules: readonly Rule[] = [
@@ -49,7 +50,6 @@ const rules: readonly Rule[] = [
   damagedGroups,
   missingCopies,
 ];
-const severities: readonly Incident["severity"][] = ["error", "warning", "info"];
 /** A failed disk stays failed while its host is off. */
 const lastingCodes = new Set(["DISK_FAILED", "DISK_MISSING", "DISK_FAILING", "DISK_DAMAGED_DATA"]);
 
@@ -60,7 +60,7 @@ const lastingCodes = new Set(["DISK_FAILED", "DISK_MISSING", "DISK_FAILING", "DI
 export function deriveIncidents(facts: IncidentFacts): Incident[] {
   const situation = situationOf(facts);
   const causes: Cause[] = [];
-  const open = (): Symptom[] =>
+  const open = (): Condition[] =>
     situation.symptoms.filter((symptom) => !causes.some(({ explains }) => explains.includes(symptom)));
   const add = (cause: Cause): void => {
     const absorber = lastingCodes.has(cause.code)
@@ -74,9 +74,9 @@ export function deriveIncidents(facts: IncidentFacts): Incident[] {
 
   for (const rule of rules) rule(situation, open()).forEach(add);
   for (;;) {
-    const faults = open().filter(({ severity }) => severity !== "info");
-    if (faults.length === 0) break;
-    add(nextCause(situation, causes, faults));
+    const [fault, ...others] = open().filter(({ severity }) => severity !== "info");
+    if (fault === undefined) break;
+    add(nextCause(situation, causes, [fault, ...others]));
   }
   return causes
     .map((cause) => incidentOf(cause, causes, facts))
@@ -88,23 +88,38 @@ export function deriveIncidents(facts: IncidentFacts): Incident[] {
 }
 
 /** Explains at least one more fault: as the consequence of a known cause, or else as a cause of its own. */
-function nextCause(situation: Situation, causes: readonly Cause[], faults: readonly Symptom[]): Cause {
-  const followsFrom = (symptoms: readonly Symptom[], { code }: Symptom): boolean =>
-    symptoms.some((symptom) => consequences[symptom.code]?.includes(code));
+function nextCause(
+  situation: Situation,
+  causes: readonly Cause[],
+  faults: readonly [Condition, ...Condition[]],
+): Cause {
+  const followsFrom = (symptoms: readonly Condition[], { code }: Condition): boolean =>
+    symptoms.some((symptom) => symptom.causes?.includes(code));
   for (const cause of causes) {
     const explains = faults.filter((fault) => followsFrom(cause.explains, fault));
     if (explains.length > 0) return { ...cause, explains };
   }
-  const { code = "" } = faults.find((fault) => !followsFrom(faults, fault)) ?? faults[0] ?? {};
-  return unexplained(
-    situation,
-    code,
-    faults.filter((fault) => fault.code === code),
-  );
+  const root = faults.find((fault) => !followsFrom(faults, fault)) ?? faults[0];
+  return unexplained(situation, root, withCodes(faults, root.code));
 }
 
-function incidentOf(cause: Cause, all: readonly Cause[], { snap }: IncidentFacts): Incident {
-  const { id, code, title, action, explains, data = null } = cause;
+function incidentOf(cause: Cause, all: readonly Cause[], { snap, mesh }: IncidentFacts): Incident {
+  const {
+    id,
+    code,
+    title,
+    advice,
+    explains,
+    data = null,
+    services = [],
+    automatic = null,
+    nodes = [],
+  } = cause;
+  // An alert about a local incident is read far from "this node".
+  const place = { snap, self: mesh.self.name };
+  const inTerminal = (text: Text): string => sentence(text, { ...place, view: "terminal" }).text;
+  const onPage = (text: Text): string => sentence(text, { ...place, view: "page" }).text;
+  const { text, command } = sentence(advice, { ...place, view: "terminal" });
   const isDataAffected = data?.state === "blocked" || data?.state === "damaged";
   // While another cause explains missing copies, nobody can tell whether these incidents have ended.
   const hidden = hasCode(explains, "PG_DEGRADED") ? ["disks", "recovery"] : [];
@@ -115,18 +130,25 @@ function incidentOf(cause: Cause, all: readonly Cause[], { snap }: IncidentFacts
     severity: isDataAffected
       ? "error"
       : (severities.find((severity) => reached.includes(severity)) ?? "warning"),
-    title,
-    evidence: cause.evidence ?? [],
-    data,
-    services: cause.services ?? [],
-    automatic: cause.automatic ?? null,
-    action: { text: asTyped(action.text, snap), command: action.command && asTyped(action.command, snap) },
-    nodes: cause.nodes ?? [],
+    title: inTerminal(title),
+    evidence: (cause.evidence ?? []).map(inTerminal),
+    data: data && { state: data.state, text: inTerminal(data.text) },
+    services: services.map(inTerminal),
+    automatic: automatic && inTerminal(automatic),
+    action: { text, command },
+    nodes: nodes.map(({ name }) => name),
+    members: nodes.flatMap((node) => node.id ?? []),
     planned: cause.planned ?? false,
     local: cause.local ?? false,
     symptoms: [...new Set(explains.map((symptom) => symptom.code))].sort(),
     absorbs: [...(cause.absorbs ?? []), ...hidden].filter(
       (absorbed) => !all.some((other) => other.id === absorbed),
     ),
+    plain: {
+      title: onPage(title),
+      data: data && onPage(data.text),
+      effects: [...services, ...(automatic === null ? [] : [automatic])].map(onPage),
+      advice: pageAdvice(advice, place),
+    },
   };
 }

@@ -1,19 +1,23 @@
-import type { CephHealth, Condition } from "../../../api/contract/health.ts";
+import type { CephHealth } from "../../../api/contract/health.ts";
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
+import type { Condition, MemberRef } from "../../../health/condition.ts";
+import type { OsdFault } from "../../../health/osd-faults.ts";
 import type { OsdDevice } from "../../../state/document/cluster-document.ts";
-import type { Finding } from "../doctor/contract.ts";
 
 /** An OSD, as its host and Ceph last reported it. */
 export interface DiskFacts {
   readonly osd: number;
   /** Name of its member, or of its CRUSH host if that host is not a member. */
   readonly node: string;
+  /** The ID of its member; null if its host is not a member. */
+  readonly member: string | null;
   readonly path: string | null;
   /** The state of its supervisor; null if its host does not report one. */
   readonly process: string | null;
   /** Why it does not run, or what is wrong with it although it runs. */
   readonly reason: string | null;
+  readonly fault: OsdFault | null;
   /** Null if Ceph does not answer or does not know the OSD. */
   readonly map: { readonly up: boolean; readonly in: boolean } | null;
   /** When this node first saw it down, in milliseconds since the epoch. */
@@ -27,7 +31,7 @@ export interface DiskFacts {
 
 /** A daemon that has exited and is not running steadily again. */
 export interface DaemonExit {
-  readonly node: string;
+  readonly member: MemberRef;
   /** `mon`, `osd`, or the kind of a placed service. */
   readonly kind: string;
   readonly osd?: number | undefined;
@@ -41,9 +45,9 @@ export interface ServiceFacts {
   readonly title: string;
   /** The sentence for the state in which no instance serves. */
   readonly outage: string;
-  /** Names of the members that have an instance. */
-  readonly nodes: readonly string[];
-  /** The members whose instance the cluster moves elsewhere after the grace period. */
+  /** The members that have an instance. */
+  readonly nodes: readonly MemberRef[];
+  /** The IDs of the members whose instance the cluster moves elsewhere after the grace period. */
   readonly movable: readonly string[];
   /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
   readonly standbys?: readonly string[];
@@ -57,8 +61,8 @@ export interface IncidentFacts {
   readonly now: number;
   readonly mesh: MeshStatus;
   readonly conditions: readonly Condition[];
-  /** The capacity conditions again, with their remedies. */
-  readonly findings: readonly Finding[];
+  /** The handles of the members whose monitors are not in quorum. */
+  readonly missingMonitors: readonly string[];
   /** Null if Ceph has never answered this node. */
   readonly health: CephHealth | null;
   /** The lines of `ceph health detail` by the code of the check. A check is absent until its lines have been read. */

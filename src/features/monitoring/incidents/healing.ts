@@ -1,42 +1,45 @@
 import type { CephHealth } from "../../../api/contract/health.ts";
+import { say, type Text } from "../../../health/text.ts";
 import type { DiskFacts } from "./facts.ts";
+import { roughly } from "./roughly.ts";
 import type { Situation } from "./situation.ts";
-import { roughly } from "./words.ts";
 
 /** Ceph marks no further OSD out by itself below this share of OSDs that are in (mon_osd_min_in_ratio). */
 const leastInRatio = 0.75;
 
 /** What Ceph will do about the copies on these stopped OSDs, which are on one host; null if that is not known. */
-export function healingOf(situation: Situation, disks: readonly DiskFacts[]): string | null {
+export function healingOf(situation: Situation, disks: readonly DiskFacts[]): Text | null {
   const { health, canHeal, delays, now } = situation;
   if (disks.length === 0 || health === null || health.answers === false) return null;
   const isOut = disks.every(({ map }) => map?.in === false);
-  if (isOut && situation.data()?.state === "safe") return "Ceph has restored all copies on other disks.";
+  if (isOut && situation.data()?.state === "safe")
+    return say`{Ceph|The cluster} has restored all copies on other disks.`;
   if (canHeal === null) return null;
   if (!canHeal)
-    return "Ceph cannot restore the missing copies by itself, because no other disk can take them.";
+    return say`{Ceph|The cluster} cannot restore the missing copies by itself, because no other disk can take them.`;
   const flag = holdingFlag(situation, disks, isOut);
-  if (flag !== undefined) return `Ceph does not restore the missing copies while the flag ${flag} is set.`;
+  if (flag !== undefined)
+    return say`{Ceph|The cluster} does not restore the missing copies while the flag ${flag} is set.`;
   if (isOut) return restoring(health);
   if (delays.markOut === null) return null;
   if (delays.markOut === 0 || health.osds.in < health.osds.total * leastInRatio) {
-    return "Ceph does not restore the missing copies by itself.";
+    return say`{Ceph|The cluster} does not restore the missing copies by itself.`;
   }
   const since = Math.max(...disks.map(({ downSince }) => downSince ?? now));
   const left = delays.markOut - (now - since) / 1000;
-  return `Ceph starts to restore the missing copies on other disks within ${roughly(left)}.`;
+  return say`{Ceph|The cluster} starts to restore the missing copies on other disks within ${roughly(left)}.`;
 }
 
-export function restoring({ recovery }: CephHealth): string {
+export function restoring({ recovery }: CephHealth): Text {
   const seconds = recovery?.secondsLeft ?? null;
   return seconds === null
-    ? "Ceph restores the missing copies by itself, but no data is moving at this moment."
-    : `Ceph is restoring the missing copies, and will finish in about ${roughly(seconds)}.`;
+    ? say`{Ceph|The cluster} restores the missing copies by itself, but no data is moving at this moment.`
+    : say`{Ceph|The cluster} is restoring the missing copies, and will finish in about ${roughly(seconds)}.`;
 }
 
 function holdingFlag(situation: Situation, disks: readonly DiskFacts[], isOut: boolean): string | undefined {
   const { snapshot, details, mesh } = situation;
-  const handle = mesh.members.find(({ name }) => name === disks[0]?.node)?.handle;
+  const handle = mesh.members.find(({ id }) => id === disks[0]?.member)?.handle;
   const targets = [`host ${handle} `, ...disks.map(({ osd }) => `osd.${osd} `)];
   const own = (details.OSD_FLAGS ?? []).filter((line) => targets.some((target) => line.startsWith(target)));
   const flags = [...(snapshot?.flags ?? []), ...own.flatMap((line) => line.split(/[ ,]/))];

@@ -1,7 +1,10 @@
-import type { StatusReport } from "../status/contract.ts";
+import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import type { Incident } from "./contract.ts";
 
-type Reported = Pick<StatusReport, "incidents" | "members">;
+interface Reported {
+  readonly incidents?: readonly Incident[] | undefined;
+  readonly members: readonly Pick<MemberStatus, "presence">[];
+}
 
 /** The incidents, except for an answer of Ceph that is merely late while all members are online. */
 export function confirmedIncidents({ incidents = [], members }: Reported): readonly Incident[] {

@@ -1,7 +1,8 @@
+import { hasCode, type MemberRef } from "../../../health/condition.ts";
+import { say, type Text, worded } from "../../../health/text.ts";
 import { listed } from "../../storage/capacity/words.ts";
 import type { ServiceFacts } from "./facts.ts";
 import type { Situation } from "./situation.ts";
-import { hasCode } from "./symptoms.ts";
 
 export const notAnswering = "SERVICE_NOT_ANSWERING";
 
@@ -9,30 +10,35 @@ export const notAnswering = "SERVICE_NOT_ANSWERING";
 export function servingNodes(
   { down, exits, conditions }: Situation,
   { kind, nodes, isStarting }: ServiceFacts,
-): string[] {
+): MemberRef[] {
   if (isStarting) return [];
   return nodes.filter(
-    (node) =>
-      !down.some(({ name }) => name === node) &&
-      !exits.some((exit) => exit.node === node && exit.kind === kind) &&
+    ({ id }) =>
+      !down.some((member) => member.id === id) &&
+      !exits.some((exit) => exit.member.id === id && exit.kind === kind) &&
       !conditions.some(
-        ({ code, subject }) => code === notAnswering && subject?.node === node && subject.service === kind,
+        ({ code, subject }) => code === notAnswering && subject.member?.id === id && subject.service === kind,
       ),
   );
 }
 
+/** What one instance of a service is called in a sentence. */
+export function serviceName({ kind, title }: ServiceFacts): Text {
+  return kind === "ingress" ? worded(say`${title}`, say`virtual IP service`) : say`${title}`;
+}
+
 /** What users of a service notice while some of its instances are down. */
-export function serviceEffect(situation: Situation, service: ServiceFacts): string {
+export function serviceEffect(situation: Situation, service: ServiceFacts): Text {
   const serving = servingNodes(situation, service);
-  if (serving.length === 0) return service.outage;
+  if (serving.length === 0) return say`${service.outage}`;
   const lost = service.nodes.filter((node) => !serving.includes(node));
-  return `The ${service.title} is offline on ${listed(lost)}, but still runs on ${listed(serving)}.`;
+  return say`The ${serviceName(service)} is offline on ${listed(lost.map(({ name }) => name))}, but still runs on ${listed(serving.map(({ name }) => name))}.`;
 }
 
 /** What users of CephFS notice while a metadata server is down. */
-export function fileSystemEffect({ symptoms }: Situation): string[] {
+export function fileSystemEffect({ symptoms }: Situation): Text[] {
   return hasCode(symptoms, "MDS_ALL_DOWN", "FS_DEGRADED", "FS_WITH_FAILED_MDS")
-    ? ["File systems wait until a metadata server has taken over."]
+    ? [say`File systems wait until a metadata server has taken over.`]
     : [];
 }
 
@@ -58,7 +64,3 @@ export const checksOfOsd = [
   "PG_AVAILABILITY",
   "OBJECT_UNFOUND",
 ];
-
-/** The health checks that follow when requests or heartbeats wait for an OSD. */
-export const slowRequests = ["SLOW_OPS", "MDS_SLOW_METADATA_IO", "MDS_SLOW_REQUEST", "MDS_TRIM"];
-export const slowPings = ["OSD_SLOW_PING_TIME_FRONT", "OSD_SLOW_PING_TIME_BACK"];

@@ -1,12 +1,14 @@
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import type { DataEffect, Incident } from "./contract.ts";
-import { dataEffect } from "./data-effect.ts";
+import type { Condition } from "../../../health/condition.ts";
+import { say, type Text } from "../../../health/text.ts";
+import type { Incident } from "./contract.ts";
+import { type DataEffect, dataEffect } from "./data-effect.ts";
 import type { DiskFacts, IncidentFacts } from "./facts.ts";
-import { type Symptom, symptomsOf } from "./symptoms.ts";
+import { symptomsOf } from "./symptoms.ts";
 
 /** The facts, and the conclusions that several rules need. */
 export interface Situation extends IncidentFacts {
-  readonly symptoms: readonly Symptom[];
+  readonly symptoms: readonly Condition[];
   /** The members that do not answer. */
   readonly silent: readonly MemberStatus[];
   /** The silent members whose Ceph daemons must be assumed to be down too. */
@@ -17,15 +19,28 @@ export interface Situation extends IncidentFacts {
   readonly data: () => DataEffect | null;
 }
 
-/** An incident as a rule proposes it. The symptoms that it explains can raise its severity. */
+/** `id` is null for a host that Ceph knows, but that is not a member. */
+export interface Host {
+  readonly id: string | null;
+  readonly name: string;
+}
+
+/** An incident before its texts are rendered. The symptoms that it explains can raise its severity. */
 export interface Cause
-  extends Pick<Incident, "id" | "code" | "title" | "action">,
-    Partial<Omit<Incident, "id" | "code" | "title" | "action" | "symptoms">> {
-  readonly explains: readonly Symptom[];
+  extends Pick<Incident, "id" | "code">,
+    Partial<Pick<Incident, "severity" | "planned" | "local" | "absorbs">> {
+  readonly title: Text;
+  readonly evidence?: readonly Text[];
+  readonly data?: DataEffect | null;
+  readonly services?: readonly Text[];
+  readonly automatic?: Text | null;
+  readonly advice: Text;
+  readonly nodes?: readonly Host[];
+  readonly explains: readonly Condition[];
 }
 
 /** `open` has the symptoms that no earlier rule explains. */
-export type Rule = (situation: Situation, open: readonly Symptom[]) => Cause[];
+export type Rule = (situation: Situation, open: readonly Condition[]) => Cause[];
 
 /** Ceph marks the OSDs of a dead host down within this time (osd_heartbeat_grace and one heartbeat). */
 export const cephNoticesMs = 30_000;
@@ -33,9 +48,9 @@ export const cephNoticesMs = 30_000;
 export function situationOf(facts: IncidentFacts): Situation {
   const silent = facts.mesh.members.filter((member) => isSilent(member, facts));
   const down = silent.filter((member) => !isCephRunningOn(member, facts));
-  const stopped = facts.disks.filter(({ node, map, process }) => {
-    if (map?.up === false || down.some(({ name }) => name === node)) return true;
-    return process !== null && process !== "running" && !silent.some(({ name }) => name === node);
+  const stopped = facts.disks.filter(({ member, map, process }) => {
+    if (map?.up === false || down.some(({ id }) => id === member)) return true;
+    return process !== null && process !== "running" && !silent.some(({ id }) => id === member);
   });
   const symptoms = symptomsOf(facts);
   let effect: DataEffect | null | undefined;
@@ -66,14 +81,23 @@ function isCephRunningOn(member: MemberStatus, facts: IncidentFacts): boolean {
 }
 
 /** For each OSD and the monitor of a member, whether Ceph counts it as running. */
-function daemonsUp({ name, handle, services }: MemberStatus, { disks, quorum }: IncidentFacts): boolean[] {
+function daemonsUp({ id, handle, services }: MemberStatus, { disks, quorum }: IncidentFacts): boolean[] {
   return [
-    ...disks.flatMap(({ node, map }) => (node === name && map !== null ? [map.up] : [])),
+    ...disks.flatMap(({ member, map }) => (member === id && map !== null ? [map.up] : [])),
     ...(services.includes("mon") && quorum.length > 0 ? [quorum.includes(handle)] : []),
   ];
 }
 
-/** The name of the member that Ceph knows by this handle. */
-export function nameOfHandle({ mesh }: Pick<IncidentFacts, "mesh">, handle: string): string {
-  return mesh.members.find((member) => member.handle === handle)?.name ?? handle;
+/** The member that Ceph knows by this handle. */
+export function hostOfHandle({ mesh }: Pick<IncidentFacts, "mesh">, handle: string): Host {
+  return mesh.members.find((member) => member.handle === handle) ?? { id: null, name: handle };
+}
+
+export function hostOfDisk({ member, node }: DiskFacts): Host {
+  return { id: member, name: node };
+}
+
+/** The title and the advice of an incident whose cause is one of our conditions. */
+export function wordingOf({ problem, advice }: Condition): Pick<Cause, "title" | "advice"> {
+  return { title: problem, advice: advice ?? say`No action is needed.` };
 }

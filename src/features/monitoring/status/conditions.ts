@@ -1,12 +1,58 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { recommend, run, say, thisNode, withCommand } from "../../../health/text.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { isElecting } from "../../cluster/mesh/election.ts";
 import { publishedWitnesses } from "../../lifecycle/host-rollback/halt-record.ts";
-import { fault, warning } from "./condition.ts";
 import { documentConditions } from "./document-conditions.ts";
 import { etcdConditions } from "./etcd-conditions.ts";
+
+const electing = defineCondition({
+  code: "QUORUM_LOST",
+  severity: "warning",
+  problem: say`the voters are electing a leader, so changes wait for a few seconds`,
+  advice: say`no action is needed`,
+});
+
+const quorumLost = defineCondition<string | null>({
+  code: "QUORUM_LOST",
+  severity: "error",
+  problem: (since) =>
+    say`a majority of the voters is unreachable${since === null ? "" : ` since ${since}`}, so the cluster cannot make changes`,
+  advice: say`if those voters are permanently lost, ${run("previewRecovery")}`,
+});
+
+const monitorsSilent = defineCondition({
+  code: "MONITORS_SILENT",
+  severity: "error",
+  problem: say`the Ceph monitors do not respond, although the voters have quorum`,
+  advice: say`if the monitor stores are lost on every {host|node}, ${run("previewMonitorRebuild")}`,
+});
+
+const voterStopped = defineCondition<string>({
+  code: "VOTER_STOPPED",
+  severity: "error",
+  isLocal: true,
+  problem: (reason) => say`${thisNode} has stopped voting: ${reason}`,
+  advice: say`correct the cause if one is named, and keep the other voters online. If the voter's data is lost, the other voters replace it; if there is no other voter, restore a backup on a fresh node${withCommand("restoreState")}`,
+});
+
+const voterSilent = defineCondition({
+  code: "VOTER_SILENT",
+  severity: "warning",
+  isLocal: true,
+  problem: say`etcd on ${thisNode} does not respond, so this voter counts as offline`,
+  advice: say`restart microcephd on ${thisNode}${recommend("restartDaemon")}`,
+});
+
+const eventLoopSlow = defineCondition({
+  code: "EVENT_LOOP_SLOW",
+  severity: "warning",
+  isLocal: true,
+  problem: say`microcephd on ${thisNode} is overloaded or short of CPU time, so it is slow to respond and slow to detect failures`,
+  advice: say`find the process that is overloading this {host|node}'s CPUs`,
+});
 
 /** Askings of Ceph in a row without an answer: an election ends sooner. */
 const missesShown = 4;
@@ -15,13 +61,8 @@ const missesShown = 4;
 export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatus): Condition[] {
   const { lease } = mesh;
   const found: Condition[] = [];
-  if (isElecting(mesh)) {
-    found.push(warning("QUORUM_LOST", "the voters are electing a leader, so changes wait for a few seconds"));
-  } else if (lease.quorum === "lost") {
-    const since = lease.lostSince ? ` since ${lease.lostSince}` : "";
-    const text = `a majority of the voters is unreachable${since}, so the cluster cannot make changes; if those voters are permanently lost, run: microceph cluster recover --dry-run`;
-    found.push(fault("QUORUM_LOST", text));
-  }
+  if (isElecting(mesh)) found.push(electing.raise());
+  else if (lease.quorum === "lost") found.push(quorumLost.raise(lease.lostSince ?? null));
   const hasCeph = cluster !== null && fsidOf(cluster.journal.entries()) !== null;
   if (
     lease.quorum === "ok" &&
@@ -29,21 +70,12 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
     cluster.cephView.misses >= missesShown &&
     publishedWitnesses(cluster) === null
   ) {
-    const text =
-      "the Ceph monitors do not respond, although the voters have quorum; if the monitor stores are lost on every host, run: microceph cluster recover --monitors-from-osds --dry-run";
-    found.push(fault("MONITORS_SILENT", text));
+    found.push(monitorsSilent.raise());
   }
   const lost = cluster?.voter.lost ?? cluster?.voter.refused ?? null;
-  if (lost !== null) found.push(fault("VOTER_STOPPED", lost));
-  if (lost === null && cluster?.quorum.ownSilent === true) {
-    const text = "etcd on this node does not respond, so this voter counts as offline";
-    found.push(warning("VOTER_SILENT", text));
-  }
+  if (lost !== null) found.push(voterStopped.raise(lost));
+  if (lost === null && cluster?.quorum.ownSilent === true) found.push(voterSilent.raise());
   if (cluster !== null) found.push(...etcdConditions(cluster));
-  if (loop.slow) {
-    const text =
-      "microcephd on this node is overloaded or short of CPU time, so it is slow to respond and slow to detect failures";
-    found.push(warning("EVENT_LOOP_SLOW", text));
-  }
+  if (loop.slow) found.push(eventLoopSlow.raise());
   return cluster === null ? found : [...found, ...documentConditions(cluster)];
 }

@@ -1,7 +1,27 @@
-import type { Condition } from "../../../api/contract/health.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { say, withCommand } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { fault, warning } from "./condition.ts";
+
+const voterDamaged = defineCondition<{ name: string; damaged: readonly string[]; hasIntactCopy: boolean }>({
+  code: "VOTER_DAMAGED",
+  severity: "error",
+  healthCheck: "a voter has damaged data that it cannot repair",
+  problem: ({ name, damaged }) =>
+    say`the etcd of ${name} has damaged data (${damaged.join(", ")}), so cluster changes may fail`,
+  advice: ({ hasIntactCopy }) =>
+    hasIntactCopy
+      ? say`check that all voters are online, because the cluster then replaces the damaged copy with another voter's copy`
+      : say`to repair the cluster, switch the voters off and restore a backup on a fresh node${withCommand("restoreState")}, because no voter has an intact copy`,
+});
+
+const signingKeyLost = defineCondition<readonly string[]>({
+  code: "SIGNING_KEY_LOST",
+  severity: "warning",
+  problem: (names) =>
+    say`a signing key that the cluster created after the removal of a {member|node} is missing on ${names.join(", ")}, probably because of a rollback, so new decisions lack the signature that a removed {member|node} cannot forge`,
+  advice: say`to stay safe, keep removed machines off this network`,
+});
 
 /** What the voters have found in their etcd and could not repair. */
 export function etcdConditions(cluster: KnowsMembers): Condition[] {
@@ -12,18 +32,10 @@ export function etcdConditions(cluster: KnowsMembers): Condition[] {
     return facts === undefined ? [] : [{ name, ...facts }];
   });
   const damagedVoters = findings.filter(({ damaged }) => damaged.length > 0);
-  const remedy =
-    damagedVoters.length < voters.length
-      ? "check that all voters are online, because the cluster then replaces the damaged copy with another voter's copy"
-      : "to repair the cluster, switch the voters off and restore a backup on a fresh node with `microceph cluster restore FILE`, because no voter has an intact copy";
+  const hasIntactCopy = damagedVoters.length < voters.length;
   const conditions = damagedVoters.map(({ name, damaged }) =>
-    fault(
-      "VOTER_DAMAGED",
-      `the etcd of ${name} has damaged data (${damaged.join(", ")}), so cluster changes may fail; ${remedy}`,
-    ),
+    voterDamaged.raise({ name, damaged, hasIntactCopy }),
   );
   const withoutKey = findings.flatMap(({ name, keyLost }) => (keyLost ? [name] : []));
-  if (withoutKey.length === 0) return conditions;
-  const text = `a signing key that the cluster created after the removal of a member is missing on ${withoutKey.join(", ")}, probably because of a rollback, so new decisions lack the signature that a removed member cannot forge; to stay safe, keep removed machines off this network`;
-  return [...conditions, warning("SIGNING_KEY_LOST", text)];
+  return withoutKey.length === 0 ? conditions : [...conditions, signingKeyLost.raise(withoutKey)];
 }

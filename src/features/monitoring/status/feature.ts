@@ -1,4 +1,7 @@
+import type { ConditionReport } from "../../../api/contract/health.ts";
 import { deferredText, isDeferred } from "../../../control/monitors/origin.ts";
+import type { Condition } from "../../../health/condition.ts";
+import { conditionReport } from "../../../health/report.ts";
 import { peerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { configuredDisks } from "../../../node/member/cluster-report.ts";
@@ -57,11 +60,11 @@ export const feature: Feature<typeof statusEndpoints> = {
         ...protectionOf(cluster?.document.view().services ?? {}),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
-        conditions,
+        conditions: reported(daemon, conditions),
         incidents,
       };
     },
-    health: (_, { daemon }) => ({ conditions: daemon.conditions(meshStatusOf(daemon)) }),
+    health: (_, { daemon }) => ({ conditions: reported(daemon, daemon.conditions(meshStatusOf(daemon))) }),
     services: (_, { cluster, daemon }) => services(daemon, cluster),
     journal: ({ limit }, { cluster }) =>
       cluster.journal
@@ -79,6 +82,10 @@ export const feature: Feature<typeof statusEndpoints> = {
         })),
   },
 };
+
+function reported({ settings }: NodeContext, conditions: readonly Condition[]): ConditionReport[] {
+  return conditions.map((condition) => conditionReport(condition, settings.snap));
+}
 
 function readiness(daemon: NodeContext): Readiness {
   const { cluster, membership } = daemon;

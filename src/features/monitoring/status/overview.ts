@@ -1,7 +1,8 @@
-import type { CephHealth, Condition } from "../../../api/contract/health.ts";
+import type { CephHealth } from "../../../api/contract/health.ts";
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../../cli/render/words.ts";
+import type { Severity } from "../../../health/condition.ts";
 import { admissionText, openAdmissionWarning } from "../../cluster/mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../../cluster/mesh/status-text.ts";
 import { protectionRows } from "../../protection/backup/backup-text.ts";
@@ -17,7 +18,7 @@ const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {
   HEALTH_WARN: "yellow",
   HEALTH_ERR: "red",
 };
-const severityStyles: Readonly<Record<Condition["severity"], Style>> = {
+const severityStyles: Readonly<Record<Severity, Style>> = {
   error: "red",
   warning: "yellow",
   info: "dim",

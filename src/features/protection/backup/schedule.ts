@@ -1,5 +1,14 @@
-import type { Condition } from "../../../api/contract/health.ts";
-import { fault, warning } from "../../monitoring/status/condition.ts";
+import type { Condition } from "../../../health/condition.ts";
+import {
+  backupDamaged,
+  backupFailed,
+  backupOverdue,
+  checkFailed,
+  checkOverdue,
+  notPruned,
+  runnerOffline,
+  targetUnreachable,
+} from "./condition-kinds.ts";
 import type { Operation } from "./contract.ts";
 import type { Target } from "./stored-targets.ts";
 
@@ -64,21 +73,13 @@ function isOverdue(since: string, everySeconds: number | null, now: number): boo
   return now - pastTime(since, now) > everyMs + Math.min(everyMs, longestGraceMs);
 }
 
-const inWords = (time: string): string => `${time.slice(0, 16).replace("T", " ")} UTC`;
-
 /** The warning that the next backup cannot run, although none has been missed yet. */
 function stoppedConditions({ name, plan, state }: Planned, offlineRunner: string | null): Condition[] {
-  const stopped = (text: string): Condition[] => [
-    warning("BACKUP_STOPPED", `the backups to ${name} have stopped, because ${text}`),
-  ];
-  if (offlineRunner !== null && (plan.every_seconds !== null || state.running !== null)) {
-    const remedy = `power on ${offlineRunner}, or check its network. To move a backup disk to another member instead, remove the backup target ${name}, and add it again on that member`;
-    return stopped(`they run on ${offlineRunner}, which is offline; ${remedy}`);
-  }
+  if (offlineRunner !== null && (plan.every_seconds !== null || state.running !== null))
+    return [runnerOffline.raise({ name, runner: offlineRunner })];
   // A failed backup has already reported the cause.
   if (plan.every_seconds === null || state.unreachable === null || state.lastBackup?.error != null) return [];
-  const remedy = `connect and mount the disk, or check the server, and then run: microceph backup run ${name}`;
-  return stopped(`the backup target cannot be reached: ${state.unreachable}; ${remedy}`);
+  return [targetUnreachable.raise({ name, error: state.unreachable })];
 }
 
 /** @param offlineRunner the name of the target's runner, if that member is offline */
@@ -90,44 +91,26 @@ export function backupConditions(
   const { name, addedAt, plan, state } = target;
   const { lastBackup, lastSuccessAt, lastVerify, firstStoredAt, damage } = state;
   const conditions = stoppedConditions(target, offlineRunner);
-  const backUp = `run: microceph backup run ${name}`;
-  const verify = `run: microceph backup verify ${name}`;
-  if (lastBackup?.error != null) {
-    const text = `the backup to ${name} failed at ${inWords(lastBackup.at)}: ${lastBackup.error}`;
-    conditions.push(
-      warning("BACKUP_FAILED", `${text}; to try again after you have removed the cause, ${backUp}`),
-    );
-  }
-  if (isOverdue(lastSuccessAt ?? addedAt, plan.every_seconds, now)) {
-    const text =
-      lastSuccessAt === null
-        ? `the backup target ${name} has no complete backup yet`
-        : `the last complete backup to ${name} is from ${inWords(lastSuccessAt)}`;
-    conditions.push(warning("BACKUP_OVERDUE", `${text}; to back up now, ${backUp}`));
-  }
+  if (lastBackup?.error != null)
+    conditions.push(backupFailed.raise({ name, at: lastBackup.at, error: lastBackup.error }));
+  if (isOverdue(lastSuccessAt ?? addedAt, plan.every_seconds, now))
+    conditions.push(backupOverdue.raise({ name, lastSuccessAt }));
   const postponed = state.postponedDeletion;
-  // The lock of a lost member postpones one deletion, which is not worth an incident.
-  if (
-    postponed !== null &&
-    Date.parse(lastBackup?.at ?? "") - Date.parse(postponed.since) > 2 * longestGraceMs
-  ) {
-    const text = `old backups in ${name} have not been deleted since ${inWords(postponed.since)}: ${postponed.reason}`;
+  if (postponed !== null) {
+    const postponedMs = lastBackup === null ? 0 : Date.parse(lastBackup.at) - Date.parse(postponed.since);
     conditions.push(
-      warning("BACKUP_NOT_PRUNED", `${text}; to try again after you have removed the cause, ${backUp}`),
+      ...notPruned.raiseAfter(postponedMs, { name, at: postponed.since, error: postponed.reason }),
     );
   }
   if (damage !== null) {
-    const remedy = `repair the repository as the manual's page on backups describes, and then ${verify}`;
-    conditions.push(fault("BACKUP_CHECK_FAILED", `the backup in ${name} is damaged: ${damage}; ${remedy}`));
+    conditions.push(backupDamaged.raise({ name, error: damage }));
   } else if (lastVerify?.error != null) {
-    const text = `the backup in ${name} could not be checked: ${lastVerify.error}`;
-    conditions.push(warning("BACKUP_CHECK_FAILED", `${text}; to try again, ${verify}`));
+    conditions.push(checkFailed.raise({ name, error: lastVerify.error }));
   } else if (
     firstStoredAt !== null &&
     isOverdue(lastVerify?.at ?? firstStoredAt, plan.verify_every_seconds, now)
   ) {
-    const text = `the check of the backup in ${name} is overdue`;
-    conditions.push(warning("BACKUP_CHECK_OVERDUE", `${text}; to check it now, ${verify}`));
+    conditions.push(checkOverdue.raise(name));
   }
   return conditions;
 }

@@ -4,8 +4,9 @@ import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
 import type { Forecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { hasRacks } from "../../../ceph/placement/roles.ts";
 import { rackOf } from "../../../ceph/plan/topology.ts";
-import type { Finding } from "../../monitoring/doctor/contract.ts";
-import { autoscalerFinding } from "./autoscaler.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
+import { autoscalerStopped } from "./autoscaler.ts";
 import type { Capacity, PoolCapacity, Space, Survival } from "./contract.ts";
 import { fullnessFindings } from "./fullness.ts";
 import { overflowFindings } from "./overflow.ts";
@@ -41,7 +42,7 @@ export interface LiveFacts {
 
 export interface Assessment {
   readonly report: Capacity;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Condition[];
 }
 
 /** Long enough to order and install a disk. */
@@ -126,14 +127,14 @@ export function assess(
   const isQuorumWhole = live.monitors.inQuorum.length === live.monitors.total;
   const findings = [
     ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions) : []),
-    ...raiseFindings(reading),
+    ...(reading.raise === null ? [] : [ratioRaised.raise(reading.raise)]),
     ...hostPlaceFindings(now, live.members),
     ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),
     ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(report.survives, view) : []),
     ...(isWhole ? exposureFindings(report.survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),
     ...growthFindings(pools, reading.at),
-    ...(reading.autoscaler === null ? [] : [autoscalerFinding(reading.autoscaler)]),
+    ...(reading.autoscaler === null ? [] : [autoscalerStopped.raise(reading.autoscaler)]),
   ];
   return { report, findings };
 }
@@ -189,34 +190,71 @@ function doubtAboutOsds(view: SpaceView, now: SpaceView, { members, downOsds }: 
     : null;
 }
 
-function raiseFindings({ raise }: Reading): Finding[] {
-  if (raise === null) return [];
-  const text = `the full ratio is raised from ${percent(raise.original)} to ${percent(raise.raised)} until ${raise.until.slice(11, 19)} UTC, so that data can be deleted`;
-  const remedy = "delete data now; to restore the ratio early, run `microceph capacity restore-full-ratio`";
-  return [{ code: "FULL_RATIO_RAISED", severity: "warning", text, remedy }];
+const ratioRaised = defineCondition<NonNullable<Reading["raise"]>>({
+  code: "FULL_RATIO_RAISED",
+  severity: "warning",
+  causes: ["OSD_OUT_OF_ORDER_FULL"],
+  problem: ({ original, raised, until }) =>
+    say`${worded(say`the full ratio is raised from ${percent(original)} to ${percent(raised)}`, say`the disks' reserve is released`)} until ${until.slice(11, 19)} UTC, so that data can be deleted`,
+  advice: say`delete data now; to {restore the ratio|end this} early, ${mayRun("restoreReserve")}`,
+});
+
+const failureNotSurvived = defineCondition<{
+  nodes: number;
+  reasons: readonly string[];
+  /** The members without disks, if fewer than three hosts have disks. */
+  diskless: readonly string[] | null;
+  exposed: readonly PoolForecast[];
+}>({
+  code: "FAILURE_NOT_SURVIVED",
+  severity: "warning",
+  problem: ({ nodes, reasons }) =>
+    say`the cluster has ${nodes} nodes, but the failure of a single node can stop it${worded(say`: ${reasons.join("; ")}`, say``)}`,
+  advice: ({ diskless, exposed }) =>
+    diskless === null
+      ? say`check the {replica count and the CRUSH rule|number of copies and the placement rule} of ${poolList(exposed)}${withCommand("listPools")}; three {replicas|copies} on three {hosts|nodes} survive the failure of one {host|node}`
+      : say`add a disk on ${listed(diskless, "or")} so that three {hosts|nodes} have disks, or give two {hosts|nodes} at least two disks each and ${mayRun("convertPools", { yes: false })}${diskPreview("the effect of a disk")}`,
+});
+
+const fullSoon = defineCondition<{ pool: string; day: string; limit: string }>({
+  code: "FULL_SOON",
+  severity: "warning",
+  incidentId: "space",
+  problem: ({ pool, day, limit }) =>
+    worded(
+      say`at the current rate of growth, pool ${pool} will be full on ${day}; ${limit}`,
+      say`at the current rate, the cluster will soon be full`,
+    ),
+  advice: say`delete data, or add a disk${diskPreview("how much space a disk would add")}`,
+});
+
+/** The page's dialog for a new disk shows its effect. */
+function diskPreview(what: string): Text {
+  return worded(say`; ${mention("previewDisk")} shows ${what}`, withCommand("addDisk"));
 }
 
 /** The owner of three machines expects that one may fail. With fewer, or while something is down, this is no news. */
-function exposureFindings(survives: Survival, view: SpaceView, { members, monitors }: LiveFacts): Finding[] {
+function exposureFindings(
+  survives: Survival,
+  view: SpaceView,
+  { members, monitors }: LiveFacts,
+): Condition[] {
   const exposed = view.clientPools().filter(({ tolerates }) => tolerates.hosts < 1);
   if (members.length < 3 || survives.hosts !== 0 || exposed.length === 0) return [];
   if (monitors.inQuorum.length < monitors.total) return [];
   const storageHosts = new Set(view.forecast.osds.flatMap(({ host }) => host ?? []));
   const diskless = members.filter(({ handle }) => !storageHosts.has(handle)).map(({ name }) => name);
   return [
-    {
-      code: "FAILURE_NOT_SURVIVED",
-      severity: "warning",
-      text: `the cluster has ${members.length} nodes, but the failure of a single node can stop it: ${survives.reasons.join("; ")}`,
-      remedy:
-        storageHosts.size < 3
-          ? `add a disk on ${listed(diskless, "or")} so that three hosts have disks, or give two hosts at least two disks each and run \`microceph pool convert\`; \`microceph capacity --add NODE=SIZE\` shows the effect of a disk`
-          : `check the replica count and the CRUSH rule of ${poolList(exposed)} with \`microceph pool list\`; three replicas on three hosts survive the failure of one host`,
-    },
+    failureNotSurvived.raise({
+      nodes: members.length,
+      reasons: survives.reasons,
+      diskless: storageHosts.size < 3 ? diskless : null,
+      exposed,
+    }),
   ];
 }
 
-function growthFindings(pools: readonly PoolCapacity[], now: number): Finding[] {
+function growthFindings(pools: readonly PoolCapacity[], now: number): Condition[] {
   const [first] = pools
     .filter(({ internal, writableBytes, fullAt }) => !internal && writableBytes !== 0 && fullAt !== null)
     .toSorted(
@@ -225,8 +263,5 @@ function growthFindings(pools: readonly PoolCapacity[], now: number): Finding[] 
         (b.storedBytes ?? 0) - (a.storedBytes ?? 0),
     );
   if (!first?.fullAt || Date.parse(first.fullAt) - now > warningDays * 86_400_000) return [];
-  const text = `at the current rate of growth, pool ${first.pool} will be full on ${first.fullAt.slice(0, 10)}; ${first.limit}`;
-  const remedy =
-    "delete data, or add a disk; `microceph capacity --add NODE=SIZE` shows how much space a disk would add";
-  return [{ code: "FULL_SOON", severity: "warning", text, remedy }];
+  return [fullSoon.raise({ pool: first.pool, day: first.fullAt.slice(0, 10), limit: first.limit })];
 }

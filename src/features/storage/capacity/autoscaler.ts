@@ -5,14 +5,15 @@ import { type Change, ruleNamed } from "../../../ceph/placement/changes.ts";
 import { CrushTree, classOfRule, domainsOf } from "../../../ceph/placement/crush-tree.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot, PoolFacts, Rule } from "../../../ceph/placement/snapshot.ts";
+import { defineCondition } from "../../../health/condition.ts";
+import { mention, say } from "../../../health/text.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import type { Finding } from "../../monitoring/doctor/contract.ts";
 import { poolList } from "./words.ts";
 
 export interface StalledAutoscaler {
   /** The pools that should be scaled but are skipped. */
   readonly pools: readonly { readonly name: string }[];
-  /** The commands that give every pool a device class; null if no class can hold the data. */
+  /** The arguments of the calls of `ceph` that give every pool a device class; null if no class can hold the data. */
   readonly commands: readonly string[] | null;
 }
 
@@ -46,19 +47,18 @@ export async function readStalledAutoscaler(
   return { pools, commands: await classCommands(model, snapshot, overlapping, call.signal) };
 }
 
-export function autoscalerFinding({ pools, commands }: StalledAutoscaler): Finding {
-  const byHand =
-    "size each pool by hand with `ceph osd pool set POOL pg_autoscale_mode off` and `ceph osd pool set POOL pg_num N`";
-  return {
-    code: "AUTOSCALER_STOPPED",
-    severity: "warning",
-    text: `Ceph no longer adjusts the placement groups of ${poolList(pools)}, so the disks will fill unevenly; this happens when some pools are restricted to a device class or a subtree and others are not`,
-    remedy:
-      commands === null
-        ? byHand
-        : `give every pool a device class, which moves data: \`${commands.join(" && ")}\`; or ${byHand}`,
-  };
-}
+const byHand = say`size each pool by hand with ${mention("ceph", { calls: ["osd pool set POOL pg_autoscale_mode off"] })} and ${mention("ceph", { calls: ["osd pool set POOL pg_num N"] })}`;
+
+export const autoscalerStopped = defineCondition<StalledAutoscaler>({
+  code: "AUTOSCALER_STOPPED",
+  severity: "warning",
+  problem: ({ pools }) =>
+    say`Ceph no longer adjusts the {placement groups|distribution} of ${poolList(pools)}, so the disks will fill unevenly; this happens when some pools are restricted to a device class or a subtree and others are not`,
+  advice: ({ commands: calls }) =>
+    calls === null
+      ? byHand
+      : say`give every pool a device class, which moves data: ${mention("ceph", { calls })}; or ${byHand}`,
+});
 
 /** The pools whose rule starts from another root than the rule of some other pool, but shares OSDs with it. */
 export function overlappingPools(snapshot: PlacementSnapshot): PoolFacts[] {
@@ -129,7 +129,7 @@ function moveToClass(
       { kind: "set-pool", pool: pool.name, rule },
     ],
     commands: [...creation, ["pool", "set", pool.name, "crush_rule", rule]].map(
-      (words) => `ceph osd ${words.map(shellWord).join(" ")}`,
+      (words) => `osd ${words.map(shellWord).join(" ")}`,
     ),
   };
 }

@@ -23,6 +23,11 @@ const survival = z.object({
     'the tolerated failures in words, for example "any one host", or "any one disk, but not host n1"',
   ),
   reasons: z.array(text).describe("the effect of each failure that the cluster would not survive"),
+  isBlocked: z.boolean().optional().describe("true if some I/O is blocked already; omitted otherwise"),
+  risksData: z
+    .boolean()
+    .optional()
+    .describe("true if one of the failures in `reasons` would lose data; omitted otherwise"),
 });
 export type Survival = Shape<typeof survival>;
 

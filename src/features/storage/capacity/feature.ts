@@ -58,12 +58,7 @@ export const feature: Feature<typeof capacityEndpoints> = {
   endpoints: capacityEndpoints,
   resident: CapacityWatch,
   reconcilers: restoreFullRatio,
-  conditions: (node) =>
-    (node.resident(CapacityWatch).member?.assessment().findings ?? []).map(({ code, severity, text }) => ({
-      code,
-      severity,
-      text: `${text}; \`microceph doctor\` shows what to do`,
-    })),
+  conditions: (node) => node.resident(CapacityWatch).member?.assessment().findings ?? [],
   handlers: {
     capacity: async ({ cached }, { daemon }) => {
       const watch = memberWatchOf(daemon);

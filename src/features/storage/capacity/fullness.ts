@@ -1,9 +1,11 @@
 import { ruleNamed } from "../../../ceph/placement/changes.ts";
 import { domainsOf } from "../../../ceph/placement/crush-tree.ts";
 import type { OsdForecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
+import { checkTraits, lackOfSpace } from "../../../health/ceph-checks.ts";
+import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
+import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import type { Finding } from "../../monitoring/doctor/contract.ts";
 import type { Reading } from "./reading.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import type { SpaceView } from "./space.ts";
@@ -12,34 +14,69 @@ import { listed, percent, poolList } from "./words.ts";
 /** An OSD or host is considered fuller than its peers if it exceeds them by this fraction of its size. */
 const unevenBy = 0.1;
 
+interface Fullness {
+  readonly view: SpaceView;
+  /** The OSDs at this level, the fullest first. */
+  readonly osds: readonly [OsdForecast, ...OsdForecast[]];
+  readonly snapshotFractions: Reading["snapshotFractions"];
+}
+
+function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): ConditionKind<Fullness> {
+  const isFull = code === "OSD_FULL";
+  const poolsOn = ({ view, osds }: Fullness): PoolForecast[] =>
+    view.clientPools().filter((pool) => view.osdsOf(pool).some((osd) => osds.includes(osd)));
+  return defineCondition<Fullness>({
+    ...checkTraits(code),
+    severity: isFull ? "error" : "warning",
+    problem: (fullness) => {
+      const { view, osds } = fullness;
+      const pools = poolsOn(fullness);
+      const state = listed(osds.map((osd) => `${view.label(osd)} is ${percent(osd.fill)} full`));
+      const writes = pools.length === 0 ? "writes" : `writes to ${poolList(pools)}`;
+      const effect = isFull
+        ? `, so ${writes} are blocked`
+        : `; ${writes} stop at ${percent(view.forecast.ratios.full)}`;
+      const main = mainPoolOn(view, osds[0]);
+      const cause = main === undefined ? "" : `; ${causeOf(view, osds[0], main)}`;
+      return worded(say`${state}${effect}${cause}`, lackOfSpace[code]);
+    },
+    advice: (fullness) => {
+      const { view, osds, snapshotFractions } = fullness;
+      const deletion = isFull
+        ? say`To delete data instead, stop the programs that write, ${mayRun("useReserve")}, and then delete images, files or objects${worded(say`. ${mention("removePool")} works without raising the ratio`, say``)}`
+        : say`Alternatively, delete data`;
+      return say`${diskAdvice(view, osds, mainPoolOn(view, osds[0]))}. ${deletion}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
+    },
+  });
+}
+
+const osdFull = defineLevel("OSD_FULL");
+const osdBackfillFull = defineLevel("OSD_BACKFILLFULL");
+const osdNearFull = defineLevel("OSD_NEARFULL");
+
+const quotaUsedUp = defineCondition<readonly { readonly name: string }[]>({
+  ...checkTraits("POOL_FULL"),
+  severity: "warning",
+  problem: (pools) => say`writes to ${poolList(pools)} are blocked, because the quota is used up`,
+  advice: ([first]) =>
+    say`raise the quota${withCommand("ceph", { calls: [`osd pool set-quota ${shellWord(first?.name ?? "POOL")} max_bytes SIZE`] })}; a size of 0 removes the quota`,
+});
+
 /** Names the OSDs that are full or nearly full, with the cause and the steps that help. The codes are Ceph's own. */
 export function fullnessFindings(
   view: SpaceView,
   snapshotFractions: Reading["snapshotFractions"],
-): Finding[] {
+): Condition[] {
   const { nearfull, backfillfull, full } = view.forecast.ratios;
   const running = view.forecast.osds.filter(({ up }) => up).toSorted((a, b) => b.fill - a.fill);
   const levels = [
-    { code: "OSD_FULL", from: full, to: Infinity },
-    { code: "OSD_BACKFILLFULL", from: backfillfull, to: full },
-    { code: "OSD_NEARFULL", from: nearfull, to: Math.min(backfillfull, full) },
+    { kind: osdFull, from: full, to: Infinity },
+    { kind: osdBackfillFull, from: backfillfull, to: full },
+    { kind: osdNearFull, from: nearfull, to: Math.min(backfillfull, full) },
   ];
-  const findings = levels.flatMap(({ code, from, to }): Finding[] => {
-    const osds = running.filter(({ fill }) => fill >= from && fill < to);
-    const [fullest] = osds;
-    if (fullest === undefined) return [];
-    const pools = view.clientPools().filter((pool) => view.osdsOf(pool).some((osd) => osds.includes(osd)));
-    const state = listed(osds.map((osd) => `${view.label(osd)} is ${percent(osd.fill)} full`));
-    const writes = pools.length === 0 ? "writes" : `writes to ${poolList(pools)}`;
-    const isFull = code === "OSD_FULL";
-    const effect = isFull ? `, so ${writes} are blocked` : `; ${writes} stop at ${percent(full)}`;
-    const main = mainPoolOn(view, fullest);
-    const cause = main === undefined ? "" : `; ${causeOf(view, fullest, main)}`;
-    const deletion = isFull
-      ? "To delete data instead, stop the programs that write, run `microceph capacity raise-full-ratio`, and then delete images, files or objects. `microceph pool remove` works without raising the ratio"
-      : "Alternatively, delete data";
-    const remedy = `${diskAdvice(view, osds, main)}. ${deletion}${snapshotAdvice(view, pools, snapshotFractions)}`;
-    return [{ code, severity: isFull ? "error" : "warning", text: `${state}${effect}${cause}`, remedy }];
+  const findings = levels.flatMap(({ kind, from, to }) => {
+    const [fullest, ...others] = running.filter(({ fill }) => fill >= from && fill < to);
+    return fullest === undefined ? [] : kind.raise({ view, osds: [fullest, ...others], snapshotFractions });
   });
   return [...findings, ...quotaFindings(view)];
 }
@@ -49,16 +86,16 @@ function snapshotAdvice(
   view: SpaceView,
   pools: readonly PoolForecast[],
   fractions: Reading["snapshotFractions"],
-): string {
+): Text {
   const bytesOf = (pool: PoolForecast): number =>
     estimateSnapshotBytes(view.factsOf(pool)?.storedBytes ?? null, fractions?.get(pool.id)) ?? 0;
   const holding = pools.filter((pool) => bytesOf(pool) > 0);
-  if (holding.length === 0) return "";
+  if (holding.length === 0) return say``;
   const bytes = holding.reduce((sum, pool) => sum + bytesOf(pool), 0);
   const held = `. Snapshots hold about ${formatBytes(bytes)} of deleted or overwritten data`;
   return holding.every(({ degraded }) => degraded > 0)
-    ? `${held}, but Ceph cannot free that space until the missing copies of the data are back`
-    : `${held}, and also hold the files that you delete now. To free that space, run \`microceph snapshot purge\`, which first lists what would be lost`;
+    ? say`${held}, but {Ceph|the cluster} cannot free that space until the missing copies of the data are back`
+    : say`${held}, and also hold the files that you delete now. To free that space, ${mayRun("purgeSnapshots")}, which first lists what would be lost`;
 }
 
 /** The pool that occupies the most space on an OSD. */
@@ -91,17 +128,18 @@ function causeOf(view: SpaceView, osd: OsdForecast, pool: PoolForecast): string 
   return `pool ${pool.name} is spread unevenly, and its OSDs are only ${percent(fillOf(peers))} full on average`;
 }
 
-function diskAdvice(view: SpaceView, osds: readonly OsdForecast[], pool: PoolForecast | undefined): string {
+function diskAdvice(view: SpaceView, osds: readonly OsdForecast[], pool: PoolForecast | undefined): Text {
   const hosts = [...new Set(osds.flatMap(({ host }) => (host === null ? [] : view.nameOf(host))))].sort();
   const [host = "NODE"] = hosts;
   const classes = new Set(view.forecast.osds.map(({ deviceClass }) => deviceClass));
   const fullClasses = [...new Set(osds.flatMap(({ deviceClass }) => deviceClass ?? []))];
   const disk = classes.size > 1 ? `a disk of the same class (${listed(fullClasses)})` : "a disk";
   const where = hosts.length > 1 ? `each of ${listed(hosts)}` : host;
-  const command = `microceph disk add PATH --target ${shellWord(host)}`;
   const elsewhere =
-    pool !== undefined && needsEveryHost(view, pool) ? "; a disk in another storage host does not help" : "";
-  return `add ${disk} to ${where} with \`${command}\`${elsewhere}`;
+    pool !== undefined && needsEveryHost(view, pool)
+      ? say`; a disk in another storage {host|node} does not help`
+      : "";
+  return say`add ${disk} to ${where}${withCommand("addDisk", { node: host })}${elsewhere}`;
 }
 
 /** True if every host holds a fixed share of each object, so that data cannot move from one host to another. */
@@ -115,13 +153,9 @@ function fillOf(osds: readonly OsdForecast[]): number {
   return size === 0 ? 0 : osds.reduce((sum, osd) => sum + osd.usedBytes, 0) / size;
 }
 
-function quotaFindings({ snapshot }: SpaceView): Finding[] {
+function quotaFindings({ snapshot }: SpaceView): Condition[] {
   const pools = snapshot.pools.filter(
     ({ quotaBytes, storedBytes }) => quotaBytes > 0 && storedBytes >= quotaBytes,
   );
-  const [first] = pools;
-  if (first === undefined) return [];
-  const text = `writes to ${poolList(pools)} are blocked, because the quota is used up`;
-  const remedy = `raise the quota with \`ceph osd pool set-quota ${shellWord(first.name)} max_bytes SIZE\`; a size of 0 removes the quota`;
-  return [{ code: "POOL_FULL", severity: "warning", text, remedy }];
+  return pools.length === 0 ? [] : [quotaUsedUp.raise(pools)];
 }

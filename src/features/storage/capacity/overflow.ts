@@ -3,7 +3,8 @@ import type { OsdForecast } from "../../../ceph/placement/forecast.ts";
 import { overfullOsds } from "../../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import type { Finding } from "../../monitoring/doctor/contract.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { osdName, say, withCommand, worded } from "../../../health/text.ts";
 import type { SpaceView } from "./space.ts";
 import { percent } from "./words.ts";
 
@@ -43,16 +44,15 @@ export async function predictOverflow(
   return null;
 }
 
-export function overflowFindings(view: SpaceView, overflow: Overflow | null): Finding[] {
-  if (overflow === null) return [];
-  const { failed, receiver } = overflow;
-  const host = view.nameOf(receiver.host ?? "its host");
-  return [
-    {
-      code: "NO_SPACE_TO_RECOVER",
-      severity: "warning",
-      text: `if osd.${failed} fails, Ceph starts copying that OSD's data after ten minutes, and ${view.label(receiver)} would become ${percent(receiver.fill)} full; recovery would stall, and writes could stop`,
-      remedy: `add a disk to ${host} or delete data; after a disk has failed, replace it promptly with \`microceph disk replace OSD PATH\``,
-    },
-  ];
+const noSpaceToRecover = defineCondition<Overflow & { view: SpaceView }>({
+  code: "NO_SPACE_TO_RECOVER",
+  severity: "warning",
+  problem: ({ failed, receiver, view }) =>
+    say`if ${osdName(failed)} fails, {Ceph|the cluster} starts copying that {OSD|disk}'s data after ten minutes, and ${worded(say`${view.label(receiver)}`, osdName(receiver.id))} would become ${percent(receiver.fill)} full; recovery would stall, and writes could stop`,
+  advice: ({ receiver, view }) =>
+    say`add a disk to ${view.nameOf(receiver.host ?? "its host")} or delete data; after a disk has failed, replace it promptly${withCommand("replaceSomeDisk")}`,
+});
+
+export function overflowFindings(view: SpaceView, overflow: Overflow | null): Condition[] {
+  return overflow === null ? [] : [noSpaceToRecover.raise({ ...overflow, view })];
 }

@@ -20,17 +20,7 @@ export interface Daemons extends Monitors {
 /** Turns the name of a CRUSH host bucket into the name of the node. */
 export type HostNames = (bucket: string) => string;
 
-const blockedText = "no failure: some I/O is blocked already";
-const lossWords = "has no usable copy left";
-
-export function isBlocked({ text }: Survival): boolean {
-  return text === blockedText;
-}
-
-/** Whether one of the failures that the cluster does not survive would also lose data. */
-export function risksData({ reasons }: Survival): boolean {
-  return reasons.some((reason) => reason.endsWith(lossWords));
-}
+const blocked = { hosts: 0, disks: 0, text: "no failure: some I/O is blocked already", isBlocked: true };
 
 export function unknownSurvival(reason: string): Survival {
   return { hosts: null, disks: null, text: `unknown: ${reason}`, reasons: [] };
@@ -45,14 +35,13 @@ export function survivalOf(
   const unreported = pools.filter(({ unknown }) => unknown > 0);
   if (unreported.length > 0)
     return unknownSurvival(`Ceph has no current report on parts of ${poolList(unreported)}`);
-  const blocked = pools.filter(({ belowMinSize }) => belowMinSize > 0);
-  if (blocked.length > 0) {
-    const reason = `too few copies of some data in ${poolList(blocked)} are available`;
-    return { hosts: 0, disks: 0, text: blockedText, reasons: [reason] };
+  const waiting = pools.filter(({ belowMinSize }) => belowMinSize > 0);
+  if (waiting.length > 0) {
+    return { ...blocked, reasons: [`too few copies of some data in ${poolList(waiting)} are available`] };
   }
   const { hosts: running = [], needed = 0 } = daemons?.metadataServers ?? {};
   if (running.length < needed) {
-    return { hosts: 0, disks: 0, text: blockedText, reasons: ["a file system has no metadata server"] };
+    return { ...blocked, reasons: ["a file system has no metadata server"] };
   }
   const roles = daemons === null ? [] : tolerancesOf(daemons);
   const all = [...roles, ...pools.map(({ tolerates }) => tolerates)];
@@ -65,6 +54,8 @@ export function survivalOf(
     roles.flatMap((role) =>
       criticalOf(role).length > 0 ? `if ${either(criticalOf(role))} fails, ${role.effect}` : [],
     );
+  const risk = (criticalOf: (tolerance: Tolerance) => string[]): Pick<Survival, "risksData"> =>
+    pools.some(({ keepsData }) => criticalOf(keepsData).length > 0) ? { risksData: true } : {};
   if (hosts > 0) {
     const text = `any ${countOf(hosts, "host")}`;
     if (racks !== 0) {
@@ -77,7 +68,7 @@ export function survivalOf(
     const racksOf = ({ criticalRacks }: Tolerance): string[] =>
       criticalRacks.map((rack) => `rack ${zoneOfRack(rack)}`);
     const reasons = [...consequences(pools, racksOf), ...reasonsFor(racksOf)];
-    return { ...counts, text: `${text}, but not ${either(all.flatMap(racksOf))}`, reasons };
+    return { ...counts, text: `${text}, but not ${either(all.flatMap(racksOf))}`, reasons, ...risk(racksOf) };
   }
 
   const hostsOf = ({ criticalHosts }: Tolerance): string[] => criticalHosts.map(nameOf);
@@ -85,12 +76,13 @@ export function survivalOf(
   const reasons = [...consequences(pools, disks > 0 ? hostsOf : osdsOf), ...reasonsFor(hostsOf)];
   if (disks === 0) {
     const osds = pools.flatMap(({ tolerates }) => osdsOf(tolerates));
-    return { ...counts, text: `no failure of ${either(osds)}`, reasons };
+    return { ...counts, text: `no failure of ${either(osds)}`, reasons, ...risk(osdsOf) };
   }
   return {
     ...counts,
     text: `any ${countOf(disks, "disk")}, but not host ${either(all.flatMap(hostsOf))}`,
     reasons,
+    ...risk(hostsOf),
   };
 }
 
@@ -120,7 +112,7 @@ function consequences(
   const blocking = (pool: PoolForecast): string[] =>
     criticalOf(pool.tolerates).filter((name) => !losing(pool).includes(name));
   return [
-    ...sentence(losing, (names) => `some data in ${names} ${lossWords}`),
+    ...sentence(losing, (names) => `some data in ${names} has no usable copy left`),
     ...sentence(blocking, (names) => `I/O to parts of ${names} stops, but no data is lost`),
   ];
 }

@@ -1,9 +1,81 @@
-import type { Condition } from "../../../api/contract/health.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import { checkTraits } from "../../../health/ceph-checks.ts";
+import { type Condition, defineCondition, type Subject } from "../../../health/condition.ts";
+import { publishedFault } from "../../../health/older-members.ts";
+import { noticeWording, type OsdFault } from "../../../health/osd-faults.ts";
+import { mention, osdName, run, say, type Text } from "../../../health/text.ts";
 import { configuredDisks } from "../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { info, warning } from "../../monitoring/status/condition.ts";
 import { pausedDrains } from "./osd-removal.ts";
+
+interface Disk {
+  readonly osd: number;
+  readonly location: string;
+}
+
+interface Trouble extends Disk {
+  readonly reason: string | undefined;
+  readonly fault: OsdFault | null;
+}
+
+const subject = ({ osd }: Disk): Subject => ({ daemon: `osd.${osd}` });
+const named = ({ osd, location }: Disk): Text => say`${osdName(osd)} on ${location}`;
+
+function because({ osd, reason, fault }: Trouble): Text {
+  return reason ? say`: ${noticeWording(fault, osd)?.problem ?? reason}` : say``;
+}
+
+const partlyEncrypted = defineCondition<Disk & { path: string; parts: readonly string[] }>({
+  code: "OSD_PARTLY_ENCRYPTED",
+  severity: "warning",
+  subject,
+  problem: (disk) =>
+    say`${named(disk)} is encrypted, but its ${disk.parts.map((part) => part.toUpperCase()).join(" and ")} is not, so names of files and objects can be read from that device`,
+  advice: ({ osd, path }) =>
+    say`to create the {OSD|disk} again fully encrypted, ${run("recreateDisk", { osd, path })}`,
+});
+
+const failing = defineCondition<Trouble>({
+  code: "OSD_FAILING",
+  severity: "warning",
+  healthCheck: "an OSD is failing",
+  subject,
+  problem: (trouble) => say`${named(trouble)}${because(trouble)}`,
+  advice: ({ fault, osd }) => noticeWording(fault, osd)?.advice ?? say`check the disk and its cables`,
+});
+
+const down = defineCondition<Trouble>({
+  ...checkTraits("OSD_DOWN"),
+  severity: "warning",
+  healthCheck: "an OSD is not running",
+  subject,
+  problem: (trouble) => say`${named(trouble)} is not running${because(trouble)}`,
+  advice: ({ fault, osd }) =>
+    noticeWording(fault, osd)?.advice ??
+    say`if it does not start by itself, correct the cause and ${run("restartDisk", { osd })}`,
+});
+
+const stopped = defineCondition<Trouble>({
+  code: "OSD_STOPPED",
+  severity: "info",
+  subject,
+  problem: (trouble) => say`${named(trouble)} is not running${because(trouble)}`,
+});
+
+const draining = defineCondition<Trouble>({
+  code: "OSD_DRAINING",
+  severity: "info",
+  subject,
+  problem: (trouble) => say`${named(trouble)} is draining${because(trouble)}`,
+  advice: say`${mention("showJobs")} shows the progress`,
+});
+
+const drainPaused = defineCondition<Disk>({
+  code: "OSD_DRAIN_PAUSED",
+  severity: "warning",
+  problem: (disk) =>
+    say`The removal of ${named(disk)} is paused, because its data would nearly fill another {OSD|disk}`,
+  advice: say`Add a disk or delete data, and the removal resumes. For details, ${run("showJobs")}`,
+});
 
 /** Of OSDs in these states there is nothing to say, or Ceph says it itself. */
 const untold: readonly unknown[] = [undefined, "running", "starting", "down", "out", "unknown"];
@@ -14,30 +86,24 @@ export function osdConditions({ cluster }: NodeContext): Condition[] {
   const isPaused = (osd: number): boolean =>
     pausedDrains(cluster.journal.entries(), cluster.document.view().removals).has(osd);
   const disks = configuredDisks(cluster);
+  const published = Object.values(cluster.document.view().nodes).flatMap(({ osds }) => osds);
   const exposed = disks.flatMap(({ osd, location, path, unencrypted }) => {
     if (unencrypted === undefined) return [];
-    const parts = unencrypted.map((part) => part.toUpperCase()).join(" and ");
-    const text = `osd.${osd} on ${location} is encrypted, but its ${parts} is not, so names of files and objects can be read from that device; to create the OSD again fully encrypted, run: microceph disk replace ${osd} ${shellWord(path)}`;
-    return warning("OSD_PARTLY_ENCRYPTED", text);
+    return partlyEncrypted.raise({ osd, location, path, parts: unencrypted });
   });
   const troubled = disks
     .filter(({ state, reason }) => !untold.includes(state) || (state === "running" && reason !== undefined))
     .map(({ osd, location, state, reason }): Condition => {
-      if (state === "running") return warning("OSD_FAILING", `osd.${osd} on ${location}: ${reason}`);
-      if (state === "removing" && isPaused(osd)) {
-        return warning(
-          "OSD_DRAIN_PAUSED",
-          `The removal of osd.${osd} on ${location} is paused, because its data would nearly fill another OSD. Add a disk or delete data, and the removal resumes. For details, run: microceph jobs list`,
-        );
-      }
-      if (state === "removing") {
-        return info(
-          "OSD_DRAINING",
-          `osd.${osd} on ${location} is draining: ${reason}; \`microceph jobs list\` shows the progress`,
-        );
-      }
-      const text = `osd.${osd} on ${location} is not running${reason ? `: ${reason}` : ""}`;
-      return reason === "stopped by an operator" ? info("OSD_STOPPED", text) : warning("OSD_DOWN", text);
+      const facts = published.find((one) => one.osd === osd && one.reason === reason);
+      const trouble = {
+        osd,
+        location,
+        reason,
+        fault: facts === undefined ? null : publishedFault(facts).fault,
+      };
+      if (state === "running") return failing.raise(trouble);
+      if (state === "removing") return (isPaused(osd) ? drainPaused : draining).raise(trouble);
+      return (trouble.fault === "stopped" ? stopped : down).raise(trouble);
     });
   return [...troubled, ...exposed];
 }

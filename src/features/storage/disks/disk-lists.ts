@@ -1,6 +1,7 @@
 import type { ConfiguredDisk, InventoryDisk, NodeInventory } from "../../../api/contract/disks.ts";
 import { borderedTable, type Table } from "../../../cli/render/table.ts";
 import { bytes, naturally } from "../../../cli/render/words.ts";
+import { isOsdDisk } from "../../../health/older-members.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { DiskReport } from "./contract.ts";
 import { dryRunFields } from "./dry-run-fields.ts";
@@ -46,7 +47,7 @@ export function diskList(
     UnavailableDisks: shown.flatMap(({ location, disks }) =>
       // What is an OSD stands among the configured ones.
       ordered(disks, false)
-        .filter(({ reasons }) => !reasons.some((reason) => /^is osd\.[0-9]+ already$/.test(reason)))
+        .filter(({ reasons }) => !isOsdDisk(reasons))
         .map((disk) => ({
           ...listed(disk),
           Location: location,

@@ -13,7 +13,7 @@ import {
   missingDisks,
   placedDisks,
 } from "../pools/default-class.ts";
-import { singleDiskWarnings } from "../pools/paired-shards.ts";
+import { secondDiskConditions } from "../pools/paired-shards.ts";
 
 /** The disks of one request. */
 export interface JoiningDisks {
@@ -78,10 +78,10 @@ function shardWarnings(snapshot: PlacementSnapshot, { host, classes }: JoiningDi
     rule,
     deviceClass: classOfRule(ruleNamed(snapshot, rule)),
   }));
-  return singleDiskWarnings(pools, [
+  return secondDiskConditions(pools, [
     ...placedDisks(snapshot).filter((disk) => disk.host === host),
     ...classes.map((deviceClass) => ({ host, deviceClass })),
-  ]);
+  ]).map(({ text }) => text);
 }
 
 function shortText(deviceClass: string): string {

@@ -1,8 +1,8 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import { defaultClassOf, inClass } from "../../../ceph/plan/rule-names.ts";
 import { stayingOsds } from "../../../control/crush/crush-facts.ts";
 import { layoutPools } from "../../../control/crush/pool-layout.ts";
 import { kinds } from "../../../control/decisions.ts";
+import type { Condition } from "../../../health/condition.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";

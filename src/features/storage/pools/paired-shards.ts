@@ -1,8 +1,16 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { CrushRule, OsdNode, Pool } from "../../../ceph/command/commands.ts";
 import { inClass, ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { warning } from "../../monitoring/status/condition.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { say } from "../../../health/text.ts";
 import { listedPools } from "./copy-conditions.ts";
+
+const secondDiskNeeded = defineCondition<{ host: string; disk: string; pools: string }>({
+  code: "SECOND_DISK_NEEDED",
+  severity: "warning",
+  problem: ({ host, disk, pools }) =>
+    say`with only one ${disk} on ${host}, {Ceph|the cluster} cannot place all {shards|chunks} of ${pools}, because each {host|node} stores two; the failure of a {host|node} can then stop {I/O|all access}`,
+  advice: ({ host, disk }) => say`add a second ${disk} to ${host}`,
+});
 
 interface RuledPool {
   readonly name: string;
@@ -13,22 +21,19 @@ interface RuledPool {
 
 /**
  * A rule that puts two shards on each host also chooses a host that has only one disk, and then finds no place for the
- * second shard. Returns one sentence for each such host and device class.
+ * second shard. Returns one condition for each such host and device class.
  */
-export function singleDiskWarnings(
+export function secondDiskConditions(
   pools: readonly RuledPool[],
   disks: readonly Pick<OsdNode, "host" | "deviceClass">[],
-): string[] {
+): Condition[] {
   const paired = pools.filter(({ rule }) => ruleShape(rule)?.pairs !== undefined);
   return [...Map.groupBy(paired, ({ deviceClass }) => deviceClass)].flatMap(([deviceClass, members]) => {
     const names = listedPools(members.map(({ name }) => name));
     const disk = deviceClass === null ? "disk" : `${deviceClass} disk`;
     return [...Map.groupBy(inClass(disks, deviceClass), ({ host }) => host)]
       .filter(([host, own]) => host !== null && own.length === 1)
-      .map(
-        ([host]) =>
-          `with only one ${disk} on ${host}, Ceph cannot place all shards of ${names}, because each host stores two; the failure of a host can then stop I/O; add a second ${disk} to ${host}`,
-      );
+      .map(([host]) => secondDiskNeeded.raise({ host: `${host}`, disk, pools: names }));
   });
 }
 
@@ -44,5 +49,5 @@ export function singleDiskConditions({ pools, rules, osds }: ShardMaps): Conditi
     return rule === undefined ? [] : [{ name, rule: rule.name, deviceClass: rule.deviceClass ?? null }];
   });
   const disks = osds.filter(({ crushWeight }) => crushWeight > 0);
-  return singleDiskWarnings(ruled, disks).map((text) => warning("SECOND_DISK_NEEDED", text));
+  return secondDiskConditions(ruled, disks);
 }

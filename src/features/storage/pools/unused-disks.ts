@@ -1,7 +1,15 @@
-import type { Condition } from "../../../api/contract/health.ts";
 import type { CrushRule, OsdNode, Pool } from "../../../ceph/command/commands.ts";
-import { info } from "../../monitoring/status/condition.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { recommend, say } from "../../../health/text.ts";
 import { listedPools } from "./copy-conditions.ts";
+
+const diskUnused = defineCondition<{ unusedClass: string; disks: readonly string[]; usedClass: string }>({
+  code: "DISK_UNUSED",
+  severity: "info",
+  problem: ({ unusedClass, disks }) => say`no pool uses the ${unusedClass} disks (${listedPools(disks)})`,
+  advice: ({ unusedClass, usedClass }) =>
+    say`create a pool with --class ${unusedClass}, or give these disks the class of the existing pools with${recommend("setDiskClass", { name: usedClass })}`,
+});
 
 export interface DiskUse {
   readonly pools: readonly Pick<Pool, "crushRule">[];
@@ -17,9 +25,10 @@ export function unusedDiskConditions({ pools, rules, osds }: DiskUse): Condition
     ({ deviceClass, crushWeight }) => crushWeight > 0 && deviceClass !== null && !used.includes(deviceClass),
   );
   return [...Map.groupBy(unused, ({ deviceClass }) => deviceClass)].map(([deviceClass, members]) =>
-    info(
-      "DISK_UNUSED",
-      `no pool uses the ${deviceClass} disks (${listedPools(members.map(({ name }) => name))}); create a pool with --class ${deviceClass}, or give these disks the class of the existing pools with: microceph disk set-class OSD --class ${used[0]}`,
-    ),
+    diskUnused.raise({
+      unusedClass: `${deviceClass}`,
+      disks: members.map(({ name }) => name),
+      usedClass: `${used[0]}`,
+    }),
   );
 }

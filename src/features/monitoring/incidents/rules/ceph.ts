@@ -1,18 +1,23 @@
 import { evaluateNow } from "../../../../ceph/placement/evaluate.ts";
 import type { PoolForecast } from "../../../../ceph/placement/forecast.ts";
+import { type Condition, defineCondition, hasCode, withCodes } from "../../../../health/condition.ts";
+import { mayRun, osdName, recommend, run, say, withCommand, worded } from "../../../../health/text.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import { listed, poolList } from "../../../storage/capacity/words.ts";
 import { isPeeringBriefly } from "../data-effect.ts";
 import { restoring } from "../healing.ts";
-import { type Cause, nameOfHandle, type Rule, type Situation } from "../situation.ts";
-import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
-import { sentence } from "../words.ts";
-import { inconsistentGroups, repairCommand } from "./disks.ts";
-
-const reported = ({ text }: Symptom): string => sentence(`Ceph reports: ${text}`);
+import { type Cause, hostOfDisk, hostOfHandle, type Rule, type Situation, wordingOf } from "../situation.ts";
+import { inconsistentGroups, reported } from "./disks.ts";
 
 /** A recovery that restores no copy for this long needs somebody to look at it. */
 const stalledMinutes = 30;
+
+export const noDisksYet: Condition = defineCondition({
+  code: "NO_DISKS",
+  severity: "warning",
+  problem: say`the cluster has no disks yet, so it can store nothing`,
+  advice: say`${worded(say`find an empty disk${withCommand("listDisks")}, and add it`, say`add an empty disk in each node`)}${recommend("addDisk")}`,
+}).raise();
 
 export const noDisks: Rule = ({ health }, open) => {
   if (health === null || health.osds.total > 0) return [];
@@ -20,11 +25,7 @@ export const noDisks: Rule = ({ health }, open) => {
     {
       id: "disks",
       code: "NO_DISKS",
-      title: "The cluster has no disks yet, so it can store nothing.",
-      action: {
-        text: "Find an empty disk with `microceph disk list`, and add it:",
-        command: "microceph disk add PATH",
-      },
+      ...wordingOf(noDisksYet),
       planned: true,
       explains: withCodes(open, "TOO_FEW_OSDS", "PG_AVAILABILITY"),
     },
@@ -34,7 +35,7 @@ export const noDisks: Rule = ({ health }, open) => {
 /** Flags that somebody set for the whole cluster. Ceph's summary reads `noout,norecover flag(s) set`. */
 export const clusterFlags: Rule = (situation, open) =>
   withCodes(open, "OSDMAP_FLAGS").flatMap((symptom): Cause[] => {
-    const names = /^([\w,-]+) flag\(s\) set/.exec(symptom.text)?.[1]?.split(",");
+    const names = /^([\w,-]+) flag\(s\) set/.exec(symptom.quoted ?? "")?.[1]?.split(",");
     if (names === undefined) return [];
     const flags = [...new Set(names.map((flag) => flag.replace(/^pause(?:rd|wr)$/, "pause")))];
     const isPaused = flags.includes("pause");
@@ -44,12 +45,9 @@ export const clusterFlags: Rule = (situation, open) =>
       {
         id: "flags",
         code: "FLAGS_SET",
-        title: `Ceph's ${flags.length === 1 ? "flag" : "flags"} ${listed(flags)} ${flags.length === 1 ? "is" : "are"} set, which ${effect}.`,
+        title: say`Ceph's ${flags.length === 1 ? "flag" : "flags"} ${listed(flags)} ${flags.length === 1 ? "is" : "are"} set, which ${effect}.`,
         data: isPaused || holdsRecovery ? situation.data() : null,
-        action: {
-          text: "When you no longer need the flags, run:",
-          command: flags.map((flag) => `ceph osd unset ${flag}`).join(" && "),
-        },
+        advice: say`When you no longer need the flags, ${run("ceph", { calls: flags.map((flag) => `osd unset ${flag}`) })}`,
         explains: [symptom, ...(holdsRecovery ? withCodes(open, "PG_DEGRADED") : [])],
       },
     ];
@@ -65,17 +63,13 @@ export const hostFlags: Rule = ({ details, mesh }, open) => {
     return [{ target, flags }];
   });
   if (explains.length === 0 || flagged.length === 0) return [];
+  const calls = flagged.map(({ target, flags }) => `osd unset-group ${flags} ${shellWord(target)}`);
   return [
     {
       id: "host-flags",
       code: "FLAGS_SET",
-      title: `Ceph has flags that keep it from repairing its data: ${listed(flagged.map(({ target, flags }) => `${flags} on ${target}`))}.`,
-      action: {
-        text: "When you no longer need the flags, run:",
-        command: flagged
-          .map(({ target, flags }) => `ceph osd unset-group ${flags} ${shellWord(target)}`)
-          .join(" && "),
-      },
+      title: say`Ceph has flags that keep it from repairing its data: ${listed(flagged.map(({ target, flags }) => `${flags} on ${target}`))}.`,
+      advice: say`When you no longer need the flags, ${run("ceph", { calls })}`,
       explains,
     },
   ];
@@ -84,18 +78,18 @@ export const hostFlags: Rule = ({ details, mesh }, open) => {
 /** Ceph compares each monitor with their leader. If all others differ from the leader, the leader's clock is wrong. */
 export const clocks: Rule = (situation, open) => {
   const explains = withCodes(open, "MON_CLOCK_SKEW");
-  const skewed = explains.flatMap(({ daemon }) => daemon?.slice("mon.".length) ?? []);
+  const skewed = explains.flatMap(({ subject }) => subject.daemon?.slice("mon.".length) ?? []);
   if (skewed.length === 0) return [];
   const others = situation.quorum.filter((handle) => !skewed.includes(handle));
   const wrong = skewed.length > 1 && others.length === 1 ? others : skewed;
-  const nodes = wrong.map((handle) => nameOfHandle(situation, handle));
+  const nodes = wrong.map((handle) => hostOfHandle(situation, handle));
   return [
     {
       id: "clock",
       code: "CLOCK_SKEW",
-      title: `The clock of ${listed(nodes)} differs from the clocks of the other hosts, which can break the monitors' quorum.`,
+      title: say`The clock of ${listed(nodes.map(({ name }) => name))} differs from the clocks of the other {hosts|nodes}, which can {break the monitors' quorum|stop the cluster}.`,
       evidence: explains.map(reported),
-      action: { text: "Turn on time synchronisation on every host:", command: "timedatectl set-ntp true" },
+      advice: say`Turn on time synchronisation on every {host|node}${recommend("synchroniseClock")}`,
       nodes,
       explains,
     },
@@ -105,13 +99,13 @@ export const clocks: Rule = (situation, open) => {
 export const systemDisks: Rule = (situation, open) =>
   byDaemon(withCodes(open, "MON_DISK_LOW", "MON_DISK_CRIT")).map(([daemon, explains]): Cause => {
     const handle = daemon.slice("mon.".length);
-    const node = nameOfHandle(situation, handle);
+    const node = hostOfHandle(situation, handle);
     return {
       id: `system-disk:${handle}`,
       code: "SYSTEM_DISK_FULL",
-      title: `The system disk of ${node} is filling up, and the monitor on that host stops when that disk is full.`,
+      title: say`The system disk of ${node.name} is filling up, and the monitor on that {host|node} stops when that disk is full.`,
       evidence: explains.map(reported),
-      action: { text: `Free up space on ${node}, in the file system of the state directory.`, command: null },
+      advice: say`Free up space on ${node.name}, in the file system of the state directory.`,
       nodes: [node],
       explains,
     };
@@ -120,19 +114,23 @@ export const systemDisks: Rule = (situation, open) =>
 /** Daemons that crashed and run again. Ceph's detail reads `mds.n1 crashed on host n1 at TIME`. */
 export const crashes: Rule = (situation, open) =>
   byDaemon(withCodes(open, "RECENT_CRASH")).map(([daemon, explains]): Cause => {
-    const host = /on host (\S+)/.exec(explains[0]?.text ?? "")?.[1];
-    const node = situation.disks.find(({ osd }) => daemon === `osd.${osd}`)?.node ?? host;
+    const host = /on host (\S+)/.exec(explains[0]?.quoted ?? "")?.[1];
+    const disk = situation.disks.find(({ osd }) => daemon === `osd.${osd}`);
+    const member = situation.mesh.members.find(({ handle }) => daemon.endsWith(`.${handle}`));
+    const node = disk
+      ? hostOfDisk(disk)
+      : host === undefined
+        ? undefined
+        : { id: member?.id ?? null, name: host };
+    const name = disk ? osdName(disk.osd) : worded(say`${daemon}`, say`a storage service`);
     const times = explains.length === 1 ? "" : ` ${explains.length} times`;
     return {
       id: `crash:${daemon}`,
       code: "DAEMON_CRASHED",
-      title: `${daemon}${node === undefined ? "" : ` on ${node}`} has crashed${times}.`,
+      title: say`${name}${node === undefined ? "" : ` on ${node.name}`} has crashed${times}.`,
       evidence: explains.slice(-1).map(reported),
-      automatic: "A daemon that crashes is restarted automatically.",
-      action: {
-        text: "If this keeps happening, read the reports with `ceph crash ls-new`. To acknowledge all reports, run:",
-        command: "ceph crash archive-all",
-      },
+      automatic: say`A {daemon|service} that crashes is restarted automatically.`,
+      advice: say`If this keeps happening, read the reports${withCommand("ceph", { calls: ["crash ls-new"] })}. To acknowledge all reports, ${run("acknowledgeCrashes")}`,
       nodes: node === undefined ? [] : [node],
       explains,
     };
@@ -147,12 +145,9 @@ export const damagedGroups: Rule = (situation, open) => {
     {
       id: "scrub",
       code: "COPIES_DIFFER",
-      title: `A scrub found that the copies of some data differ (placement ${groups.length === 1 ? "group" : "groups"} ${listed(groups)}).`,
+      title: say`A {scrub|routine check} found that the copies of some data differ${worded(say` (placement ${groups.length === 1 ? "group" : "groups"} ${listed(groups)})`, say``)}.`,
       data: situation.data(),
-      action: {
-        text: "Repair these placement groups from the intact copies:",
-        command: repairCommand(groups),
-      },
+      advice: say`Repair {these placement groups|the damaged copies} from the intact copies${recommend("repairCopies", { groups })}`,
       explains,
     },
   ];
@@ -167,19 +162,16 @@ export const missingCopies: Rule = (situation, open) => {
   if (unplaced.length > 0) {
     // The number of shards of an erasure-coded pool cannot be changed.
     const remedy = unplaced.some(({ erasure }) => erasure)
-      ? "Add a disk."
-      : "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk.";
-    const action = {
-      text: `${remedy} If each copy needs its own host, choose a host that has no disk yet:`,
-      command: "microceph disk add PATH --target NODE",
-    };
+      ? say`Add a disk.`
+      : say`If you accept fewer copies, ${mayRun("setReplicas")}. Otherwise add a disk.`;
+    const advice = say`${remedy} If each copy needs its own {host|node}, choose a {host|node} that has no disk yet${recommend("addDisk", { node: "NODE" })}`;
     return [
       {
         id: "disks",
         code: "TOO_FEW_DISKS",
-        title: `Too few hosts or disks are available for all copies of ${poolList(unplaced)}.`,
+        title: say`Too few {hosts|nodes} or disks are available for all copies of ${poolList(unplaced)}.`,
         data: situation.data(),
-        action,
+        advice,
         explains: withCodes(open, "PG_DEGRADED", "PG_AVAILABILITY", "TOO_FEW_OSDS"),
       },
     ];
@@ -194,12 +186,9 @@ export const missingCopies: Rule = (situation, open) => {
       {
         id: "recovery",
         code: "RECOVERY_STALLED",
-        title: `Some copies are missing, and Ceph has restored none of them for over ${stalledMinutes} minutes.`,
+        title: say`Some copies are missing, and {Ceph|the cluster} has restored none of them for over ${stalledMinutes} minutes.`,
         data: situation.data(),
-        action: {
-          text: "Restart the primary OSD of each stuck placement group with `microceph disk restart OSD`, one at a time. To list these groups, run:",
-          command: "ceph pg dump_stuck unclean",
-        },
+        advice: say`Restart the primary OSD of each stuck placement group${withCommand("restartSomeDisk")}, one at a time. To list these groups, ${run("ceph", { calls: ["pg dump_stuck unclean"] })}`,
         explains,
       },
     ];
@@ -209,14 +198,11 @@ export const missingCopies: Rule = (situation, open) => {
       id: "recovery",
       code: "RECOVERING",
       title: isDegraded
-        ? "Some copies are missing or out of date. This is normal after a disk or a host has come back."
-        : "Ceph is assigning some data to other disks, which delays requests for a few seconds. This is normal after a change of disks or zones.",
+        ? say`Some copies are missing or out of date. This is normal after a disk or a {host|node} has come back.`
+        : say`{Ceph|The cluster} is assigning some data to other disks, which delays requests for a few seconds. This is normal after a change of disks or zones.`,
       data: situation.data(),
       automatic: isDegraded ? restoring(health) : null,
-      action: {
-        text: "No action is needed while data is moving. Keep all hosts running until the data has moved.",
-        command: null,
-      },
+      advice: say`No action is needed while data is moving. Keep all {hosts|nodes} running until the data has moved.`,
       explains,
     },
   ];
@@ -247,8 +233,8 @@ function isUndersizedUnreported({ groupStates, snapshot, stopped, symptoms }: Si
   );
 }
 
-function byDaemon(symptoms: readonly Symptom[]): [string, Symptom[]][] {
-  return [...Map.groupBy(symptoms, ({ daemon }) => daemon)].flatMap(([daemon, group]) =>
+function byDaemon(symptoms: readonly Condition[]): [string, Condition[]][] {
+  return [...Map.groupBy(symptoms, ({ subject }) => subject.daemon)].flatMap(([daemon, group]) =>
     daemon === undefined ? [] : [[daemon, group]],
   );
 }

@@ -1,19 +1,28 @@
+import { cephReports, slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
+import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
+import { noticeWording } from "../../../../health/osd-faults.ts";
+import {
+  mayRun,
+  osdName,
+  recommend,
+  run,
+  say,
+  type Text,
+  withCommand,
+  worded,
+} from "../../../../health/text.ts";
 import { counted } from "../../../../ids/counted.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
 import type { OsdDevice } from "../../../../state/document/cluster-document.ts";
 import { listed } from "../../../storage/capacity/words.ts";
-import type { Action } from "../contract.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import type { DiskFacts } from "../facts.ts";
 import { healingOf } from "../healing.ts";
-import { checksOfOsd, slowPings, slowRequests } from "../service-effect.ts";
-import type { Cause, Rule, Situation } from "../situation.ts";
-import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
-import { actionOf, problemAndRemedy, sentence } from "../words.ts";
+import { checksOfOsd } from "../service-effect.ts";
+import { type Cause, hostOfDisk, type Rule, type Situation, wordingOf } from "../situation.ts";
 
 /** What an OSD logs when its device fails or has lost its contents (BlueStore.cc, KernelDevice.cc, RocksDB). */
 const deviceFault =
-  /bdev.label|(?:read|decode) label|Input\/output error|Unexpected IO error|unexpected aio|Corruption|bad crc|crashed or stalled/i;
+  /bdev.label|(?:read|decode) label|Input\/output error|Unexpected IO error|unexpected aio|Corruption|bad crc/i;
 /** After these errors, such a message says nothing about the disk. Signal 9 usually means a lack of memory. */
 const hostFault = /signal 9\b|denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
 /** Ceph's checks that accuse the device of one OSD. */
@@ -42,12 +51,14 @@ const sameSize = 0.99;
 export const disks: Rule = (situation) => {
   const causes = situation.disks.flatMap((disk) => causeOf(situation, disk) ?? []);
   const byDevice = Map.groupBy(causes, ({ id, nodes, device }) =>
-    device === undefined || device.role === "data" ? id : `${nodes} ${device.name}`,
+    device === undefined || device.role === "data"
+      ? id
+      : `${nodes?.[0]?.id ?? nodes?.[0]?.name} ${device.name}`,
   );
   return [...byDevice.values()].flatMap(([first, ...others]): Cause[] => {
     if (first === undefined) return [];
     if (others.length === 0) return [first];
-    const shared = `This device also serves ${listed(others.map(({ osd }) => `osd.${osd}`))}.`;
+    const shared = say`This device also serves ${listed(others.map(({ osd }) => `osd.${osd}`))}.`;
     return [
       {
         ...first,
@@ -60,163 +71,156 @@ export const disks: Rule = (situation) => {
 };
 
 /** `device` is the device that has failed or is failing. */
-type Finding = Omit<Cause, "id" | "explains"> & { readonly device?: OsdDevice | undefined };
+type Diagnosis = Omit<Cause, "id" | "explains"> & { readonly device?: OsdDevice | undefined };
 
-function causeOf(situation: Situation, disk: DiskFacts): (Cause & Finding & Pick<DiskFacts, "osd">) | null {
+function causeOf(situation: Situation, disk: DiskFacts): (Cause & Diagnosis & Pick<DiskFacts, "osd">) | null {
   const { symptoms } = situation;
-  const { osd, node, damagedGroups } = disk;
-  const own = symptoms.filter(({ daemon }) => daemon === `osd.${osd}`);
+  const { osd, damagedGroups } = disk;
+  const own = symptoms.filter(({ subject }) => subject.daemon === `osd.${osd}`);
   const stop = situation.stopped.includes(disk) ? outage(situation, disk, own) : null;
-  const finding = stop ?? warning(situation, disk, own);
-  if (finding === null) return null;
+  const diagnosis = stop ?? warning(situation, disk, own);
+  if (diagnosis === null) return null;
   const codes = [
     ...(stop === null ? [] : checksOfOsd),
     // An OSD that was stopped on purpose makes nobody wait.
     ...(stop === null || stop.planned ? [] : [...slowRequests, ...slowPings]),
     ...(damagedGroups.length > 0 && isAllDamageLocated(situation) ? ["PG_DAMAGED", "OSD_SCRUB_ERRORS"] : []),
   ];
-  const explains = [...own, ...withCodes(symptoms, ...codes).filter(({ daemon }) => daemon === undefined)];
-  return { id: `osd:${osd}`, osd, data: situation.data(), nodes: [node], ...finding, explains };
+  const explains = [
+    ...own,
+    ...withCodes(symptoms, ...codes).filter(({ subject }) => subject.daemon === undefined),
+  ];
+  return { id: `osd:${osd}`, osd, data: situation.data(), nodes: [hostOfDisk(disk)], ...diagnosis, explains };
 }
 
 /** Null for an OSD that is only starting, before Ceph misses it. */
-function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]): Finding | null {
-  const { osd, node, process, map } = disk;
-  const exit = situation.exits.find((one) => one.node === node && one.osd === osd);
+function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]): Diagnosis | null {
+  const { osd, node, member, process, map, fault } = disk;
+  const exit = situation.exits.find((one) => one.member.id === member && one.osd === osd);
   const reason = disk.reason ?? exit?.error ?? "";
   const automatic = healingOf(situation, [disk]);
+  const named = say`${osdName(osd)} on ${node}`;
   if (disk.leaving) {
-    const action = {
-      text: "To see the progress, or what the job is waiting for, run:",
-      command: "microceph jobs list",
-    };
-    const title = `osd.${osd} on ${node} is being removed or replaced.`;
-    return { code: "DISK_LEAVING", title, action, planned: !isDataUnavailable(situation, situation.data()) };
-  }
-  if (reason === "stopped by an operator") {
     return {
-      code: "OSD_STOPPED",
-      title: `osd.${osd} on ${node} was stopped by an operator.`,
-      automatic,
-      action: { text: "Start it again:", command: `microceph disk start ${osd}` },
+      code: "DISK_LEAVING",
+      title: say`${named} is being removed or replaced.`,
+      advice: say`To see the progress, or what the job is waiting for, ${run("showJobs")}`,
       planned: !isDataUnavailable(situation, situation.data()),
     };
   }
-  const { problem, remedy } = problemAndRemedy(reason.replace(/starts again in [\d.]+ s(?:; )?/, ""));
+  if (fault === "stopped") {
+    return {
+      code: "OSD_STOPPED",
+      title: say`${named} was stopped by an operator.`,
+      automatic,
+      advice: say`Start it again${recommend("startDisk", { osd })}`,
+      planned: !isDataUnavailable(situation, situation.data()),
+    };
+  }
+  const notice = noticeWording(fault, osd);
   const evidence = [
-    ...(problem === "" ? [] : [sentence(`The OSD reports: ${problem.replace(/; $/, "")}`)]),
+    ...(reason === "" ? [] : [say`The OSD reports: ${notice?.problem ?? reason}`]),
     ...signsOf(disk, own),
   ];
-  const missing = /(\S+) is missing/.exec(reason)?.[1];
-  if (missing !== undefined) {
-    const device = disk.devices.find(({ role }) => (role === "data") === (missing === disk.path));
-    const action = replacement(
-      situation,
-      disk,
-      device,
-      "Check the disk's cables. The OSD starts by itself when the disk is back.",
-    );
+  if (fault === "data-missing" || fault === "part-missing") {
+    const device = disk.devices.find(({ role }) => (role === "data") === (fault === "data-missing"));
+    const first = say`Check the disk's cables. {The OSD|It} starts by itself when {the disk|it} is back.`;
     return {
       code: "DISK_MISSING",
       device,
       title: titleOf(disk, device, "has disappeared"),
       evidence,
       automatic,
-      action,
+      advice: replacement(situation, disk, device, first),
     };
   }
-  if (deviceFault.test(reason) && !hostFault.test(reason)) {
+  const keepsFailing = fault === "failing-stopped" || fault === "failing-needed";
+  if (keepsFailing || (deviceFault.test(reason) && !hostFault.test(reason))) {
     const device = suspectOf(disk);
-    const action = replacement(situation, disk, device);
     return {
       code: "DISK_FAILED",
       device,
       title: titleOf(disk, device, "has failed"),
       evidence,
       automatic,
-      action,
+      advice: replacement(situation, disk, device),
     };
   }
   const isMissed = hasCode(situation.symptoms, "OSD_DOWN") || map?.in === false;
   if (exit === undefined && !isMissed) return null;
-  if (disk.path === null && situation.mesh.members.some(({ name }) => name === node)) {
-    const text = `If the OSD's disk is still in ${node}, run \`microceph disk adopt\` there. If the disk is gone and you have not started a replacement yet, run:`;
-    const action = { text, command: `microceph disk replace ${osd} PATH` };
-    return { code: "OSD_DOWN", title: `osd.${osd} has no disk on ${node}.`, automatic, action };
+  if (disk.path === null && member !== null) {
+    return {
+      code: "OSD_DOWN",
+      title: worded(say`osd.${osd} has no disk on ${node}.`, say`${node} cannot find disk ${osd}.`),
+      automatic,
+      advice: say`If the {OSD's disk|disk} is still in ${node}, ${mayRun("adoptDisks", { member: { id: member, name: node } })}{ there|}. If the disk is gone and you have not started a replacement yet, ${run("replaceDisk", { osd })}`,
+    };
   }
   if (process === null) {
-    const action = { text: `Start osd.${osd} on ${node}.`, command: null };
-    return { code: "OSD_DOWN", title: `osd.${osd} on ${node} is down.`, automatic, action };
+    return { code: "OSD_DOWN", title: say`${named} is down.`, automatic, advice: say`Start ${named}.` };
   }
   const isRunning = exit === undefined && (process === "running" || process === "starting");
-  const restart = {
-    text: isRunning
-      ? `If the OSD is not up in a few minutes, check the network of ${node} and restart the OSD:`
-      : "If an error is shown above, correct its cause. Then restart the OSD:",
-    command: `microceph disk restart ${osd}`,
-  };
+  const restart = isRunning
+    ? say`If the {OSD|disk} is not up in a few minutes, check the network of ${node} and restart the {OSD|disk}`
+    : say`If an error is shown {above|under Details}, correct its cause. Then restart the {OSD|disk}`;
   return {
     code: "OSD_DOWN",
-    title: `osd.${osd} on ${node} ${isRunning ? "is running, but is still starting or does not respond" : "is not running"}.`,
+    title: say`${named} ${isRunning ? "is running, but is still starting or does not respond" : "is not running"}.`,
     evidence,
     automatic,
-    action: remedy === null ? restart : actionOf(remedy),
+    advice: notice?.advice ?? say`${restart}${recommend("restartDisk", { osd })}`,
   };
 }
 
 /** Null if nothing is wrong with a running OSD. */
-function warning(situation: Situation, disk: DiskFacts, own: readonly Symptom[]): Finding | null {
-  const { damagedGroups } = disk;
-  const reported =
-    withCodes(own, "OSD_FAILING").length > 0 && disk.reason !== null ? problemAndRemedy(disk.reason) : null;
+function warning(situation: Situation, disk: DiskFacts, own: readonly Condition[]): Diagnosis | null {
+  const { osd, damagedGroups } = disk;
+  const reason = hasCode(own, "OSD_FAILING") ? disk.reason : null;
+  const notice = reason === null ? null : noticeWording(disk.fault, osd);
   const signs = [
-    ...(reported === null ? [] : [sentence(`The OSD reports: ${reported.problem}`)]),
+    ...(reason === null ? [] : [say`The OSD reports: ${notice?.problem ?? reason}`]),
     ...signsOf(disk, own),
   ];
   const device = suspectOf(disk);
   if (damagedGroups.length > 0) {
     const groups = `${counted(damagedGroups.length, "placement group")} (${listed(damagedGroups)})`;
+    const again = say`If this happens again, replace the disk${withCommand("replaceDisk", { osd })}`;
     return {
       code: "DISK_DAMAGED_DATA",
       severity: "error",
       title: titleOf(disk, device, "has returned damaged data"),
       evidence: [
-        `A scrub found that the copies on this disk are unreadable or wrong in ${groups}.`,
+        say`A scrub found that the copies on this disk are unreadable or wrong in ${groups}.`,
         ...signs,
       ],
-      action: {
-        text: `Repair the damaged copies from the intact copies. If this happens again, replace the disk with \`microceph disk replace ${disk.osd} PATH\`.`,
-        command: repairCommand(damagedGroups),
-      },
+      advice: say`Repair the damaged copies from the intact copies. ${again}. To repair the copies, ${run("repairCopies", { groups: damagedGroups })}`,
     };
   }
   if (signs.length === 0) return slowness(disk, own);
-  const action = reported?.remedy ? actionOf(reported.remedy) : replacement(situation, disk, device);
   return {
     code: "DISK_FAILING",
     device,
     title: titleOf(disk, device, "is failing"),
     evidence: signs,
-    action,
+    advice: notice?.advice ?? replacement(situation, disk, device),
   };
 }
 
 /** Null if Ceph has seen no delay of the OSD's devices. */
-function slowness(disk: DiskFacts, own: readonly Symptom[]): Finding | null {
+function slowness(disk: DiskFacts, own: readonly Condition[]): Diagnosis | null {
   const delays = own.filter(({ code }) => code in slowChecks);
   if (delays[0] === undefined) return null;
   const role = slowChecks[delays[0].code];
   const device = disk.devices.find((one) => one.role === role);
-  const evidence = delays.map(({ text }) => sentence(`Ceph reports: ${text.trim()}`));
+  const evidence = delays.map(reported);
   const [lasting] = withCodes(own, "DISK_SLOW");
   if (lasting !== undefined) {
-    const { problem, remedy } = problemAndRemedy(lasting.text);
     return {
+      ...wordingOf(lasting),
       code: "DISK_SLOW",
       device,
       title: titleOf(disk, device, "is much slower than similar disks"),
-      evidence: [sentence(problem), ...evidence],
-      action: actionOf(remedy ?? "microceph bench"),
+      evidence: [lasting.problem, ...evidence],
     };
   }
   return {
@@ -224,20 +228,14 @@ function slowness(disk: DiskFacts, own: readonly Symptom[]): Finding | null {
     device,
     title: titleOf(disk, device, "has been slow"),
     evidence,
-    automatic: "This warning ends after a day without another slow operation.",
-    action: {
-      text: "A single slow operation is harmless. If the warning keeps returning, check the disk's cables, or replace the disk.",
-      command: null,
-    },
+    automatic: say`This warning ends after a day without another slow operation.`,
+    advice: say`A single slow operation is harmless. If the warning keeps returning, check the disk's cables, or replace the disk.`,
   };
 }
 
-/** A long list is repaired in parts: the incident then names the remaining groups. */
-export function repairCommand(groups: readonly string[]): string {
-  const [only] = groups;
-  return groups.length === 1
-    ? `ceph pg repair ${only}`
-    : `for pg in ${groups.slice(0, 64).join(" ")}; do ceph pg repair $pg; done`;
+/** A health check in Ceph's own words. */
+export function reported({ quoted = "" }: Condition): Text {
+  return cephReports(quoted);
 }
 
 /** The placement groups that the detail of PG_DAMAGED calls inconsistent. */
@@ -250,12 +248,12 @@ function isAllDamageLocated({ details, disks }: Situation): boolean {
   return inconsistentGroups(details.PG_DAMAGED).every((group) => located.includes(group));
 }
 
-function signsOf({ devices }: DiskFacts, own: readonly Symptom[]): string[] {
+function signsOf({ devices }: DiskFacts, own: readonly Condition[]): Text[] {
   const crashes = withCodes(own, "RECENT_CRASH").length;
   return [
-    ...devices.flatMap(({ signs = [] }) => signs),
-    ...withCodes(own, ...deviceChecks).map(({ text }) => sentence(`Ceph reports: ${text.trim()}`)),
-    ...(crashes >= suspiciousCrashes ? [`Its OSD has crashed ${crashes} times recently.`] : []),
+    ...devices.flatMap(({ signs = [] }) => signs.map((sign) => say`${sign}`)),
+    ...withCodes(own, ...deviceChecks).map(reported),
+    ...(crashes >= suspiciousCrashes ? [say`Its OSD has crashed ${crashes} times recently.`] : []),
   ];
 }
 
@@ -264,14 +262,11 @@ function suspectOf({ devices }: DiskFacts): OsdDevice | undefined {
 }
 
 /** `Disk sdb in n3 has failed (osd.3, WD40EFRX, serial WCC7K1234).` */
-function titleOf({ osd, node, path }: DiskFacts, device: OsdDevice | undefined, state: string): string {
-  const owner =
-    device === undefined || device.role === "data"
-      ? `osd.${osd}`
-      : `${device.role.toUpperCase()} of osd.${osd}`;
-  const identity = [owner, device?.model || [], device?.serial ? `serial ${device.serial}` : []].flat();
+function titleOf({ osd, node, path }: DiskFacts, device: OsdDevice | undefined, state: string): Text {
+  const role = device === undefined || device.role === "data" ? "" : `${device.role.toUpperCase()} of `;
+  const identity = [device?.model || [], device?.serial ? `serial ${device.serial}` : []].flat();
   const name = device?.name ?? path;
-  return `${name === null ? "A disk" : `Disk ${name}`} in ${node} ${state} (${identity.join(", ")}).`;
+  return say`${name === null ? "A disk" : `Disk ${name}`} in ${node} ${state} (${role}${osdName(osd)}${identity.map((part) => `, ${part}`).join("")}).`;
 }
 
 /** `first` is what to try before the disk is given up. */
@@ -279,34 +274,23 @@ function replacement(
   situation: Situation,
   disk: DiskFacts,
   device: OsdDevice | undefined,
-  first?: string,
-): Action {
+  first?: Text,
+): Text {
   const { osd, node } = disk;
   const data = situation.data();
   const isNeeded =
     situation.stopped.includes(disk) && (isDataUnavailable(situation, data) || data?.state === "unknown");
   if (isNeeded) {
-    const text = `Do not erase or discard this disk, because it might hold the only copy of some data. Check its cables, and bring back all other hosts and disks first.`;
-    return { text, command: null };
+    return say`Do not erase or discard this disk, because it might hold the only copy of some data. Check its cables, and bring back all other {hosts|nodes} and disks first.`;
   }
-  const say = (text: string): string =>
-    first === undefined ? sentence(text) : `${first} If the disk is broken, ${text}`;
+  const lead = first === undefined ? "" : say`${first} If the disk is broken, `;
   if (device !== undefined && device.role !== "data") {
-    return {
-      text: say("remove the OSD, and add its data disk again with another WAL or DB device:"),
-      command: `microceph disk remove ${osd}`,
-    };
+    return say`${lead}remove the {OSD|disk from the cluster}, and add its data disk again with another WAL or DB device${recommend("removeDisk", { osd })}`;
   }
   const [spare] = situation.spares
     .filter((one) => one.node === node && one.bytes >= (device?.bytes ?? 0) * sameSize)
     .toSorted((a, b) => a.bytes - b.bytes);
   return spare === undefined
-    ? {
-        text: say(`install a new disk in ${node}, and run this with its path:`),
-        command: `microceph disk replace ${osd} PATH`,
-      }
-    : {
-        text: say(`replace it with the empty disk that ${node} has:`),
-        command: `microceph disk replace ${osd} ${shellWord(spare.path)}`,
-      };
+    ? say`${lead}install a new disk in ${node}, and {run this with its path|replace the old disk with it}${recommend("replaceDisk", { osd })}`
+    : say`${lead}replace it with the empty disk that ${node} has${recommend("replaceDisk", { osd, path: spare.path })}`;
 }

@@ -1,22 +1,22 @@
 import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
+import { slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
+import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
+import { clause, mayRun, recommend, run, say, type Text, worded } from "../../../../health/text.ts";
 import { isElecting } from "../../../cluster/mesh/election.ts";
 import { listed } from "../../../storage/capacity/words.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { healingOf } from "../healing.ts";
+import { roughly } from "../roughly.ts";
 import {
   checksOfDaemon,
   checksOfOsd,
   fileSystemEffect,
   notAnswering,
   serviceEffect,
+  serviceName,
   servingNodes,
-  slowPings,
-  slowRequests,
 } from "../service-effect.ts";
-import { type Cause, cephNoticesMs, type Rule, type Situation } from "../situation.ts";
-import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
-import { actionOf, problemAndRemedy, roughly, sentence } from "../words.ts";
+import { type Cause, cephNoticesMs, type Rule, type Situation, wordingOf } from "../situation.ts";
 
 const noMonitors = ["NO_ANSWER", "MONITORS_SILENT"];
 const shutdownStates = ["CLUSTER_SHUT_DOWN", "CLUSTER_STARTING"];
@@ -30,18 +30,16 @@ export const shutdown: Rule = (situation) => {
   const { symptoms, mesh } = situation;
   const [state] = withCodes(symptoms, ...shutdownStates);
   if (state === undefined || situation.silentStartMs >= longestStartMs) return [];
-  const { problem, remedy } = problemAndRemedy(state.text);
   const { explains, absorbs } = outageOf(situation, mesh.members);
   const data = situation.data();
-  const offline = "Your data stays on the disks, but is offline until Ceph has started again.";
+  const offline = say`Your data stays on the disks, but is offline until Ceph has started again.`;
   const others = withCodes(symptoms, "QUORUM_LOST", "OSDMAP_FLAGS", "OSD_FLAGS", ...noMonitors);
   return [
     {
       id: "shutdown",
       code: state.code,
-      title: sentence(problem),
+      ...wordingOf(state),
       data: data?.state === "blocked" ? { ...data, text: offline } : data,
-      action: actionOf(remedy ?? "wait until all members are back"),
       planned: true,
       absorbs: ["quorum", "monitors", ...mesh.members.map(hostId), ...absorbs],
       explains: [state, ...explains, ...others],
@@ -55,32 +53,30 @@ export const lostMajority: Rule = (situation) => {
   const voters = mesh.members.filter(({ voter }) => voter);
   const online = voters.filter((voter) => !silent.includes(voter));
   if (mesh.lease.quorum !== "lost" || online.length * 2 > voters.length) return [];
-  const names = silent.map(({ name }) => name).sort();
+  const nodes = silent.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const names = nodes.map(({ name }) => name);
   const isAlone = silent.length === mesh.members.length - 1;
   const check =
     down.length === 0
       ? `Start microcephd on ${listed(names)}, where Ceph is still running.`
       : `Check the power and the network of ${listed(names)}${isAlone ? `, and the network of ${mesh.self.name}` : ""}.`;
   const outdated = silent.filter((member) => member.outdated).map(({ name }) => name);
-  const others = names.filter((name) => !outdated.includes(name));
+  const others = nodes.filter((member) => !member.outdated).map(({ name }) => name);
   const { explains, absorbs, services } = outageOf(situation, down);
   return [
     {
       id: "quorum",
       code: "QUORUM_LOST",
       severity: "error",
-      title: `${listed(names)} ${names.length === 1 ? "does" : "do"} not answer, so the cluster has lost its majority and cannot make changes.`,
+      title: say`${listed(names)} ${names.length === 1 ? "does" : "do"} not answer, so the cluster has lost its majority and cannot make changes.`,
       data: situation.data(),
       services,
-      automatic: "The cluster continues by itself as soon as most voters are back.",
-      action: {
-        text:
-          outdated.length > 0
-            ? `Upgrade MicroCeph Mesh on ${listed(outdated)}, where the installed version is too old for this cluster.${others.length > 0 ? ` Check the power, the network and microcephd of ${listed(others)}.` : ""}`
-            : `${check} Only if the hosts are permanently lost, run \`microceph cluster recover --dry-run\`.`,
-        command: null,
-      },
-      nodes: names,
+      automatic: say`The cluster continues by itself as soon as most voters are back.`,
+      advice:
+        outdated.length > 0
+          ? say`Upgrade MicroCeph Mesh on ${listed(outdated)}, where the installed version is too old for this cluster.${others.length > 0 ? ` Check the power, the network and microcephd of ${listed(others)}.` : ""}`
+          : say`${check} Only if the {hosts|nodes} are permanently lost, ${mayRun("previewRecovery")}.`,
+      nodes,
       absorbs: ["monitors", ...silent.map(hostId), ...absorbs],
       explains: [...explains, ...withCodes(symptoms, "QUORUM_LOST", "MEMBER_FAILED", ...noMonitors)],
     },
@@ -97,12 +93,12 @@ export const outdatedHosts: Rule = (situation) =>
       return {
         id: `version:${handle}`,
         code: "MEMBER_OUTDATED",
-        title: `${name} runs a version of MicroCeph Mesh that is too old for this cluster, so the other members refuse it.`,
+        title: say`${name} runs a version of MicroCeph Mesh that is too old for this cluster, so the other {members|nodes} refuse it.`,
         data: situation.data(),
         services: outage.services,
-        automatic: `${name} rejoins by itself after the upgrade.`,
-        action: { text: `Upgrade MicroCeph Mesh on ${name}.`, command: null },
-        nodes: [name],
+        automatic: say`${name} rejoins by itself after the upgrade.`,
+        advice: say`Upgrade MicroCeph Mesh on ${name}.`,
+        nodes: [member],
         absorbs: [hostId(member), ...outage.absorbs],
         explains: [...withCodes(situation.symptoms, "MEMBER_OUTDATED"), ...outage.explains],
       };
@@ -112,9 +108,9 @@ export const maintenance: Rule = (situation, open) =>
   situation.mesh.members
     .filter((member) => isMaintainedByOperator(situation, member))
     .map((member): Cause => {
-      const { name, handle } = member;
+      const { id, name, handle } = member;
       const isOff = situation.silent.includes(member);
-      const disks = situation.stopped.filter(({ node }) => node === name);
+      const disks = situation.stopped.filter((disk) => disk.member === id);
       const outage = outageOf(situation, isOff ? [member] : []);
       const data = isOff || disks.length > 0 ? situation.data() : null;
       const offMs = isOff && member.lastSeen !== null ? situation.now - Date.parse(member.lastSeen) : 0;
@@ -123,14 +119,11 @@ export const maintenance: Rule = (situation, open) =>
         id: `maintenance:${handle}`,
         code: "IN_MAINTENANCE",
         severity: "info",
-        title: `${name} is in maintenance${isOff ? " and does not answer" : ""}.`,
+        title: say`${name} is in maintenance${isOff ? " and does not answer" : ""}.`,
         data,
         services: outage.services,
-        action: {
-          text: isOff ? `When you are done, start ${name} and run:` : "When you are done, run:",
-          command: `microceph cluster maintenance exit ${shellWord(name)}`,
-        },
-        nodes: [name],
+        advice: say`When you are done, ${isOff ? `start ${name} and ` : ""}${run("endMaintenance", { member: { id, name } })}`,
+        nodes: [member],
         planned: !isDataUnavailable(situation, data) && !isTakeoverStuck,
         absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
         explains: [
@@ -143,9 +136,9 @@ export const maintenance: Rule = (situation, open) =>
     });
 
 /** A shutdown puts every member into maintenance too, but raises no condition for that, and ends it by itself. */
-function isMaintainedByOperator({ symptoms }: Situation, { name, maintenance }: MemberStatus): boolean {
+function isMaintainedByOperator({ symptoms }: Situation, { id, maintenance }: MemberStatus): boolean {
   if (!maintenance || !hasCode(symptoms, ...shutdownStates)) return maintenance === true;
-  return withCodes(symptoms, "IN_MAINTENANCE").some(({ text }) => text.startsWith(`${name} `));
+  return withCodes(symptoms, "IN_MAINTENANCE").some(({ subject }) => subject.member?.id === id);
 }
 
 export const silentHosts: Rule = (situation) =>
@@ -154,46 +147,42 @@ export const silentHosts: Rule = (situation) =>
   );
 
 function hostDown(situation: Situation, member: MemberStatus): Cause {
-  const { name, lastSeen } = member;
-  const disks = situation.disks.filter(({ node }) => node === name);
-  const own = situation.services.filter(({ nodes, isStarting }) => isStarting || nodes.includes(name));
-  const moved = own.filter(({ movable }) => movable.includes(name)).map(({ title }) => title);
+  const { id, name, lastSeen } = member;
+  const disks = situation.disks.filter((disk) => disk.member === id);
+  const own = situation.services.filter(
+    ({ nodes, isStarting }) => isStarting || nodes.some((node) => node.id === id),
+  );
+  const moved = own.filter(({ movable }) => movable.includes(id)).map(serviceName);
+  const movedOn = (view: "terminal" | "page"): Text =>
+    say`${listed(moved.map((one) => clause(one, { view })))}`;
   const secondsAway = lastSeen === null ? 0 : (situation.now - Date.parse(lastSeen)) / 1000;
   const wait = roughly(situation.delays.moveService - secondsAway);
-  const automatic = [
-    healingOf(situation, disks) ?? [],
-    moved.length === 0 ? [] : `Another member takes over the host's ${listed(moved)} within ${wait}.`,
-  ].flat();
+  const healing = healingOf(situation, disks);
+  const takeover = say`Another {member|node} takes over the {host|node}'s ${worded(movedOn("terminal"), movedOn("page"))} within ${wait}.`;
   return {
     id: hostId(member),
     code: "HOST_DOWN",
     severity: own.some((service) => servingNodes(situation, service).length === 0) ? "error" : "warning",
-    title: `Host ${name} does not answer.`,
+    title: say`{Host|Node} ${name} does not answer.`,
     data: situation.data(),
-    automatic: automatic.length === 0 ? null : automatic.join(" "),
-    action: {
-      text: `Check the power and the network of ${name}, and start the host. Only if it is permanently lost, run \`microceph cluster remove ${shellWord(name)} --dead\`.`,
-      command: null,
-    },
-    nodes: [name],
+    automatic: moved.length === 0 ? healing : healing === null ? takeover : say`${healing} ${takeover}`,
+    advice: say`Check the power and the network of ${name}, and start the {host|node}. Only if it is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
+    nodes: [member],
     ...outageOf(situation, [member]),
   };
 }
 
 function daemonDown(situation: Situation, member: MemberStatus): Cause {
-  const { snap, symptoms, mesh, quorum } = situation;
+  const { symptoms, mesh, quorum } = situation;
   // The status counts the monitor of a silent member as down, although Ceph still has it in quorum.
   const isMonitorMiscounted = quorum.includes(member.handle) && quorum.length === mesh.monitors?.total;
   return {
     id: hostId(member),
     code: "DAEMON_DOWN",
-    title: `microcephd on ${member.name} does not answer, but Ceph is still running there.`,
+    title: say`microcephd on ${member.name} does not answer, but Ceph is still running there.`,
     data: situation.data(),
-    action: {
-      text: `Run this on ${member.name}:`,
-      command: snap === undefined ? "systemctl restart microcephd" : `snap restart ${snap}.daemon`,
-    },
-    nodes: [member.name],
+    advice: say`Run this on ${member.name}${recommend("restartDaemon")}`,
+    nodes: [member],
     explains: withCodes(
       symptoms,
       "MEMBER_FAILED",
@@ -206,20 +195,18 @@ function daemonDown(situation: Situation, member: MemberStatus): Cause {
 export const disconnectedHosts: Rule = (situation, open) =>
   situation.mesh.members.flatMap((member): Cause[] => {
     const own = withCodes(open, "OUTSIDE_PUBLIC_NETWORK", "NETWORK_LINK_DOWN").filter(
-      ({ subject }) => subject?.node === member.name,
+      ({ subject }) => subject.member?.id === member.id,
     );
     const first = own.at(-1);
     if (first === undefined) return [];
-    const { problem, remedy } = problemAndRemedy(first.text);
     const { explains, absorbs } = outageOf(situation, [member]);
     return [
       {
         id: `network:${member.handle}`,
         code: first.code,
-        title: sentence(problem),
+        ...wordingOf(first),
         data: situation.data(),
-        action: actionOf(remedy ?? `check the network of ${member.name}`),
-        nodes: [member.name],
+        nodes: [member],
         absorbs,
         explains: [...own, ...explains],
       },
@@ -230,9 +217,9 @@ function hostId({ handle }: MemberStatus): string {
   return `host:${handle}`;
 }
 
-function osdSymptoms({ symptoms }: Situation, disks: readonly { readonly osd: number }[]): Symptom[] {
+function osdSymptoms({ symptoms }: Situation, disks: readonly { readonly osd: number }[]): Condition[] {
   return withCodes(symptoms, ...checksOfOsd, "OSD_STOPPED").filter(
-    ({ daemon }) => daemon === undefined || disks.some(({ osd }) => daemon === `osd.${osd}`),
+    ({ subject: { daemon } }) => daemon === undefined || disks.some(({ osd }) => daemon === `osd.${osd}`),
   );
 }
 
@@ -240,11 +227,11 @@ function osdSymptoms({ symptoms }: Situation, disks: readonly { readonly osd: nu
 function outageOf(
   situation: Situation,
   members: readonly MemberStatus[],
-): { explains: Symptom[]; absorbs: string[]; services: string[] } {
+): { explains: Condition[]; absorbs: string[]; services: Text[] } {
   const { symptoms, mesh, now } = situation;
   if (members.length === 0) return { explains: [], absorbs: [], services: [] };
-  const isTheirs = (node: string | undefined): boolean => members.some(({ name }) => name === node);
-  const disks = situation.disks.filter(({ node }) => isTheirs(node));
+  const isTheirs = (member: string | null | undefined): boolean => members.some(({ id }) => id === member);
+  const disks = situation.disks.filter(({ member }) => isTheirs(member));
   const kinds = members.flatMap(({ services }) => services);
   // The monitors elect a new leader, and the voters too, in the first seconds after a host has failed.
   const isRecent = members.some(
@@ -263,7 +250,7 @@ function outageOf(
     explains: [
       ...withCodes(symptoms, ...codes),
       ...(disks.length > 0 ? osdSymptoms(situation, disks) : []),
-      ...withCodes(symptoms, notAnswering).filter(({ subject }) => isTheirs(subject?.node)),
+      ...withCodes(symptoms, notAnswering).filter(({ subject }) => isTheirs(subject.member?.id)),
     ],
     absorbs: [
       ...disks.map(({ osd }) => `osd:${osd}`),
@@ -274,7 +261,7 @@ function outageOf(
     services: [
       ...situation.services
         // A gateway is removed from a failed host before its successor starts, and is offline in between.
-        .filter(({ nodes, isStarting }) => isStarting || nodes.some(isTheirs))
+        .filter(({ nodes, isStarting }) => isStarting || nodes.some(({ id }) => isTheirs(id)))
         .map((one) => serviceEffect(situation, one)),
       ...(kinds.includes("mds") ? fileSystemEffect(situation) : []),
     ],
@@ -284,9 +271,9 @@ function outageOf(
 /** Whether each host or OSD with a flag is in maintenance. Before the details are read, that is assumed. */
 function areFlagsOfMaintenance({ details, mesh, disks }: Situation): boolean {
   const maintained = mesh.members.filter((member) => member.maintenance);
-  const targets = maintained.flatMap(({ name, handle }) => [
+  const targets = maintained.flatMap(({ id, handle }) => [
     `host ${handle}`,
-    ...disks.filter(({ node }) => node === name).map(({ osd }) => `osd.${osd}`),
+    ...disks.filter(({ member }) => member === id).map(({ osd }) => `osd.${osd}`),
   ]);
   return (details.OSD_FLAGS ?? []).every((line) => targets.some((one) => line === `${one} has flags noout`));
 }

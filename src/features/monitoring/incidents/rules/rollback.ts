@@ -1,20 +1,19 @@
-import type { Rule } from "../situation.ts";
-import { withCodes } from "../symptoms.ts";
-import { actionOf, problemAndRemedy, sentence } from "../words.ts";
+import { withCodes } from "../../../../health/condition.ts";
+import { say } from "../../../../health/text.ts";
+import { type Rule, wordingOf } from "../situation.ts";
 
 /** A rolled-back monitor reports healthy OSDs as down. The usual advice to restart or replace them would lose data. */
 export const rollback: Rule = ({ disks }, open) =>
-  withCodes(open, "MONITOR_ROLLED_BACK").map(({ code, text }) => {
-    const { problem, remedy } = problemAndRemedy(text);
+  withCodes(open, "MONITOR_ROLLED_BACK").map((condition) => {
+    const { code } = condition;
     return {
       id: "rollback",
       code,
-      title: sentence(problem),
+      ...wordingOf(condition),
       data: {
         state: "blocked",
-        text: "The newest data is still on the disks, but reads might wait or return old data.",
+        text: say`The newest data is still on the disks, but reads might wait or return old data.`,
       },
-      action: actionOf(remedy ?? ""),
       explains: open.filter(
         (symptom) =>
           symptom.code === code ||

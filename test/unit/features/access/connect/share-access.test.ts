@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { unconfinableFolder } from "../../../../../src/features/access/connect/folder-namespace.ts";
 import { shareAccessConditions } from "../../../../../src/features/access/connect/share-access.ts";
-import { actionOf, problemAndRemedy } from "../../../../../src/features/monitoring/incidents/words.ts";
+import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { factsAfter, raised } from "../../monitoring/incidents/scenario.ts";
 
 const laptop = { name: "laptop", kind: "linux", fs: "shares" } as const;
 const shares = [{ name: "photos", fs: "shares" }];
@@ -22,7 +23,7 @@ it("tells a confined client whose folder was restored to disconnect first, becau
 });
 
 it("offers the command that narrows the key as the incident's action", () => {
-  const { problem, remedy } = problemAndRemedy(shareAccessConditions([laptop], shares)[0]?.text ?? "");
-  expect(problem).toMatch(/photos$/);
-  expect(actionOf(remedy ?? "").command).toBe("microceph connect linux laptop --narrow");
+  const [incident] = deriveIncidents(factsAfter(raised(...shareAccessConditions([laptop], shares))));
+  expect(incident?.title).toMatch(/photos\.$/);
+  expect(incident?.action.command).toBe("microceph connect linux laptop --narrow");
 });

@@ -89,7 +89,7 @@ describe("exports", () => {
     const number = (pseudo: string): number => (services[exportKey(pseudo)] as { id: number }).id;
     const same = services[exportKey("/c")] as Record<string, Json>;
     services = { ...services, [exportKey("/c")]: { ...same, id: number("/b") } };
-    expect(exportConditions(state())).toEqual([
+    expect(exportConditions(state())).toMatchObject([
       {
         code: "NFS_EXPORT_HIDDEN",
         severity: "warning",
@@ -115,7 +115,7 @@ describe("exports", () => {
     expect(paths()).toEqual(["/all", "/few"]);
     services = { ...services, ingress: { ...ingress, nfsPort: 2049 } };
     expect(paths()).toEqual(["/all"]);
-    expect(exportConditions(state())).toEqual([
+    expect(exportConditions(state())).toMatchObject([
       {
         code: "NFS_EXPORT_HIDDEN",
         severity: "warning",

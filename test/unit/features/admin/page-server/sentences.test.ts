@@ -1,10 +1,6 @@
 import { expect, it } from "vitest";
 import type { CephHealth } from "../../../../../src/api/contract/health.ts";
-import {
-  refusalSentence,
-  spreadOf,
-  verdictOf,
-} from "../../../../../src/features/admin/page-server/sentences.ts";
+import { spreadOf, verdictOf } from "../../../../../src/features/admin/page-server/sentences.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
 import type { StatusReport } from "../../../../../src/features/monitoring/status/contract.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
@@ -13,12 +9,6 @@ import { check, condition, factsAfter, monitorsSilent } from "../../monitoring/i
 const well = { ...healthyStatus(), conditions: [] };
 const ceph = (change: Partial<CephHealth>): Partial<StatusReport> => ({
   health: well.health && { ...well.health, ...change },
-});
-
-it("names a refused field without the API's words", () => {
-  expect(refusalSentence("body clients.0: it takes addresses")).toBe(
-    "The field clients: it takes addresses.",
-  );
 });
 
 it.each<[string, string, Partial<StatusReport>]>([

@@ -210,8 +210,8 @@ it("warns about the expiry of the operator's certificate, and keeps it through a
   };
   expect([await servesInstalledAt(1), await servesInstalledAt(-100)]).toEqual([false, true]);
   expect(expiryWarning(n1.store, cluster.time)).toBeNull();
-  expect(expiryWarning(n1.store, expiry - 86_400_000)).toContain("expires on");
-  expect(expiryWarning(n1.store, expiry + 86_400_000)).toContain("expired on");
+  expect(expiryWarning(n1.store, expiry - 86_400_000)?.text).toContain("expires on");
+  expect(expiryWarning(n1.store, expiry + 86_400_000)?.text).toContain("expired on");
 });
 
 it("replaces the certificates that were issued while the clock was ahead", async () => {

@@ -47,7 +47,7 @@ describe("conditions of seats", () => {
     const one = { wanted: 3, total: 1, inQuorum: 1, missing: ["n1"] };
     const status = mesh(one, member("n1"), member("n2"), member("n3"));
     expect(codes(status, monitorStartMs - 1)).toEqual([]);
-    expect(quorumConditions(status, monitorStartMs)).toEqual([
+    expect(quorumConditions(status, monitorStartMs)).toMatchObject([
       {
         ...{ code: "MONITORS_FEW", severity: "warning" },
         text: "1 of 3 monitors are in quorum (n1 missing), and Ceph tolerates no further failure; for details, run: microceph explain mon",
@@ -73,7 +73,7 @@ describe("conditions of seats", () => {
 
   it("name who is in maintenance, and how it ends", () => {
     const status = mesh(null, member("n1"), member("n2", { maintenance: true }));
-    expect(quorumConditions(status, 0)).toEqual([
+    expect(quorumConditions(status, 0)).toMatchObject([
       {
         ...{ code: "IN_MAINTENANCE", severity: "info" },
         text: "n2 is in maintenance; when you are done, run: microceph cluster maintenance exit n2",

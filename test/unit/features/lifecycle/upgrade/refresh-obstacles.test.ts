@@ -1,11 +1,15 @@
 import { describe, expect, it } from "vitest";
-import type { CephHealth, Condition } from "../../../../../src/api/contract/health.ts";
+import type { CephHealth, ConditionReport } from "../../../../../src/api/contract/health.ts";
 import { refreshObstacles } from "../../../../../src/features/lifecycle/upgrade/refresh-obstacles.ts";
 import type { StatusReport } from "../../../../../src/features/monitoring/status/contract.ts";
 
 function report(
   health: Pick<CephHealth, "status" | "checks"> | null,
-  more: { readonly conditions?: Condition[]; readonly quorum?: "ok" | "lost"; readonly disks?: number } = {},
+  more: {
+    readonly conditions?: ConditionReport[];
+    readonly quorum?: "ok" | "lost";
+    readonly disks?: number;
+  } = {},
 ): StatusReport {
   return {
     cluster: { id: "c", name: "microceph", fsid: null, admission: { mode: "auto", until: null } },
@@ -30,13 +34,13 @@ describe("what is in the way of a refresh", () => {
       status: "HEALTH_WARN" as const,
       checks: [check("POOL_NO_REDUNDANCY"), check("OSDMAP_FLAGS")],
     };
-    const conditions: Condition[] = [{ code: "TWO_VOTERS", severity: "warning", text: "two voters" }];
+    const conditions: ConditionReport[] = [{ code: "TWO_VOTERS", severity: "warning", text: "two voters" }];
     expect(refreshObstacles(report(health, { conditions }))).toEqual([]);
   });
 
   it("is data that is not whole, what does not serve, and what nobody can decide", () => {
     const health = { status: "HEALTH_ERR" as const, checks: [check("PG_DEGRADED")] };
-    const conditions: Condition[] = [
+    const conditions: ConditionReport[] = [
       { code: "QUORUM_LOST", severity: "error", text: "no majority" },
       { code: "MONITORS_SILENT", severity: "error", text: "they are silent" },
     ];

@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { factsAfter, raised } from "../incidents/scenario.ts";
 import { AlertWorld, incident } from "./alert-world.ts";
 
 const url = "https://hooks.example/secret-token";
@@ -299,7 +301,17 @@ describe("a server that fails", () => {
     world.see(disk);
     await world.pass(900);
     expect(world.received.map((one) => one.url)).toEqual(["https://other.example/"]);
-    expect(world.n3.admin.conditions()).toMatchObject([{ code: "ALERT_CHANNEL_FAILING" }]);
+    expect(deriveIncidents(factsAfter(raised(...world.n3.admin.conditions())))).toMatchObject([
+      {
+        code: "ALERT_CHANNEL_FAILING",
+        title: expect.not.stringContaining("microceph"),
+        action: {
+          text: "After fixing that, run:",
+          command: expect.stringMatching(/^microceph alert test \w+$/),
+        },
+        plain: { advice: { buttons: [{ label: "Go to alerts", view: "alerts" }] } },
+      },
+    ]);
     for (const member of world.members) world.start(member);
     world.server = () => "delivered";
     await world.pass(600);

@@ -66,8 +66,8 @@ it("finds a card at 100 Mbit/s below a bridge in Ceph's network, and warns only 
   }));
   const links = slowLinks(interfaces, "10.0.0.0/24,10.1.0.0/24", directory);
   const members = [
-    { name: "n1", osds: [{ osd: 1, path: "/dev/sdb", uuid: "u" }], slowLinks: links },
-    { name: "witness", osds: [], slowLinks: links },
+    { id: "n1", name: "n1", osds: [{ osd: 1, path: "/dev/sdb", uuid: "u" }], slowLinks: links },
+    { id: "witness", name: "witness", osds: [], slowLinks: links },
   ];
   expect(performanceConditions(members, [])).toMatchObject([
     { code: "LINK_SLOW", text: expect.stringContaining("eno1 of n1 has negotiated only 100 Mbit/s") },

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { rollbackConditions } from "../../../../../src/features/lifecycle/host-rollback/rollback-plan.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
 import { outageWarnings } from "../../../../../src/features/monitoring/incidents/placed-services.ts";
 import {
@@ -16,6 +17,8 @@ import {
   osdDown,
   osdExited,
   quorumLost,
+  raised,
+  ref,
   set,
   silent,
   threeHosts,
@@ -28,7 +31,7 @@ const broken = osdExited(2, "No valid bdev label found");
 it.each<[string, Change]>([
   ["a healthy cluster", all()],
   ["a notice", condition("VERSION_UNTESTED", "untested", { severity: "info" })],
-  ["a denied node", condition("DENIED_NODE", "n4 was denied")],
+  ["a denied node", condition("DENIED_NODE", "n4 was denied", { isDeliberate: true })],
   ["a member that is only suspect", member("n2", { presence: "suspect" })],
   ["a new OSD that is starting", disk(3, { process: "starting", map: { up: false, in: true } })],
 ])("reports nothing for %s", (_, change) => {
@@ -36,8 +39,8 @@ it.each<[string, Change]>([
 });
 
 it("does not blame the disks that a rolled-back monitor reports as down", () => {
-  const text = "n1 was rolled back; to keep your data, on n1, run: microceph cluster recover --rolled-back";
-  const incidents = deriveIncidents(factsAfter(osdDown(2), condition("MONITOR_ROLLED_BACK", text)));
+  const host = { name: "n1", isSelf: true, voter: true, monitor: true, osdEpoch: 9, missesDecisions: false };
+  const incidents = deriveIncidents(factsAfter(osdDown(2), raised(...rollbackConditions([host], false))));
   expect(incidents.map(({ data, action }) => [data?.state, action.command])).toEqual([
     ["blocked", "microceph cluster recover --rolled-back"],
   ]);
@@ -45,6 +48,24 @@ it("does not blame the disks that a rolled-back monitor reports as down", () => 
 
 it("does not let a lack of disks seem resolved while a dead host explains the missing copies", () => {
   expect(deriveIncidents(factsAfter(hostDead(3)))[0]?.absorbs).toContain("disks");
+});
+
+it("does not blame a reinstalled host for the failed member that has its name", () => {
+  const reinstalled: Change = (facts) => {
+    const [first] = facts.mesh.members;
+    const successor = first
+      ? [{ ...first, id: "successor", name: "n3", handle: "n3-2", services: ["osd"] }]
+      : [];
+    const own = facts.disks.slice(0, 1).map((one) => ({ ...one, osd: 4, node: "n3", member: "successor" }));
+    return {
+      ...facts,
+      mesh: { ...facts.mesh, members: [...facts.mesh.members, ...successor] },
+      disks: [...facts.disks, ...own],
+    };
+  };
+  expect(deriveIncidents(factsAfter(hostDead(3), reinstalled))).toMatchObject([
+    { id: "host:n3", members: [ref("n3").id], absorbs: expect.not.arrayContaining(["osd:4"]) },
+  ]);
 });
 
 it("keeps independent causes apart", () => {
@@ -178,7 +199,7 @@ it("promises no healing while a flag prevents it", () => {
 it("warns that a service goes offline only if no other host is left for it", () => {
   const { services } = factsAfter(gateway(["n2", "n3"]));
   expect(outageWarnings(services, ["n3"], "n3")).toEqual([]);
-  const following = services.map((one) => ({ ...one, nodes: ["n3"], standbys: ["n1"] }));
+  const following = services.map((one) => ({ ...one, nodes: [ref("n3")], standbys: ["n1"] }));
   expect(outageWarnings(following, ["n3"], "n3")[0]).toContain("and the virtual IP move to another member");
   expect(outageWarnings(following, ["n3", "n1"], "n3")[0]).toContain("no other member runs");
   expect(outageWarnings(services, ["n3", "n2"], "n3")).toEqual([

@@ -1,4 +1,5 @@
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
+import { performanceConditions } from "../../../../../src/features/monitoring/bench/conditions.ts";
 import { gib } from "../../../../support/placement.ts";
 import {
   all,
@@ -9,6 +10,8 @@ import {
   disk,
   osdDown,
   osdExited,
+  raised,
+  ref,
   set,
   threeHosts,
 } from "./scenario.ts";
@@ -116,7 +119,12 @@ export const diskCauses: Case[] = [
     "a slow operation of a disk that is slow all the time",
     all(
       check("BLUESTORE_SLOW_OP_ALERT", "1 OSD(s) slow", "osd.2 observed slow operation indications"),
-      condition("DISK_SLOW", "osd.2 on n2 takes 900 ms; to measure all disks, run: microceph bench"),
+      raised(
+        ...performanceConditions(
+          [{ ...ref("n2"), osds: [{ osd: 2, path: "/dev/sdb", uuid: "" }] }],
+          [{ osd: 2, latencyMs: 900, othersMs: 9 }],
+        ),
+      ),
     ),
     "warning osd:2 DISK_SLOW",
     "takes 900 ms",
@@ -125,8 +133,11 @@ export const diskCauses: Case[] = [
   [
     "a stopped OSD",
     all(
-      osdDown(3, { process: "stopped", reason: "stopped by an operator" }),
-      condition("OSD_STOPPED", "osd.3 on n3 is not running", { severity: "info" }),
+      osdDown(3, { process: "stopped", reason: "stopped by an operator", fault: "stopped" }),
+      condition("OSD_STOPPED", "osd.3 on n3 is not running", {
+        severity: "info",
+        subject: { daemon: "osd.3" },
+      }),
     ),
     "warning osd:3 OSD_STOPPED",
     "microceph disk start 3",
@@ -164,6 +175,7 @@ export const diskCauses: Case[] = [
       ...[2, 3].map((osd) =>
         disk(osd, {
           node: "n3",
+          member: ref("n3").id,
           devices: [sdb, { ...sdb, role: "db", name: "nvme0n1", signs: ["It fails."] }],
         }),
       ),

@@ -1,3 +1,6 @@
+import { linkConditions } from "../../../../../src/features/lifecycle/members/link-conditions.ts";
+import { checkTraits } from "../../../../../src/health/ceph-checks.ts";
+import { say, thisNode } from "../../../../../src/health/text.ts";
 import {
   all,
   type Case,
@@ -13,6 +16,8 @@ import {
   monitorsSilent,
   osdDown,
   quorumLost,
+  raised,
+  ref,
   set,
   silent,
   threeHosts,
@@ -32,7 +37,7 @@ const skew = (...names: string[]): Change =>
   );
 const maintained = all(
   member("n3", { maintenance: true }),
-  condition("IN_MAINTENANCE", "n3 is in maintenance", { severity: "info" }),
+  condition("IN_MAINTENANCE", "n3 is in maintenance", { severity: "info", subject: { member: ref("n3") } }),
   check("OSD_FLAGS", "1 OSDs or CRUSH nodes have flags set", "host n3 has flags noout"),
 );
 const outdated = all(
@@ -61,7 +66,7 @@ const filling = {
 export const otherCauses: Case[] = [
   [
     "a manager module that does not answer",
-    condition("SERVICE_NOT_ANSWERING", "refused", { subject: { node: "n2", service: "dashboard" } }),
+    condition("SERVICE_NOT_ANSWERING", "refused", { subject: { member: ref("n2"), service: "dashboard" } }),
     "warning service:dashboard:n2 SERVICE_DOWN",
     "The dashboard module on n2",
     "microceph restart mgr --target n2",
@@ -71,7 +76,7 @@ export const otherCauses: Case[] = [
     all(
       gateway(["n2"]),
       check("OSDMAP_FLAGS", "pauserd,pausewr flag(s) set"),
-      condition("SERVICE_NOT_ANSWERING", "no reply", { subject: { node: "n2", service: "share" } }),
+      condition("SERVICE_NOT_ANSWERING", "no reply", { subject: { member: ref("n2"), service: "share" } }),
     ),
     "error flags FLAGS_SET",
   ],
@@ -162,7 +167,7 @@ export const otherCauses: Case[] = [
       silent("n3"),
       quorumLost(100),
       monitorsSilent,
-      condition("SERVICE_NOT_ANSWERING", "refused", { subject: { node: "n1", service: "share" } }),
+      condition("SERVICE_NOT_ANSWERING", "refused", { subject: { member: ref("n1"), service: "share" } }),
     ),
     "error quorum QUORUM_LOST",
   ],
@@ -190,7 +195,9 @@ export const otherCauses: Case[] = [
     all(
       hostDead(3),
       check("OSDMAP_FLAGS", "noout flag(s) set"),
-      condition("CLUSTER_STARTING", "The cluster is starting, and waits for: n3. Power them on."),
+      condition("CLUSTER_STARTING", "The cluster is starting, and waits for: n3", {
+        advice: say`Power them on.`,
+      }),
     ),
     "warning shutdown CLUSTER_STARTING",
     "waits for: n3.\n",
@@ -201,8 +208,9 @@ export const otherCauses: Case[] = [
     all(
       osdDown(3),
       monitorDown("n3"),
-      condition("NETWORK_LINK_DOWN", "eth1 of n3 has no carrier; check the cable", {
-        subject: { node: "n3" },
+      condition("NETWORK_LINK_DOWN", "eth1 of n3 has no carrier", {
+        advice: say`check the cable`,
+        subject: { member: ref("n3") },
       }),
     ),
     "warning network:n3 NETWORK_LINK_DOWN",
@@ -214,13 +222,15 @@ export const otherCauses: Case[] = [
     all(
       check("SLOW_OPS"),
       check("OSD_SLOW_PING_TIME_BACK"),
-      condition(
-        "LINK_BROKEN",
-        "n1 cannot reach n2, although other members can: repair the network between them",
+      raised(
+        ...linkConditions([
+          { ...ref("n1"), presence: "alive", unreached: [ref("n2").id] },
+          { ...ref("n2"), presence: "alive", unreached: [] },
+        ]),
       ),
     ),
     "warning symptom:LINK_BROKEN LINK_BROKEN",
-    "Repair the network between them.",
+    "Repair the network between the nodes",
   ],
   [
     "a hung monitor",
@@ -232,7 +242,10 @@ export const otherCauses: Case[] = [
   ],
   [
     "a monitor on a full disk",
-    all(monitorDown("n2"), set({ exits: [{ node: "n2", kind: "mon", error: "No space left on device" }] })),
+    all(
+      monitorDown("n2"),
+      set({ exits: [{ member: ref("n2"), kind: "mon", error: "No space left on device" }] }),
+    ),
     "warning service:mon:n2 MON_DOWN",
     "Free up space on the system disk of n2.",
   ],
@@ -242,7 +255,11 @@ export const otherCauses: Case[] = [
       monitorsSilent,
       condition("MONITORS_SILENT", "silent", { severity: "error" }),
       set({
-        exits: ["n1", "n2", "n3"].map((node) => ({ node, kind: "mon", error: "store.db does not exist" })),
+        exits: ["n1", "n2", "n3"].map((node) => ({
+          member: ref(node),
+          kind: "mon",
+          error: "store.db does not exist",
+        })),
       }),
     ),
     "error monitors MONITORS_SILENT",
@@ -250,7 +267,7 @@ export const otherCauses: Case[] = [
   ],
   [
     "a manager in a crash loop",
-    all(set({ exits: [{ node: "n2", kind: "mgr", error: null }] }), crashes("mgr.n2", 4)),
+    all(set({ exits: [{ member: ref("n2"), kind: "mgr", error: null }] }), crashes("mgr.n2", 4)),
     "warning service:mgr:n2 SERVICE_DOWN",
     "The manager on n2 keeps exiting.",
   ],
@@ -259,7 +276,9 @@ export const otherCauses: Case[] = [
     all(
       gateway(["n2"]),
       set({
-        exits: [{ node: "n2", kind: "share", error: "failed to bind address: Address already in use" }],
+        exits: [
+          { member: ref("n2"), kind: "share", error: "failed to bind address: Address already in use" },
+        ],
       }),
     ),
     "error service:share:n2 SERVICE_DOWN",
@@ -271,11 +290,13 @@ export const otherCauses: Case[] = [
     "a gateway that does not answer its probe",
     all(
       gateway(["n1", "n2"]),
-      condition("SERVICE_NOT_ANSWERING", "no reply in 2 s", { subject: { node: "n2", service: "share" } }),
+      condition("SERVICE_NOT_ANSWERING", "no reply in 2 s", {
+        subject: { member: ref("n2"), service: "share" },
+      }),
     ),
     "warning service:share:n2 SERVICE_DOWN",
     "The share gateway on n2 does not answer.",
-    "No reply in 2 s.",
+    "no reply in 2 s.",
   ],
   ["a wrong clock", skew("n2"), "warning clock CLOCK_SKEW", "The clock of n2 differs"],
   [
@@ -309,16 +330,10 @@ export const otherCauses: Case[] = [
       check("OSD_NEARFULL"),
       check("POOL_NEARFULL"),
       check("OSD_FULL!"),
-      condition("OSD_FULL", "osd.1 is full; see the doctor", { severity: "error" }),
-      set({
-        findings: [
-          {
-            code: "OSD_FULL",
-            severity: "error",
-            text: "osd.1 on n1 is 95 % full",
-            remedy: "add a disk to n1",
-          },
-        ],
+      condition("OSD_FULL", "osd.1 on n1 is 95 % full", {
+        ...checkTraits("OSD_FULL"),
+        severity: "error",
+        advice: say`add a disk to n1`,
       }),
     ),
     "error space OSD_FULL",
@@ -406,7 +421,11 @@ export const otherCauses: Case[] = [
   ],
   [
     "a fault of this node",
-    condition("VOTER_SILENT", "etcd on this node does not respond"),
+    condition("VOTER_SILENT", "", {
+      isLocal: true,
+      problem: say`etcd on ${thisNode} does not respond`,
+      advice: say`restart microcephd on ${thisNode}`,
+    }),
     "warning symptom:VOTER_SILENT:n1 VOTER_SILENT",
     "etcd on n1",
     "Restart microcephd on n1.",

@@ -1,9 +1,12 @@
 // A healthy cluster of three hosts as incident facts, and the changes that faults make to them.
 
-import type { CephHealth, Condition } from "../../../../../src/api/contract/health.ts";
+import type { CephHealth } from "../../../../../src/api/contract/health.ts";
 import type { MemberStatus } from "../../../../../src/api/contract/mesh-status.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
 import type { DiskFacts, IncidentFacts } from "../../../../../src/features/monitoring/incidents/facts.ts";
+import { type Condition, defineCondition, type MemberRef } from "../../../../../src/health/condition.ts";
+import { publishedFault } from "../../../../../src/health/older-members.ts";
+import { say } from "../../../../../src/health/text.ts";
 import { gib, snapshotOf } from "../../../../support/placement.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 
@@ -18,12 +21,18 @@ export const threeHosts = (
 ): Promise<PlacementSnapshot> =>
   snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data", groups: 8, ...pool }] });
 
+/** The member of the healthy cluster that has this name. */
+export const ref = (name: string): MemberRef => ({
+  id: status.members.find((one) => one.name === name)?.id ?? "",
+  name,
+});
+
 /** osd.1 is on n1, osd.2 on n2 and osd.3 on n3. */
 const healthy: IncidentFacts = {
   now,
   mesh: { ...status, monitors: { wanted: 3, total: 3, inQuorum: 3, missing: [] } },
   conditions: [],
-  findings: [],
+  missingMonitors: [],
   health: {
     status: "HEALTH_OK",
     checks: [],
@@ -44,6 +53,8 @@ const healthy: IncidentFacts = {
   disks: [1, 2, 3].map((osd) => ({
     osd,
     node: `n${osd}`,
+    member: ref(`n${osd}`).id,
+    fault: null,
     path: "/dev/sdb",
     process: "running",
     reason: null,
@@ -83,9 +94,21 @@ export const check =
     return health({ checks })({ ...facts, details: { ...facts.details, [code]: detail } });
   };
 
-export const condition =
-  (code: string, text: string, more: Partial<Condition> = {}): Change =>
-  (facts) => ({ ...facts, conditions: [...facts.conditions, { code, severity: "warning", text, ...more }] });
+export const raised =
+  (...conditions: readonly Condition[]): Change =>
+  (facts) => ({ ...facts, conditions: [...facts.conditions, ...conditions] });
+
+/** A condition whose own declaration does not matter to the rule under test. */
+export const condition = (code: string, problem: string, more: Partial<Condition> = {}): Change =>
+  raised({
+    ...defineCondition({
+      code,
+      severity: "warning",
+      problem: say`${problem}`,
+      advice: say`look into it`,
+    }).raise(),
+    ...more,
+  });
 
 export const member =
   (name: string, change: Partial<MemberStatus>): Change =>
@@ -121,17 +144,26 @@ export const osdDown = (osd: number, change: Partial<DiskFacts> = {}): Change =>
     set({ groupStates: ["active+undersized+degraded"] }),
   );
 
-/** The OSD has exited, and its supervisor waits to start it again. */
+/** The OSD has exited, and its supervisor waits to start it again. An older member reports that. */
 export const osdExited = (osd: number, error: string): Change =>
   all(
-    osdDown(osd, { process: "waiting", reason: `ended with status 1; starts again in 16.000 s; ${error}` }),
-    condition("OSD_DOWN", `osd.${osd} on n${osd} is not running: ${error}`),
-    set({ exits: [{ node: `n${osd}`, kind: "osd", osd, error }] }),
+    osdDown(osd, {
+      process: "waiting",
+      ...publishedFault({
+        path: "/dev/sdb",
+        reason: `ended with status 1; starts again in 16.000 s; ${error}`,
+      }),
+    }),
+    condition("OSD_DOWN", `osd.${osd} on n${osd} is not running: ${error}`, {
+      subject: { daemon: `osd.${osd}` },
+    }),
+    set({ exits: [{ member: ref(`n${osd}`), kind: "osd", osd, error }] }),
   );
 
 export const monitorDown = (name: string): Change =>
   all(check("MON_DOWN", "1/3 mons down"), health({ monitors: { total: 3, inQuorum: 2 } }), (facts) => ({
     ...facts,
+    missingMonitors: [name],
     quorum: facts.quorum.filter((one) => one !== name),
     mesh: { ...facts.mesh, monitors: { wanted: 3, total: 3, inQuorum: 2, missing: [name] } },
   }));
@@ -147,7 +179,7 @@ export const hostDead = (number: number): Change =>
     silent(`n${number}`),
     osdDown(number),
     monitorDown(`n${number}`),
-    condition("MONITORS_FEW", "2 of 3 monitors are in quorum"),
+    condition("MONITORS_FEW", "2 of 3 monitors are in quorum", { causes: ["MON_DOWN"] }),
   );
 
 export const gateway = (
@@ -162,8 +194,8 @@ export const gateway = (
           kind: "share",
           title: "share gateway",
           outage: "All shares are offline.",
-          nodes,
-          movable,
+          nodes: nodes.map(ref),
+          movable: movable.map((name) => ref(name).id),
           isStarting,
         },
       ],

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { problemAndRemedy } from "../../../../../src/features/monitoring/incidents/words.ts";
 import { etcdConditions } from "../../../../../src/features/monitoring/status/etcd-conditions.ts";
 import type { EtcdFacts } from "../../../../../src/state/document/cluster-document.ts";
+import { described } from "../../../../support/conditions.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const damaged = { damaged: ["/microceph/secret/ceph"], keyLost: false };
@@ -15,15 +15,15 @@ function conditionsOf(voters: string[], etcd: EtcdFacts) {
     presence: { stateOf: () => "alive" },
     document: { view: () => ({ labels: {}, nodes: { n1: { etcd } } }) },
   });
-  return etcdConditions(cluster).map(({ code, text }) => ({ code, ...problemAndRemedy(text) }));
+  return etcdConditions(cluster).map(described);
 }
 
 it("names the damaged value, and advises a restore only if no voter has an intact copy", () => {
   const problem = expect.stringContaining("n1 has damaged data (/microceph/secret/ceph)");
-  expect(conditionsOf(["n1"], damaged)).toEqual([
+  expect(conditionsOf(["n1"], damaged)).toMatchObject([
     { code: "VOTER_DAMAGED", problem, remedy: expect.stringContaining("microceph cluster restore") },
   ]);
-  expect(conditionsOf(["n1", "n2"], damaged)).toEqual([
+  expect(conditionsOf(["n1", "n2"], damaged)).toMatchObject([
     { code: "VOTER_DAMAGED", problem, remedy: expect.stringContaining("all voters are online") },
   ]);
 });

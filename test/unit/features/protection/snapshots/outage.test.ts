@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { problemAndRemedy } from "../../../../../src/features/monitoring/incidents/words.ts";
 import { slowdownConditions } from "../../../../../src/features/protection/snapshots/conditions.ts";
 import {
   expiredSnapshots,
@@ -8,6 +7,7 @@ import {
 } from "../../../../../src/features/protection/snapshots/retention.ts";
 import { Scheduler } from "../../../../../src/features/protection/snapshots/scheduler.ts";
 import { commandsOf } from "../../../../../src/node/runtime-of.ts";
+import { described } from "../../../../support/conditions.ts";
 import { outageKey } from "../../../../support/entry-keys.ts";
 import { cluster, signal } from "../../../../support/snapshot-cluster.ts";
 
@@ -35,7 +35,7 @@ describe("a schedule while copies are missing", () => {
     const { state, pass, conditions } = await outage(0.3);
     expect([await pass(23), conditions()]).toEqual([23, []]);
     expect([await pass(72), state.schedules[0]?.active]).toEqual([3, false]);
-    expect(problemAndRemedy(conditions()[0]?.text ?? "")).toEqual({
+    expect(conditions().map(described)[0]).toMatchObject({
       problem: expect.stringMatching(/^snapshots of the share photos are taken only once a day, because/),
       remedy: expect.stringMatching(/^repair or replace .* returns by itself$/),
     });

@@ -3,7 +3,6 @@ import type { Change } from "../../../../../src/ceph/placement/changes.ts";
 import { readSnapshot } from "../../../../../src/ceph/placement/read-snapshot.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
 import { ourRules } from "../../../../../src/ceph/plan/failure-domain.ts";
-import { actionOf } from "../../../../../src/features/monitoring/incidents/words.ts";
 import {
   type Assessment,
   assess,
@@ -13,8 +12,10 @@ import { readStalledAutoscaler } from "../../../../../src/features/storage/capac
 import { planGain } from "../../../../../src/features/storage/capacity/gain.ts";
 import { predictOverflow } from "../../../../../src/features/storage/capacity/overflow.ts";
 import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
+import { pageAdvice } from "../../../../../src/health/report.ts";
+import { say } from "../../../../../src/health/text.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
-import { adviceOf } from "../../../../../src/web/model/remedies.ts";
+import { described } from "../../../../support/conditions.ts";
 import { gib, model, settled, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
 
 const at = Date.parse("2026-01-01T00:00:00Z");
@@ -62,7 +63,7 @@ describe("what the cluster survives", () => {
     const { report, findings } = await assessed({ n1: [100, 100], n2: [100] }, { rule: ourRules.osd });
     expect(report.survives.text).toBe("any one disk, but not host n1");
     expect(findings).toMatchObject([
-      { code: "FAILURE_NOT_SURVIVED", remedy: expect.stringContaining("on n3 so that") },
+      { code: "FAILURE_NOT_SURVIVED", text: expect.stringContaining("on n3 so that") },
     ]);
   });
 
@@ -276,11 +277,11 @@ describe("a full OSD", () => {
       "a disk to n1 with",
     ],
   ])("is named with its cause (%#)", async (hosts, text, advice) => {
-    expect((await assessed(hosts, { storedGib: 96 })).findings).toEqual([
+    expect((await assessed(hosts, { storedGib: 96 })).findings.map(described)).toEqual([
       {
         code: "OSD_FULL",
         severity: "error",
-        text: expect.stringMatching(text),
+        problem: expect.stringMatching(text),
         remedy: expect.stringContaining(advice),
       },
     ]);
@@ -295,12 +296,8 @@ describe("a full OSD", () => {
         { ...live, downOsds },
         () => null,
       );
-      const { text, remedies } = adviceOf({
-        code: "OSD_FULL",
-        action: actionOf(findings[0]?.remedy ?? ""),
-        nodes: [],
-      });
-      return [/Snapshots .*/.exec(text)?.[0], remedies.some(({ kind }) => kind === "purgeSnapshots")];
+      const { text, buttons } = pageAdvice(findings[0]?.advice ?? say``, {});
+      return [/Snapshots .*/.exec(text)?.[0], buttons.some(({ kind }) => kind === "purgeSnapshots")];
     };
     expect(adviceWith(0, [])).toEqual([undefined, false]);
     expect(adviceWith(0.25, [])).toEqual([
@@ -342,8 +339,8 @@ describe("the autoscaler", () => {
 
   it("is restarted by the class that can hold the data", async () => {
     expect((await stalled(50, "ssd"))?.commands).toEqual([
-      "ceph osd crush rule create-replicated replicated_host_hdd default host hdd",
-      "ceph osd pool set 'my data' crush_rule replicated_host_hdd",
+      "osd crush rule create-replicated replicated_host_hdd default host hdd",
+      "osd pool set 'my data' crush_rule replicated_host_hdd",
     ]);
     expect(await stalled(88, "ssd")).toMatchObject({ commands: null });
   });

@@ -1,0 +1,49 @@
+import { mayRun, run, say, type Text } from "./text.ts";
+
+/** The faults for which a node stores a notice in the OSD's directory. */
+export type OsdNotice =
+  /** The OSD kept failing, so its node stopped it. */
+  | "failing-stopped"
+  /** The OSD keeps failing, but some data is unavailable without it. */
+  | "failing-needed"
+  /** The OSD is not in Ceph's OSD map. */
+  | "unmapped"
+  /** The OSD is not in Ceph's OSD map, and another OSD has its number. */
+  | "renumbered";
+
+/**
+ * Why an OSD does not run or is not healthy. Members publish these values, so they never change. `stopped` means that an
+ * operator has stopped the OSD, and `part-missing` that its WAL or DB device has disappeared.
+ */
+export type OsdFault = OsdNotice | "stopped" | "data-missing" | "part-missing" | "other";
+
+/** An OSD that crashes or stalls this often within an hour counts as failing. */
+export const osdFailureLimit = 4;
+
+const failing = say`it crashed or stalled ${osdFailureLimit} times within an hour`;
+const unmapped = say`it is not in {Ceph's OSD map|the cluster's list of disks}, probably because it was purged with Ceph's own tools`;
+
+/** Null unless the fault is one of the notices. */
+export function noticeWording(fault: string | null, osd: number): { problem: Text; advice: Text } | null {
+  switch (fault) {
+    case "failing-stopped":
+      return {
+        problem: say`${failing}, so it was stopped`,
+        advice: say`to replace its disk, ${mayRun("replaceDisk", { osd })}; to try again, ${mayRun("startDisk", { osd })}`,
+      };
+    case "failing-needed":
+      return {
+        problem: say`${failing}, and is restarted anyway because some data is unavailable without it`,
+        advice: say`add another disk, then ${run("removeDisk", { osd })}`,
+      };
+    case "unmapped":
+      return { problem: unmapped, advice: say`to erase its disk, ${run("removeDisk", { osd })}` };
+    case "renumbered":
+      return {
+        problem: say`${unmapped}; its {OSD number|number} has been given to another {OSD|disk}`,
+        advice: say`to release the old disk, delete data/osd/ceph-${osd} in the state directory of the old disk's {host|node}`,
+      };
+    default:
+      return null;
+  }
+}
