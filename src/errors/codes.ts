@@ -746,7 +746,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The pool cannot be removed because it is in use.",
     remedy:
-      "First disable or remove the service that uses the pool (`microceph disable rgw --all`, `microceph fs remove NAME`).",
+      "First disable or remove the service that uses the pool (`microceph disable rgw --all`, `microceph fs remove NAME`). If the message names images or buckets, flatten, move or delete them.",
   },
   SETTING_REFUSED: {
     http: 409,

@@ -33,7 +33,7 @@ import { MemberLife, storeHandle } from "./member-life.ts";
 import { LoopWatch } from "./metrics/loop-watch.ts";
 import { nodeMetrics } from "./metrics/node.ts";
 import { diskOwnersOf, makeCephNode } from "./node-ceph.ts";
-import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
+import type { NodeContext, RemovedStorage, Resident, ResidentKind } from "./node-context.ts";
 import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
@@ -41,6 +41,7 @@ import { openPorts } from "./open-ports.ts";
 import { recentOwnInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
+import { runtimeOf } from "./runtime-of.ts";
 import type { SecretStore } from "./secret-store.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
@@ -131,6 +132,10 @@ export class Daemon implements NodeContext {
 
   get secrets(): SecretStore {
     return this.#residents.secrets;
+  }
+
+  notifyStorageRemoved(storage: RemovedStorage): void {
+    for (const feature of features) feature.onStorageRemoved?.(runtimeOf(this), storage);
   }
 
   resident<One extends Resident>(kind: ResidentKind<One>): One {

@@ -9,9 +9,9 @@ import type { Declarations } from "../state/document/key-rules.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import { firstMonitorEntry } from "./member/genesis.ts";
-import type { Decisions } from "./member/member-context.ts";
+import type { Decisions, MemberContext } from "./member/member-context.ts";
 import type { ReconcilerFactory } from "./member/reconciler.ts";
-import type { NodeContext, ResidentKind } from "./node-context.ts";
+import type { NodeContext, RemovedStorage, ResidentKind } from "./node-context.ts";
 import type { ReplicatedSecrets } from "./secret-store.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
@@ -43,6 +43,8 @@ export interface AnyFeature {
   readonly reconcilers?: ReconcilerFactory;
   /** The feature's planners and executors, which run on the leader. */
   readonly decisions?: Decisions;
+  /** Ends the feature's settings for storage that this member has just removed. It runs again after a crash. */
+  readonly onStorageRemoved?: (cluster: MemberContext, storage: RemovedStorage) => void;
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
   /** The incidents that the feature derives from the conditions of all features. */

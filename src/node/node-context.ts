@@ -35,6 +35,12 @@ export interface Resident {
 }
 export type ResidentKind<One extends Resident = Resident> = new (node: NodeContext) => One;
 
+/** A pool or file system that a job has deleted. No other one has taken its name. */
+export interface RemovedStorage {
+  readonly kind: "pool" | "fs";
+  readonly name: string;
+}
+
 /**
  * What handlers and jobs may use of this node. The composition root implements it, and none of them imports that class.
  */
@@ -67,6 +73,8 @@ export interface NodeContext {
   resident<One extends Resident>(kind: ResidentKind<One>): One;
   /** The health conditions of all features, each with a stable code. */
   conditions(mesh: MeshStatus): Condition[];
+  /** Calls `onStorageRemoved` of all features. Throws NOT_INITIALIZED. */
+  notifyStorageRemoved(storage: RemovedStorage): void;
   /** The PeerIds that mDNS announces on this node's links. */
   heard(): ReadonlySet<string>;
   now(): number;

@@ -44,6 +44,7 @@ export function cluster() {
     /** Every retention that Ceph had at some moment. */
     retentions: [] as object[],
     isModuleBroken: false,
+    hasFileSystem: true,
     managers: ["20.2.0"],
     isFull: false,
     groupState: "active+clean",
@@ -72,6 +73,8 @@ export function cluster() {
     const [, group, , verb, , , name = ""] = words;
     if (words[0] === "versions")
       return { mgr: Object.fromEntries(state.managers.map((one) => [`ceph version ${one} (0a1b)`, 1])) };
+    if (group === "get" && !state.hasFileSystem)
+      throw refusedError(words, { errno: "ENOENT", message: "not found" });
     if (group === "module" && state.isModuleBroken)
       throw refusedError(words, { errno: "ENOENT", message: "cannot load" });
     if (group === "module") return { enabled_modules: ["snap_schedule"] };
@@ -95,6 +98,9 @@ export function cluster() {
     quorum: { report: () => ({ ok: true, holder: state.holder }) },
     cephView: {
       answers: true,
+      get stamp() {
+        return String(state.hasFileSystem);
+      },
       get maps() {
         return { pools: [1, 2].map((id) => ({ id, name: `pool${id}`, isFull: state.isFull || undefined })) };
       },

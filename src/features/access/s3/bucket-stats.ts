@@ -5,6 +5,7 @@ import type { S3Bucket, S3BucketDetails } from "./contract.ts";
 export const bucketStats = z.object({
   bucket: z.string(),
   tenant: z.string().default(""),
+  id: z.string().default(""),
   /** Unlike the name, the marker is never used again, and unlike the ID, it survives resharding. */
   marker: z.string().default(""),
   owner: z.string().default(""),
@@ -26,6 +27,11 @@ export const bucketStats = z.object({
     .default({ enabled: false, max_size: -1, max_objects: -1 }),
 });
 export type BucketStats = z.output<typeof bucketStats>;
+
+/** `NAME` or `TENANT/NAME`. Another tenant may have a bucket with the same name. */
+export function qualifiedName({ tenant, bucket }: BucketStats): string {
+  return tenant === "" ? bucket : `${tenant}/${bucket}`;
+}
 
 export function bucketRow({ bucket, tenant, owner, usage }: BucketStats): S3Bucket {
   const sum = (field: "num_objects" | "size_actual"): number =>

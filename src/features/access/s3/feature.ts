@@ -17,6 +17,7 @@ import { createBucket } from "./create-bucket.ts";
 import { existingBucket } from "./find-bucket.ts";
 import { existingStorageNotes, planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
+import { lockGuards } from "./pool-guard.ts";
 import { radosgwAdminOf } from "./radosgw-admin.ts";
 import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
@@ -27,6 +28,7 @@ export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob, removeBucketJob],
   services: [s3Kind],
+  guards: lockGuards,
   reconcilers: reconcilePoolTags,
   resident: [CertificateExpiry, CertificateRenewal],
   conditions: (node) => {

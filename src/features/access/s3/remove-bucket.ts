@@ -8,6 +8,7 @@ import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import { type BucketStats, bucketRow } from "./bucket-stats.ts";
 import { existingBucket, findBucket } from "./find-bucket.ts";
+import { lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
 
 /** `marker` identifies the bucket that the user meant. A later bucket with the same name has another marker. */
@@ -22,7 +23,8 @@ export async function checkBucketRemoval(
 ): Promise<BucketRemoval> {
   const stats = await existingBucket(run, name);
   const removal = { name, marker: stats.marker, purgeData };
-  if (bucketRow(stats).objects > 0 && !mayPurge(removal, stats)) throw notEmpty(name, stats);
+  const isLocked = await usesObjectLock(run, stats);
+  if (bucketRow(stats).objects > 0 && (isLocked || !purgeData)) throw notEmpty(name, stats, isLocked);
   return removal;
 }
 
@@ -40,13 +42,17 @@ export async function removeBucket(
   const before = await read();
   if (before === undefined) return { name };
   const total = bucketRow(before).objects;
-  const purge = mayPurge(removal, before);
+  const isLocked = await usesObjectLock(run, before);
+  const purge = removal.purgeData && !isLocked;
   report(0, `removing bucket ${name}`);
   await removeInRounds(
     run,
     ["bucket", "rm", `--bucket=${name}`, ...(purge ? ["--purge-objects"] : [])],
     async () => {
       const stats = await read();
+      // Ceph 20 can turn object lock on for an existing bucket.
+      if (purge && stats !== undefined && (await usesObjectLock(run, stats)))
+        throw notEmpty(name, stats, true);
       return stats && bucketRow(stats).objects;
     },
     (objects) =>
@@ -58,17 +64,13 @@ export async function removeBucket(
   // `bucket rm` exits with 0 even if it has removed nothing.
   const after = await read();
   if (after === undefined) return { name };
-  if (!purge) throw notEmpty(name, after);
+  if (!purge) throw notEmpty(name, after, isLocked);
   throw new MicrocephError("SERVICE_REFUSED", `Ceph did not finish removing the bucket ${name}`, {
     hint: "Stop the clients that write to the bucket, then run the command again.",
   });
 }
 
-/** `radosgw-admin` ignores object lock, whose purpose is that not even the owner can delete an object early. */
-const mayPurge = ({ purgeData }: BucketRemoval, stats: BucketStats): boolean =>
-  purgeData && stats.object_lock_enabled === false;
-
-function notEmpty(name: string, stats: BucketStats): MicrocephError {
+function notEmpty(name: string, stats: BucketStats, isLocked: boolean): MicrocephError {
   const { objects, bytes } = bucketRow(stats);
   // Ceph does not count delete markers as objects, but they keep a bucket from being removed.
   const contents =
@@ -76,15 +78,10 @@ function notEmpty(name: string, stats: BucketStats): MicrocephError {
       ? "delete markers, which versioning leaves in place of deleted objects"
       : `${counted(objects, "object")} (${formatBytes(bytes)}), including earlier versions`;
   const message = `the bucket ${name} of ${stats.owner} still holds ${contents}`;
-  return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint: emptyingHint(name, stats) });
-}
-
-function emptyingHint(name: string, { object_lock_enabled: isLocked }: BucketStats): string {
-  if (isLocked === undefined)
-    return "This release of Ceph does not report whether the bucket uses object lock, so --purge-data cannot be used. Delete the objects with an S3 client.";
-  return isLocked
-    ? "The bucket uses object lock, so --purge-data cannot be used. Delete the objects with an S3 client when their retention has ended."
+  const hint = isLocked
+    ? `The bucket uses object lock, so --purge-data cannot be used. ${lockRemedy}`
     : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --purge-data`;
+  return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint });
 }
 
 /** The job of `s3 bucket remove`. */

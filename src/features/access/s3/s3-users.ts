@@ -9,10 +9,12 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { activeVirtualIp, placedReport, specOf } from "../../../node/services/placed-report.ts";
 import { authorityIn } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
-import { bucketRow, bucketStats } from "./bucket-stats.ts";
+import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
-import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
+import { lockedBuckets, lockRemedy } from "./object-lock.ts";
+import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf } from "./radosgw-admin.ts";
+import { removeBucket } from "./remove-bucket.ts";
 
 const userSchema = z.object({
   user_id: z.string(),
@@ -95,23 +97,26 @@ export class S3Users {
 
   /** Refuses a removal that would fail, before its job starts. Throws NOT_FOUND, USER_HAS_BUCKETS. */
   async checkRemoval(name: string, purgeData: boolean): Promise<void> {
-    await this.get(name);
-    if (!purgeData && (await this.#bucketsOf(name)).length > 0) throw hasBuckets(name);
+    await this.#removableBuckets(name, purgeData);
   }
 
   /**
    * Removes the buckets one by one, and then the user. An interrupted removal continues when it is run again. Throws
-   * USER_HAS_BUCKETS, and DEADLINE_EXCEEDED if a round removes no object.
+   * USER_HAS_BUCKETS, and as `removeBucket`.
    */
   async remove(name: string, purgeData: boolean, report: JobTools["report"]): Promise<S3UserRow> {
     try {
-      // Another tenant may have a bucket with the same name, so `user rm`, which knows the owners, removes a tenant's
-      // buckets.
-      if (purgeData)
-        await (name.includes("$") ? this.#purge(name, report) : this.#removeBuckets(name, report));
+      const buckets = await this.#removableBuckets(name, purgeData);
+      for (const [done, stats] of buckets.entries()) {
+        await removeBucket(
+          this.#run,
+          { name: qualifiedName(stats), marker: stats.marker, purgeData },
+          (percent, step) => report(Math.floor((90 * (done + percent / 100)) / buckets.length), step),
+        );
+      }
       report(90, `removing ${name}`);
-      // A bucket may have been created in the meantime.
-      await this.#admin(["user", "rm", `--uid=${name}`, ...(purgeData ? ["--purge-data"] : [])], name);
+      // With `--purge-data`, this would also delete the locked objects of a bucket that was created in the meantime.
+      await this.#admin(["user", "rm", `--uid=${name}`], name);
     } catch (error) {
       // An earlier run of this job has already removed the user.
       if (!isMicrocephError(error, "NOT_FOUND")) throw error;
@@ -119,35 +124,20 @@ export class S3Users {
     return { name };
   }
 
-  async #purge(name: string, report: JobTools["report"]): Promise<void> {
-    const remaining = async (): Promise<number | undefined> => {
-      const buckets = await this.buckets([`--uid=${name}`]);
-      return buckets.length === 0 ? undefined : buckets.reduce((sum, { objects }) => sum + objects, 0);
-    };
-    if ((await remaining()) === undefined) return;
-    await removeInRounds(this.#run, ["user", "rm", `--uid=${name}`, "--purge-data"], remaining, (objects) =>
-      report(0, `${objects} objects of ${name} are left`),
+  /** The user's buckets, if all of them may be deleted. Throws NOT_FOUND, USER_HAS_BUCKETS. */
+  async #removableBuckets(name: string, purgeData: boolean): Promise<BucketStats[]> {
+    await this.#admin(["user", "info", `--uid=${name}`], name);
+    const listed = z.array(bucketStats).parse(await this.#admin(["bucket", "stats", `--uid=${name}`], name));
+    // For a user in an account, Ceph lists the account's buckets.
+    const buckets = listed.filter(({ owner }) => owner === name);
+    if (!purgeData && buckets.length > 0) throw hasBuckets(name);
+    const locked = await lockedBuckets(this.#run, buckets);
+    if (locked.length === 0) return buckets;
+    throw new MicrocephError(
+      "USER_HAS_BUCKETS",
+      `the S3 user ${name} has buckets that use object lock and still hold objects: ${locked.join(", ")}`,
+      { hint: `--purge-data cannot be used for these buckets. ${lockRemedy}`, data: { buckets: locked } },
     );
-  }
-
-  async #removeBuckets(name: string, report: JobTools["report"]): Promise<void> {
-    const buckets = await this.#bucketsOf(name);
-    for (const [done, bucket] of buckets.entries()) {
-      const progress = (text: string): void => report(Math.floor((90 * done) / buckets.length), text);
-      progress(`removing bucket ${bucket} (${done + 1} of ${buckets.length})`);
-      const remaining = async (): Promise<number | undefined> =>
-        (await this.buckets([`--uid=${name}`])).find((one) => one.name === bucket)?.objects;
-      await removeInRounds(
-        this.#run,
-        ["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"],
-        remaining,
-        (objects) => progress(`${objects} objects are left in bucket ${bucket}`),
-      );
-    }
-  }
-
-  async #bucketsOf(name: string): Promise<readonly string[]> {
-    return z.array(z.string()).parse(await this.#admin(["bucket", "list", `--uid=${name}`], name));
   }
 
   /** The buckets of all users, or those that the arguments select. */
@@ -208,7 +198,7 @@ const hasBuckets = (user: string): MicrocephError =>
 function refusal(error: unknown, user: string): MicrocephError | null {
   if (!isMicrocephError(error, "PROGRAM_FAILED")) return null;
   const message = error.message;
-  if (/no user info saved/.test(message))
+  if (/no user info saved|user does not exist/.test(message))
     return new MicrocephError("NOT_FOUND", `there is no S3 user ${user}`, {
       hint: "Run `microceph s3 user list` to see the users.",
     });

@@ -39,7 +39,10 @@ export async function tagZonePools(node: ZoneReader, ceph: PoolTagger, call: Cal
   }
 }
 
-async function poolsOfAllZones({ paths, run }: ZoneReader, { signal }: CallOptions): Promise<string[]> {
+export async function poolsOfAllZones(
+  { paths, run }: ZoneReader,
+  { signal }: CallOptions,
+): Promise<string[]> {
   const ask = async (...args: string[]): Promise<unknown> => {
     const options = { deadlineMs: readTimeoutMs, ...(signal && { signal }) };
     return JSON.parse((await run("radosgw-admin", [...args, ...adminConnection(paths)], options)).stdout);

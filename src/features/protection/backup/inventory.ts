@@ -1,14 +1,16 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { Pool } from "../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { s3Kind } from "../../access/s3/kind.ts";
 import { hasGateway } from "../../access/s3/radosgw-admin.ts";
 import { sharesOf } from "../../access/shares/stored-shares.ts";
 import { accountsOf, passwordKey } from "../../access/users/accounts.ts";
-import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { sealedBackup } from "../state-backup/backup.ts";
 import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
 import { matches, type UserRecord } from "./catalog.ts";
@@ -84,12 +86,28 @@ export async function inventoryOf(
     ...(s3?.sources ?? []),
     clusterBackup(work, passphrase),
   ];
+  const pools = fileSystems && (await listed("fs:*", () => ceph.pools(call)));
   return {
+    absent: absentFileSystems(pools ?? [], fileSystems ?? []).filter(({ source }) => isIncluded(source)),
     sources: sources.filter(({ source }) => isIncluded(source)),
     users,
     s3Users: s3?.users ?? null,
     failures,
   };
+}
+
+/** Rebuilt monitors know the pools before they know the file systems. A removal deletes the pools as well. */
+export function absentFileSystems(
+  pools: readonly Pick<Pool, "id" | "name">[],
+  fileSystems: readonly Pick<FileSystem, "metadata">[],
+): SourceFailure[] {
+  return pools.flatMap(({ id, name: pool }) => {
+    const name = /^cephfs\.(.+)\.meta$/.exec(pool)?.[1];
+    if (name === undefined || fileSystems.some(({ metadata }) => metadata === id)) return [];
+    const source = `fs:${name}`;
+    const error = `the monitors do not know the file system ${name}, although its pool ${pool} exists. If you removed the file system on purpose, remove its pools, or change the plan with --exclude ${shellWord(source)}`;
+    return { source, error };
+  });
 }
 
 async function userRecords({ cluster, ceph, signal }: Work): Promise<UserRecord[]> {

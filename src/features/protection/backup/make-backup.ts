@@ -44,6 +44,8 @@ export interface Inventory {
   readonly s3Users: Catalog["s3Users"] | null;
   /** What could not be listed, as patterns of sources. */
   readonly failures: readonly SourceFailure[];
+  /** Sources that are absent, but whose data still exists. Each is a failure if the previous backup included it. */
+  readonly absent?: readonly SourceFailure[];
 }
 
 /** What a backup has finished so far. After a crash, it continues from there. */
@@ -106,7 +108,9 @@ export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
     const { id } = committed;
     return { id, catalog: await readCatalog(repository, id), addedBytes: progress.addedBytes, snapshots };
   }
-  const failures = [...inventory.failures];
+  const wasIncluded = ({ source }: SourceFailure): boolean =>
+    previous?.entries.some((old) => old.source === source && !old.removed) ?? false;
+  const failures = [...inventory.failures, ...(inventory.absent ?? []).filter(wasIncluded)];
   const entries: Entry[] = [];
 
   for (const [index, one] of inventory.sources.entries()) {

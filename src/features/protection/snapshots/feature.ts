@@ -4,7 +4,7 @@ import { smbKind } from "../../access/smb/kind.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";
-import { removePolicy, setPolicy } from "./policies.ts";
+import { endPoliciesOn, removePolicy, setPolicy } from "./policies.ts";
 import { purgeJob } from "./purge-job.ts";
 import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
 import { restoreJob } from "./restore-job.ts";
@@ -22,6 +22,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
   endpoints: snapshotEndpoints,
   entries: [policyEntry, problemEntry, outageEntry, holdEntry],
   jobs: [restoreJob, purgeJob],
+  onStorageRemoved: endPoliciesOn,
   reconcilers: (member) => {
     const scheduler = new Scheduler(member);
     return [

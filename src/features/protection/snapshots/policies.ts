@@ -1,6 +1,7 @@
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../../node/member/member-roles.ts";
+import type { RemovedStorage } from "../../../node/node-context.ts";
 import type { ShareSettings } from "../../access/shares/share-schema.ts";
 import { findShare } from "../../access/shares/stored-shares.ts";
 import { subvolumeSnapshots } from "../../access/shares/subvolumes.ts";
@@ -13,8 +14,15 @@ import { formatKeep, intervalOf, parseKeep } from "./retention.ts";
 import { areSchedulesBlocked, type KnowsPools } from "./source-pools.ts";
 import { cephOf, resolveSource } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
-import { findPolicy, findProblem, type Policy, policyEntry, targetId } from "./stored-policies.ts";
-import { type Target, targetText, targetTitle } from "./target.ts";
+import {
+  findPolicy,
+  findProblem,
+  type Policy,
+  policiesOf,
+  policyEntry,
+  targetId,
+} from "./stored-policies.ts";
+import { parseTarget, type Target, targetText, targetTitle } from "./target.ts";
 
 // These functions only change the document. The leader's scheduler applies it to Ceph.
 
@@ -63,6 +71,15 @@ export function endPolicy(cluster: Writer, target: Target): boolean {
   if (policy === undefined || policy.keep === null) return false;
   store(cluster, target, { ...policy, keep: null });
   return true;
+}
+
+/** Ends the policies of everything that was in a removed pool or file system. */
+export function endPoliciesOn(cluster: Writer, { kind, name }: RemovedStorage): void {
+  for (const policy of policiesOf(cluster.document.view().services)) {
+    const target = parseTarget(policy.target);
+    const isInside = kind === "fs" ? policy.fs === name : target.kind === "image" && target.pool === name;
+    if (isInside) endPolicy(cluster, target);
+  }
 }
 
 /** Throws NOT_FOUND. */

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../../node/member/member-roles.ts";
 import type { QuorumView } from "../../../node/member/quorum-view.ts";
 import { subvolumeDirectory } from "../../access/shares/subvolumes.ts";
@@ -22,7 +21,6 @@ import {
   type Policy,
   type Problem,
   policiesOf,
-  policyEntry,
   problemEntry,
   targetId,
 } from "./stored-policies.ts";
@@ -34,7 +32,7 @@ export type SchedulerDeps = KnowsPools &
   HasClocks &
   WritesLog & {
     readonly quorum: Pick<QuorumView, "report">;
-    readonly cephView: { readonly answers: boolean };
+    readonly cephView: { readonly answers: boolean; readonly stamp: string };
   };
 
 const retryMs = 30_000;
@@ -48,7 +46,7 @@ const mostDuringRestore = 90;
 class PausedByRestore extends Error {}
 
 interface Attempt {
-  /** The policy, its holds, its slot and the full pools. Nothing is left to do until one of them changes. */
+  /** The policy, its holds, its slot, its image's pool and the full pools. Nothing is left to do until one of them changes. */
   readonly inputs: string;
   readonly failure?: { readonly since: number; readonly at: number };
 }
@@ -57,6 +55,8 @@ interface Attempt {
 export class Scheduler {
   readonly #cluster: SchedulerDeps;
   readonly #attempts = new Map<string, Attempt>();
+  /** For each ended or paused policy whose file system is missing, the stamp of Ceph's maps at the last check. */
+  readonly #awaitedChanges = new Map<string, string>();
   readonly #outages: OutageWatch;
 
   constructor(cluster: SchedulerDeps) {
@@ -105,10 +105,14 @@ export class Scheduler {
       dueSlot({ ...schedule, keep: { h: 1 }, slowedTo: null }, now),
     ];
     const full = fullPools(this.#cluster).map(({ id }) => id);
-    const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot, schedule, full]);
+    const { maps, stamp } = this.#cluster.cephView;
+    const pool = target.kind === "image" && maps.pools.find(({ name }) => name === target.pool)?.id;
+    const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot, schedule, pool, full]);
     const key = targetId(target);
     const { inputs: before, failure } = this.#attempts.get(key) ?? {};
-    if (before === inputs && (failure === undefined || deps.steadyNow() - failure.at < retryMs)) return;
+    const isCurrent = before === inputs && (this.#awaitedChanges.get(key) ?? stamp) === stamp;
+    if (isCurrent && (failure === undefined || deps.steadyNow() - failure.at < retryMs)) return;
+    this.#awaitedChanges.delete(key);
     try {
       await this.#apply(target, policy, schedule, signal);
       this.#attempts.set(key, { inputs });
@@ -146,9 +150,11 @@ export class Scheduler {
     const cluster = this.#cluster;
     const node = cluster.deps.cephNode;
     const isUnchanged = (): boolean => isDeepStrictEqual(this.#policy(target), policy);
-    if (await this.#isStorageRemoved(target, policy, signal)) {
-      if (policy.keep !== null && isUnchanged())
-        policyEntry.put(cluster.document, { ...policy, keep: null }, targetId(target));
+    // Storage can be missing for a while, so its absence never ends a policy. `endPoliciesOn` does that after a removal.
+    if (policy.fs !== null && !(await hasFileSystem(node, policy.fs, signal))) {
+      if (schedule !== null) throw new MicrocephError("NOT_FOUND", `there is no file system ${policy.fs}`);
+      // The file system could return with Ceph's schedule, which must then be removed.
+      this.#awaitedChanges.set(targetId(target), cluster.cephView.stamp);
       return;
     }
     const isBlocked = policy.fs !== null && (await areSchedulesBlocked(cluster, policy.fs, signal));
@@ -221,14 +227,5 @@ export class Scheduler {
     if (snapshotCount + keptByOthers(cluster.document.view().services, source) < mostDuringRestore)
       return null;
     return "the snapshot limit is almost reached, and no snapshot is removed until a restore has finished";
-  }
-
-  /** A policy ends with its file system or pool. A missing image is reported instead, because it may have been renamed. */
-  async #isStorageRemoved(target: Target, { fs, keep }: Policy, signal: AbortSignal): Promise<boolean> {
-    const node = this.#cluster.deps.cephNode;
-    if (fs !== null) return !(await hasFileSystem(node, fs, signal));
-    if (keep === null || target.kind !== "image") return false;
-    const size = cephOf(node).run(["osd", "pool", "get", target.pool, "size"], { signal });
-    return (await size.catch(tolerate("ENOENT"))) === undefined;
   }
 }

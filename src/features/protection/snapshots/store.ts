@@ -3,6 +3,7 @@ import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import {
   createSubvolumeSnapshot,
   removeSubvolumeSnapshot,
@@ -104,7 +105,7 @@ function imageStore(node: SnapshotNode, { pool, name: image, target }: ImageSour
           "SNAPSHOT_IN_USE",
           `the snapshot ${name} of ${targetTitle(target)} is protected`,
           {
-            hint: "Flatten the snapshot's clones with `rbd flatten`, and then run `rbd snap unprotect`.",
+            hint: `List the snapshot's clones with \`rbd children --all ${shellWord(`${pool}/${image}@${name}`)}\`. Flatten them with \`rbd flatten\`, and then run \`rbd snap unprotect\`.`,
           },
         );
       });

@@ -3,11 +3,13 @@ import type { Shape } from "../../../api/contract/shape.ts";
 import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
 import { runConfirmed } from "../../../ceph/command/confirmed.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { expectedRoles } from "../../../node/member/expected-roles.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
 import { createStorage, planStorage, type WantedPool } from "../pools/new-storage.ts";
 import { checkSize, deleteCreatedPools, deletePools, usageOf } from "../pools/pools.ts";
 import type { StorageLayout } from "../pools/storage-layout.ts";
@@ -175,9 +177,9 @@ const doomedFileSystem = z.object({
 });
 type DoomedFileSystem = Shape<typeof doomedFileSystem>;
 
-/** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED: what keeps a file system from being removed. */
+/** Throws NOT_FOUND, POOL_NEEDED, DATA_LOSS_UNCONFIRMED: what keeps a file system from being removed. */
 export async function checkFileSystemRemoval(
-  cluster: RunsCephCommands,
+  cluster: RunsCephCommands & ReadsImages,
   name: string,
   confirmed: boolean,
   signal: AbortSignal,
@@ -192,6 +194,9 @@ export async function checkFileSystemRemoval(
       data: { name },
     });
   }
+  const own = pools.filter(({ id }) => id === one.metadata || one.data.includes(id));
+  refuseSharedPools(name, own);
+  await refuseDependentImages(cluster, { subject: `the file system ${name}`, doomed: own, pools }, signal);
   if (!confirmed) {
     const bytes = (await listFileSystems(cluster, signal)).find((row) => row.name === name)?.bytes ?? null;
     const held = bytes === null ? "all its files" : `its files (${bytes} bytes)`;
@@ -199,8 +204,22 @@ export async function checkFileSystemRemoval(
       data: { name, bytes },
     });
   }
-  const own = pools.filter(({ id }) => id === one.metadata || one.data.includes(id));
   return { name, id: one.id, pools: own.map((pool) => ({ pool: pool.name, id: pool.id })) };
+}
+
+/** A pool that was added to a file system by hand may also hold images or buckets. Throws POOL_NEEDED. */
+function refuseSharedPools(fileSystem: string, pools: readonly Pool[]): void {
+  for (const { name, applications } of pools) {
+    const other = applications.find((application) => application !== "cephfs");
+    if (other === undefined) continue;
+    throw new MicrocephError(
+      "POOL_NEEDED",
+      `removing the file system ${fileSystem} would delete the pool ${name}, which is also used by ${other}`,
+      {
+        hint: `If the pool holds no ${other} data that you need, run \`ceph osd pool application disable ${shellWord(name)} ${shellWord(other)} --yes-i-really-mean-it\`, and then try again.`,
+      },
+    );
+  }
 }
 
 /** The job of `fs remove`: the file system first, then its pools. Run again it does what is left. */
@@ -213,10 +232,14 @@ export const removeFileSystemJob = defineJob({
     const call = { deadlineMs: callMs, signal };
     // Another one of this name may have been made since this was asked for.
     if ((await present(ceph, call)).all.some((one) => one.id === id && one.name === name)) {
+      // After a crash, images may have begun to use the file system's pools since the request.
+      await checkFileSystemRemoval(work.cluster, name, true, signal);
       report(20, `taking ${name} offline`);
       await runConfirmed(ceph, ["fs", "fail", name], call);
       await ceph.run(["fs", "rm", name, "--yes-i-really-mean-it"], call);
     }
+    if (!(await present(ceph, call)).all.some((one) => one.name === name))
+      work.daemon.notifyStorageRemoved({ kind: "fs", name });
     report(50, "removing the file system's pools");
     await deletePools(ceph, pools, work);
     return { name };

@@ -9,6 +9,7 @@ import type { KnowsServices, ReadsDocument, RunsCephCommands } from "../../../no
 import { commandsOf } from "../../../node/runtime-of.ts";
 import type { PoolRow } from "./contract.ts";
 import { companionOf, ownerIdOf } from "./data-companion.ts";
+import { type ReadsImages, refuseDependentImages } from "./dependent-images.ts";
 import { oncePermitted } from "./pool-target.ts";
 
 const callTimeoutMs = 30_000;
@@ -83,7 +84,7 @@ export async function deleteCreatedPools(ceph: CephCommands, names: readonly str
  * removed with it
  */
 export async function checkPoolRemoval(
-  cluster: ReadsDocument & KnowsServices & RunsCephCommands,
+  cluster: ReadsDocument & KnowsServices & RunsCephCommands & ReadsImages,
   name: string,
   confirmed: boolean,
   signal: AbortSignal,
@@ -121,6 +122,8 @@ export async function checkPoolRemoval(
         : null;
   if (user !== null) throw new MicrocephError("POOL_NEEDED", `the pool ${name} is used by ${user}`);
   const companion = companionOf(pools, name);
+  const doomed = companion === undefined ? [pool] : [pool, companion];
+  await refuseDependentImages(cluster, { subject: `the pool ${name}`, doomed, pools }, signal);
   if (confirmed)
     return { id: pool.id, companions: companion ? [{ pool: companion.name, id: companion.id }] : [] };
   const bytes = (await usageOf(ceph, call))?.get(companion?.name ?? name);
@@ -150,8 +153,24 @@ export const removePoolJob = defineJob({
   request: storedPool.extend({ companions: z.array(storedPool).default([]) }),
   needs: "ceph",
   run: async ({ pool, id, companions }, work) => {
+    const { ceph, cluster, signal } = work;
+    const call = { deadlineMs: callTimeoutMs, signal };
+    const current = (await ceph.pools(call)).find((one) => one.id === id);
+    const check = async (): Promise<void> => {
+      if (current === undefined) return;
+      if (current.name !== pool) throw noPool(pool);
+      // After a crash, the pool may have gained users since the request.
+      await checkPoolRemoval(cluster, pool, true, signal);
+    };
+    await check().catch(async (error: unknown) => {
+      // An interrupted run may have left Ceph's protection against deletion disabled.
+      if (work.memory !== null) await deletePools(ceph, [], work);
+      throw error;
+    });
     work.report(30, `removing pool ${pool}`);
-    await deletePools(work.ceph, [{ pool, id }, ...companions], work);
+    await deletePools(ceph, [{ pool, id }, ...companions], work);
+    if (!(await ceph.pools(call)).some(({ name }) => name === pool))
+      work.daemon.notifyStorageRemoved({ kind: "pool", name: pool });
     return { pool };
   },
 });

@@ -14,6 +14,7 @@ function gateways(objects: number, lock: object = { object_lock_enabled: false }
     state.before(command);
     const { bucket } = state;
     if (command === "metadata list") return bucket === undefined ? [] : ["photos"];
+    if (command === "metadata get") return { data: { bucket_info: { flags: 34 } } };
     if (command === "bucket stats") {
       if (bucket === undefined) throw new MicrocephError("PROGRAM_FAILED", "failure: (2002)");
       return {

@@ -8,6 +8,7 @@ const failed = (text: string): MicrocephError => new MicrocephError("PROGRAM_FAI
 /** Users and the objects of their buckets, as `radosgw-admin` shows and removes them. */
 class FakeGateways {
   readonly users = new Map<string, Map<string, number>>();
+  readonly locked = new Set<string>();
   /** Objects that one call removes before its deadline. */
   perCall = Number.POSITIVE_INFINITY;
   readonly asked: string[] = [];
@@ -23,18 +24,16 @@ class FakeGateways {
     const name = value("uid");
     const buckets = this.users.get(name);
     switch (`${words[0]} ${words[1]}`) {
-      case "bucket stats":
-        return [...this.users].flatMap(([owner, own]) =>
-          [...(name === "" || name === owner ? own : [])].map(([bucket, objects]) => ({
-            ...{ bucket, owner },
-            usage: { "rgw.main": { num_objects: objects, size_actual: 7 * objects } },
-          })),
-        );
+      case "bucket stats": {
+        if (name !== "") return this.#stats().filter(({ owner }) => owner === name);
+        const stats = this.#stats().find(({ marker }) => marker === value("bucket"));
+        if (stats === undefined) throw failed("failure: (2002)");
+        return stats;
+      }
+      case "metadata list":
+        return this.#stats().map(({ marker }) => marker);
       case "bucket rm":
         return this.#removeBucket(value("bucket"));
-      case "bucket list":
-        if (buckets === undefined) throw failed("could not fetch user info: no user info saved");
-        return [...buckets.keys()];
       case "user info":
         if (buckets === undefined) throw failed("could not fetch user info: no user info saved");
         return { user_id: name };
@@ -49,8 +48,23 @@ class FakeGateways {
     }
   };
 
-  #removeBucket(bucket: string): null {
-    const own = [...this.users.values()].find((buckets) => buckets.has(bucket));
+  /** The marker of each bucket is its qualified name. */
+  #stats() {
+    return [...this.users].flatMap(([owner, own]) =>
+      [...own].map(([bucket, objects]) => {
+        const tenant = /^(.*)\$/.exec(owner)?.[1] ?? "";
+        return {
+          ...{ bucket, owner, tenant, marker: tenant === "" ? bucket : `${tenant}/${bucket}` },
+          object_lock_enabled: this.locked.has(bucket),
+          usage: { "rgw.main": { num_objects: objects, size_actual: 7 * objects } },
+        };
+      }),
+    );
+  }
+
+  #removeBucket(name: string): null {
+    const { owner = "", bucket = "" } = this.#stats().find(({ marker }) => marker === name) ?? {};
+    const own = this.users.get(owner);
     if (own === undefined) throw failed("could not get bucket info");
     this.#removeFrom(own, bucket, own.get(bucket) ?? 0);
     return null;
@@ -89,10 +103,10 @@ describe("a user who is removed", () => {
       name: "alice",
     });
     expect(told).toEqual([
-      [0, "removing bucket photos (1 of 2)"],
-      [0, "3 objects are left in bucket photos"],
-      [0, "1 objects are left in bucket photos"],
-      [45, "removing bucket films (2 of 2)"],
+      [0, "removing bucket photos"],
+      [18, "bucket photos still holds 3 objects"],
+      [36, "bucket photos still holds 1 object"],
+      [45, "removing bucket films"],
       [90, "removing alice"],
     ]);
     expect([...fake.users.keys()]).toEqual(["bob"]);
@@ -106,7 +120,25 @@ describe("a user who is removed", () => {
     await users.remove("acme$tina", true, () => {});
     expect([...fake.users.keys()]).toEqual(["alice", "bob"]);
     expect(fake.users.get("alice")?.get("photos")).toBe(5);
-    expect(fake.asked.some((words) => words.startsWith("bucket rm"))).toBe(false);
+  });
+
+  it("keeps a locked bucket that appears after the others were removed", async () => {
+    const { fake, users } = gateways();
+    fake.before = (words) => {
+      if (!words.startsWith("user rm")) return;
+      fake.users.get("alice")?.set("records", 1);
+      fake.locked.add("records");
+    };
+    await expect(users.remove("alice", true, () => {})).rejects.toMatchObject({ code: "USER_HAS_BUCKETS" });
+    expect(fake.users.get("alice")?.get("records")).toBe(1);
+  });
+
+  it("keeps the remaining objects of a bucket that gets object lock during the removal", async () => {
+    const { fake, users } = gateways();
+    fake.perCall = 2;
+    fake.before = (words) => void (words.startsWith("bucket rm") && fake.locked.add("photos"));
+    await expect(users.remove("alice", true, () => {})).rejects.toMatchObject({ code: "BUCKET_NOT_EMPTY" });
+    expect(fake.users.get("alice")?.get("photos")).toBe(3);
   });
 
   it("keeps its buckets unless they are meant", async () => {

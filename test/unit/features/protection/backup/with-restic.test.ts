@@ -5,6 +5,7 @@ import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { sample, withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
 import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
+import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
 import {
   type BackupProgress,
   type BackupSource,
@@ -69,14 +70,27 @@ describe.skipIf(!isInstalled("restic"))(
     }
 
     const backUp = (...sources: BackupSource[]): Promise<StoredBackup> => resume(null, sources);
-    const resume = (resumed: BackupProgress | null, sources: BackupSource[]): Promise<StoredBackup> =>
+    const resume = (
+      resumed: BackupProgress | null,
+      sources: BackupSource[],
+      pools: string[] = [],
+    ): Promise<StoredBackup> =>
       use((repository) =>
         makeBackup({
           repository,
           host,
           clusterName: "home",
           keep: "3d,5y",
-          inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
+          inventory: async () => ({
+            sources,
+            users: [],
+            s3Users: [],
+            failures: [],
+            absent: absentFileSystems(
+              pools.map((name, id) => ({ id, name })),
+              [],
+            ),
+          }),
           resumed,
           remember(latest) {
             progress = latest;
@@ -185,6 +199,14 @@ describe.skipIf(!isInstalled("restic"))(
       await symlink("../b", join(base, `linked/.microceph-restore-${first.catalog.entries[0]?.snapshot}`));
       await expect(restore("linked", { beside: false })).rejects.toThrow();
       expect(await readdir(join(base, "b"))).toEqual(["note"]);
+    });
+
+    it("does not take a file system for deleted while its pools exist", async () => {
+      const { catalog } = await resume(null, [], ["cephfs.b.meta", "cephfs.ancient.meta"]);
+      expect(catalog.failures).toEqual([
+        { source: "fs:b", error: expect.stringContaining("--exclude fs:b") },
+      ]);
+      expect(catalog.entries.map(({ removed }) => removed)).toEqual([true, false]);
     });
 
     it("does not count an incomplete snapshot, and keeps the last good copy of failed and deleted sources", async () => {

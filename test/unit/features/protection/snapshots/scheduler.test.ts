@@ -3,7 +3,11 @@
 import { describe, expect, it } from "vitest";
 import { snapshotRecommendations } from "../../../../../src/features/monitoring/advise/snapshot-advice.ts";
 import { scheduleConditions } from "../../../../../src/features/protection/snapshots/conditions.ts";
-import { setDefaultPolicy, setPolicy } from "../../../../../src/features/protection/snapshots/policies.ts";
+import {
+  removePolicy,
+  setDefaultPolicy,
+  setPolicy,
+} from "../../../../../src/features/protection/snapshots/policies.ts";
 import { scheduledName } from "../../../../../src/features/protection/snapshots/retention.ts";
 import { holdKey, policyKey, shareKey } from "../../../../support/entry-keys.ts";
 import {
@@ -63,6 +67,30 @@ describe("the schedule of a share", () => {
     state.schedules = state.schedules.map((one) => ({ ...one, active: false }));
     await advance(60);
     expect(state.schedules).toMatchObject([{ schedule: "1d", active: true }]);
+  });
+
+  it("is suspended and reported while the monitors do not know its file system", async () => {
+    const { state, keep, advance } = cluster();
+    await keep("24h");
+    state.hasFileSystem = false;
+    await advance(60);
+    expect(scheduleConditions(state.services, undefined)).toMatchObject([
+      { text: expect.stringMatching(/no file system shares.*policy remove share:photos$/) },
+    ]);
+    state.hasFileSystem = true;
+    await advance(1);
+    expect([scheduleConditions(state.services, undefined), state.snapshots.length]).toEqual([[], 2]);
+  });
+
+  it("is removed from a file system that returns after the policy was removed", async () => {
+    const { state, member, keep, advance } = cluster();
+    await keep("24h");
+    state.hasFileSystem = false;
+    removePolicy(member, target);
+    await advance(1);
+    state.hasFileSystem = true;
+    await advance(1);
+    expect(state.schedules).toEqual([]);
   });
 
   it("prunes nothing while a restore runs", async () => {

@@ -156,7 +156,11 @@ const clusterOf = (ceph: FakeCeph): MemberContext => {
 };
 
 const daemonOf = (ceph: FakeCeph): Daemon =>
-  ({ settled: async () => undefined, cluster: clusterOf(ceph) }) as unknown as Daemon;
+  ({
+    settled: async () => undefined,
+    notifyStorageRemoved: () => undefined,
+    cluster: clusterOf(ceph),
+  }) as unknown as Daemon;
 
 /** The job with what it remembers over its ends. */
 async function remove(ceph: FakeCeph, doomed: unknown, memory: { kept: Json | null }): Promise<void> {

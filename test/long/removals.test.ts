@@ -1,0 +1,186 @@
+// A removal deletes only what it names, and only a removal ends a snapshot policy. Real Ceph on one host.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+
+const confirm = "--yes-i-really-mean-it";
+
+labSuite("removals", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
+  const refusal = async (line: string): Promise<string> =>
+    (await cluster.cli("n1", ...line.split(" "))).stderr;
+  const shell = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(2));
+  const until = (what: string, check: () => Promise<boolean>): Promise<boolean> =>
+    lab.waitFor(what, check, { deadlineMs: 100_000, everyMs: 2000 });
+  const checksumOf = (image: string): Promise<string> => shell(`rbd export --no-progress ${image} - | cksum`);
+  const policies = (): Promise<string> => run("snapshot policy list --format csv");
+  const warnings = async (): Promise<string> =>
+    (await lab.cephStatus("n1")).conditions
+      .flatMap(({ code, text }) => (code === "SNAPSHOTS_STOPPED" ? text : []))
+      .join("\n");
+
+  async function createPools(...names: string[]): Promise<void> {
+    for (const name of names) await run(`pool create ${name} --pg-num 4`);
+  }
+
+  /** Creates a user with one object in the bucket `open`, and one locked object in the bucket `locked`. */
+  async function userWithLock(name: string, open: string, locked: string, ...lockHeaders: string[]) {
+    const { keys, endpoints }: S3User = JSON.parse(await run(`s3 user create ${name} --format json`));
+    const credentials = `${keys[0]?.access_key}:${keys[0]?.secret_key}`;
+    const curl = ["curl", "-sS", "--aws-sigv4", "aws:amz:default:s3", "--user", credentials];
+    const s3 = (method: string, path: string, ...options: string[]): Promise<string> =>
+      lab.run("n1", [...curl, "-X", method, ...options, `${endpoints[0]}/${path}`], minutes(1));
+    const header = (text: string): string[] => ["-H", text];
+    const body = [...header("Content-Type: text/plain"), "--data-binary", "evidence"];
+    const answers = [
+      await s3("PUT", open),
+      await s3("PUT", `${open}/one`, ...body),
+      await s3("PUT", locked, ...header("x-amz-bucket-object-lock-enabled: true")),
+      await s3("PUT", `${locked}/one`, ...body, ...lockHeaders.flatMap(header)),
+    ];
+    expect(answers.join("")).toBe("");
+    return s3;
+  }
+
+  beforeAll(async () => {
+    lab = await Lab.up("removals", { nodes: 1 });
+    cluster = new LabCluster(lab);
+    await run("cluster bootstrap");
+    await run("disk add loop,2G,1");
+    await run("enable rgw");
+  });
+  afterAll(() => lab?.down());
+
+  it("of a user delete nothing while one object is under retention", async () => {
+    const retention = [
+      "x-amz-object-lock-mode: COMPLIANCE",
+      "x-amz-object-lock-retain-until-date: 2037-01-01T00:00:00Z",
+    ];
+    const s3 = await userWithLock("alice", "drafts", "records", ...retention);
+    expect(await refusal("s3 user remove alice --purge-data")).toMatch(/object lock.*: records /);
+    expect([await s3("GET", "drafts/one"), await s3("GET", "records/one")]).toEqual(["evidence", "evidence"]);
+  });
+
+  it("of a tenant's user wait for the end of a legal hold", async () => {
+    const s3 = await userWithLock("acme$tina", "drafts", "held", "x-amz-object-lock-legal-hold: ON");
+    expect(await refusal("s3 user remove acme$tina --purge-data")).toMatch(/object lock.*: acme\/held /);
+    expect(await s3("GET", "held/one")).toBe("evidence");
+    const [, version] = /<VersionId>(.*?)</.exec(await s3("GET", "held?versions=")) ?? [];
+    const release = "<LegalHold><Status>OFF</Status></LegalHold>";
+    await s3("PUT", "held/one?legal-hold=", "-H", "Content-Type: text/xml", "--data-binary", release);
+    expect(await s3("DELETE", `held/one?versionId=${encodeURIComponent(version ?? "")}`)).toBe("");
+    await run("s3 user remove acme$tina --purge-data");
+    expect(await run("s3 bucket list --format csv")).toMatch(/^drafts,alice,1,.*\nrecords,alice,1,.*\n$/);
+  });
+
+  it("of the gateways' pools are refused while an object may be locked", async () => {
+    await userWithLock("bob", "notes", "contracts", "x-amz-object-lock-legal-hold: ON");
+    await run("pool create scratch --pg-num 4 --application rgw");
+    await run("disable rgw --all");
+    for (const pool of ["default.rgw.buckets.data", "default.rgw.meta", ".rgw.root"])
+      expect(await refusal(`pool remove ${pool} ${confirm}`)).toMatch(/object lock.*contracts.*POOL_NEEDED/s);
+    await run(`pool remove scratch ${confirm}`);
+    // The check must not make `radosgw-admin` create a pool again that has just been removed.
+    await shell(
+      "for name in records contracts; do radosgw-admin bucket rm --bucket=$name --purge-objects; done",
+    );
+    const pools = async (): Promise<string[]> =>
+      (await shell("ceph osd pool ls")).match(/^.*\.rgw\..*$/gm) ?? [];
+    for (const pool of (await pools()).reverse()) await run(`pool remove ${pool} ${confirm}`);
+    expect(await pools()).toEqual([]);
+  });
+
+  it("of a pool name every image elsewhere that needs the pool", async () => {
+    await createPools("templates", "guests");
+    await shell(`head -c 8M /dev/urandom >/run/golden
+      for name in debian old; do rbd import --no-progress /run/golden templates/$name; rbd snap create templates/$name@gold; done
+      rbd snap protect templates/debian@gold; rbd namespace create guests/team
+      for name in web binned; do rbd clone templates/debian@gold guests/$name; done
+      rbd clone --rbd-default-clone-format 2 templates/debian@gold guests/team/db
+      rbd clone templates/debian@gold templates/local
+      rbd clone templates/debian@gold guests/flat --image-feature layering; rbd snap create guests/flat@before; rbd flatten guests/flat
+      rbd clone --rbd-default-clone-format 2 templates/old@gold guests/legacy
+      rbd create guests/split --size 8M --data-pool templates; rbd create guests/plain --size 8M
+      rbd create templates/moving --size 8M; rbd migration prepare templates/moving guests/moving
+      rbd trash mv guests/binned`);
+    // Ceph keeps the data of a removed snapshot for its clones, unless the snapshot is protected.
+    await run(`snapshot remove image:templates/old gold ${confirm}`);
+    expect(await refusal(`snapshot remove image:templates/debian gold ${confirm}`)).toContain(
+      "SNAPSHOT_IN_USE",
+    );
+    await shell("rbd trash mv templates/old");
+
+    const text = await refusal(`pool remove templates ${confirm}`);
+    expect(text).toContain("[POOL_NEEDED]");
+    for (const name of ["web", "team/db", "binned", "flat", "legacy", "split", "moving"])
+      expect(text).toContain(`guests/${name}`);
+    expect(text).not.toMatch(/guests\/plain|templates\/local/);
+
+    await shell(`for name in web team/db legacy; do rbd flatten guests/$name; done
+      rbd migration execute guests/moving; rbd migration commit guests/moving
+      rbd snap purge guests/flat; rbd rm guests/split; rbd trash purge guests`);
+    await run(`pool remove templates ${confirm}`);
+    const golden = await shell("cksum </run/golden");
+    for (const name of ["web", "team/db", "flat", "legacy"])
+      expect(await checksumOf(`guests/${name}`)).toBe(golden);
+  });
+
+  it("of a pool are refused while its images are mirrored", async () => {
+    await createPools("mirrored", "lost");
+    // Images that have already lost their parent or their data pool must not prevent other removals.
+    await shell(`rbd create lost/base --size 8M; rbd snap create lost/base@gold
+      rbd clone --rbd-default-clone-format 2 lost/base@gold guests/orphan; rbd create guests/hollow --size 8M --data-pool lost
+      ceph tell 'mon.*' config set mon_allow_pool_delete true; ceph osd pool rm lost lost --yes-i-really-really-mean-it`);
+    await shell(`rbd create mirrored/disk --size 8M; rbd mirror pool enable mirrored image
+      rbd mirror pool peer add mirrored client.west@west; rbd mirror image enable mirrored/disk snapshot`);
+    expect(await refusal(`pool remove mirrored ${confirm}`)).toMatch(/mirrored\/disk.*POOL_NEEDED/s);
+    await shell("rbd mirror image disable mirrored/disk");
+    await run(`pool remove mirrored ${confirm}`);
+  });
+
+  it("end the policy of an image, which a rename of its pool only suspends", async () => {
+    await createPools("vms");
+    await shell("rbd create vms/disk --size 8M");
+    await run("snapshot policy set image:vms/disk --keep 5min");
+    await shell("ceph osd pool rename vms away");
+    await until(
+      "the leader to miss the pool",
+      async () => (await warnings()) !== "" || (await policies()) === "",
+    );
+    expect(await warnings()).toContain("microceph snapshot policy remove image:vms/disk");
+    await shell("rbd snap purge away/disk; ceph osd pool rename away vms");
+    await until("a new snapshot", async () => (await shell("rbd snap ls vms/disk")).includes("scheduled-"));
+    await until("the warning to end", async () => (await warnings()) === "");
+    await run(`pool remove vms ${confirm}`);
+    expect([await policies(), await warnings()]).toEqual(["", ""]);
+  });
+
+  it("end the policy of a file system, which its absence from the monitors only suspends", async () => {
+    await run("fs create home");
+    await run("snapshot policy set fs:home --keep 5min");
+    await shell(`ceph fs fail home ${confirm}; ceph fs rm home ${confirm}`);
+    const isNoticed = async (): Promise<boolean> =>
+      (await warnings()).includes("fs:home") || !(await policies()).includes("fs:home");
+    await until("the leader to miss the file system", isNoticed);
+    expect(await warnings()).toContain("microceph snapshot policy remove fs:home");
+    await shell(
+      "ceph fs new home cephfs.home.meta cephfs.home.data --force --recover; ceph fs set home joinable true",
+    );
+    await until("the warning to end", async () => (await warnings()) === "");
+    expect(await policies()).toContain("fs:home");
+
+    // A directory's layout can name any data pool of the file system, and an image can store its data there too.
+    await run("pool create extra --pg-num 4 --application cephfs");
+    await createPools("disks");
+    await shell("rbd create disks/guest --size 8M --data-pool extra; ceph fs add_data_pool home extra");
+    expect(await refusal(`pool remove extra ${confirm}`)).toMatch(/file system \(home\).*POOL_NEEDED/s);
+    expect(await refusal(`fs remove home ${confirm}`)).toMatch(/disks\/guest.*POOL_NEEDED/s);
+    await shell("rbd rm disks/guest");
+    await run(`fs remove home ${confirm}`);
+    expect([await policies(), await warnings()]).toEqual(["", ""]);
+  });
+});
