@@ -45,24 +45,9 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ...["exchangePageState", "setLanName", "disableLanName", "renameMember", "setLogLevel"],
   ] as const,
   "works on the data, users or keys inside existing pools": [
-    ...["createS3User", "createS3Key", "removeS3Key", "removeS3User", "createS3Bucket", "configureS3Bucket"],
-    ...[
-      "removeS3Bucket",
-      "createExport",
-      "removeExport",
-      "createFolder",
-      "setShare",
-      "removeShare",
-      "createSnapshot",
-    ],
-    ...[
-      "removeSnapshot",
-      "purgeSnapshots",
-      "restoreSnapshot",
-      "setSnapshotPolicy",
-      "removeSnapshotPolicy",
-      "addUser",
-    ],
+    ...["createS3User", "createS3Key", "removeS3Key", "createS3Bucket", "configureS3Bucket"],
+    ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
+    ...["purgeSnapshots", "addUser"],
     ...[
       "setUserPassword",
       "removeUser",

@@ -8,6 +8,8 @@ import {
   rolesAfter,
   shortfalls,
 } from "./checks.ts";
+import { type DataOperationName, dataOperations } from "./data-operations.ts";
+import { checkHoldings, isServing } from "./holdings.ts";
 import { list, ownerOptions, unannounced } from "./listing.ts";
 import {
   type Choice,
@@ -23,7 +25,7 @@ import { compareWithNewCluster } from "./twin.ts";
 import { Violation, type World } from "./world.ts";
 
 export interface Step extends Choice {
-  readonly name: OperationName;
+  readonly name: OperationName | DataOperationName;
 }
 
 export interface Life {
@@ -32,23 +34,29 @@ export interface Life {
   readonly storageHosts: number;
   readonly growth: readonly Step[];
   readonly decline: readonly Step[];
+  /** The owner's work with data in each half. It is spread evenly between the other steps. */
+  readonly work?: readonly [readonly Step[], readonly Step[]];
 }
+
+export const allOperations: Readonly<Record<Step["name"], Operation>> = { ...operations, ...dataOperations };
 
 export interface Limits {
   readonly mostHosts: number;
   /** The number of steps in each half of a life. */
   readonly steps: { readonly minLength: number; readonly maxLength: number };
+  /** The number of steps that work with data in each half; as many as `steps` by default. */
+  readonly work?: Limits["steps"];
   readonly isSimulated: boolean;
 }
 
-export function lives({ mostHosts, steps, isSimulated }: Limits): fc.Arbitrary<Life> {
+export function lives({ mostHosts, steps, work = steps, isSimulated }: Limits): fc.Arbitrary<Life> {
   const choice = { first: fc.nat(59), second: fc.nat(83), confirms: fc.boolean() };
-  const half = (index: 0 | 1): fc.Arbitrary<Step[]> => {
-    const names = (Object.entries(operations) as [OperationName, Operation][])
+  const half = (table: object, index: 0 | 1, length: Limits["steps"]): fc.Arbitrary<Step[]> => {
+    const names = (Object.entries(table) as [Step["name"], Operation][])
       .filter(([, { isSimulatedOnly }]) => isSimulated || !isSimulatedOnly)
       .map(([name, { weights }]) => ({ arbitrary: fc.constant(name), weight: weights[index] }));
     const step = fc.noBias(fc.record({ name: fc.oneof(...names), ...choice }, { noNullPrototype: true }));
-    return fc.array(step, { ...steps, size: "max" });
+    return fc.array(step, { ...length, size: "max" });
   };
   const simulated = isSimulated ? fc.boolean() : fc.constant(false);
   const traits = fc.record({
@@ -61,8 +69,20 @@ export function lives({ mostHosts, steps, isSimulated }: Limits): fc.Arbitrary<L
     mostHosts: fc.constant(mostHosts),
   });
   return fc.noBias(
-    fc.record({ traits, storageHosts: fc.constantFrom(3, 3, 2, 1), growth: half(0), decline: half(1) }),
+    fc.record({
+      traits,
+      storageHosts: fc.constantFrom(3, 3, 2, 1),
+      growth: half(operations, 0, steps),
+      decline: half(operations, 1, steps),
+      work: fc.tuple(half(dataOperations, 0, work), half(dataOperations, 1, work)),
+    }),
   );
+}
+
+function interleaved(steps: readonly Step[], work: readonly Step[] = []): Step[] {
+  const boundary = (index: number): number => Math.floor((index * work.length) / (steps.length + 1));
+  const before = (index: number): Step[] => work.slice(boundary(index), boundary(index + 1));
+  return [...steps.flatMap((step, index) => [...before(index), step]), ...before(steps.length)];
 }
 
 async function createCluster(owner: Owner, { traits, storageHosts }: Life): Promise<void> {
@@ -97,11 +117,19 @@ export async function live(life: Life, world: World, newCluster: () => World): P
     let seen = await owner.see();
     let listing = await list(owner, seen);
     let roles: Roles = seen;
-    for (const step of [...life.growth, heal, ...life.decline, heal]) {
+    const [early, late] = life.work ?? [];
+    for (const step of [...interleaved(life.growth, early), heal, ...interleaved(life.decline, late), heal]) {
+      const isWork = step.name in dataOperations;
+      if (isWork && !isServing(owner, seen)) continue;
       const done = owner.history.length;
       owner.announced = [];
-      await operations[step.name].run({ owner, seen, traits }, step);
+      await allOperations[step.name].run({ owner, seen, traits }, step);
       if (owner.history.length === done && step.name !== "heal") continue;
+      // Work that announces nothing changes no map, so the slow checks can wait for the next step.
+      if (isWork && owner.announced.length === 0) {
+        await checkHoldings(owner);
+        continue;
+      }
       await world.settle();
       const before = { roles, listing };
       seen = await owner.see();
@@ -112,6 +140,7 @@ export async function live(life: Life, world: World, newCluster: () => World): P
         mayWiden: !traits.isFull || owner.hasConsented,
       });
       if (changes.length > 0) throw new Violation("a change was not announced", changes.join("; "));
+      if (isServing(owner, seen)) await checkHoldings(owner);
       await checkClaims(owner, seen);
       await checkShortfallIsReported(owner, seen);
       checkMaintenanceIsAvoided(owner, before.roles, roles);

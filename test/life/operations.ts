@@ -1,5 +1,7 @@
 // Everything that an owner does to a generated cluster, and the faults that befall it.
 import type { RouteName } from "../../src/features/routes.ts";
+import { pick, withOne } from "./choice.ts";
+import { isServing } from "./holdings.ts";
 import { clientPools, type Observation, outageWithout } from "./observation.ts";
 import type { DiskTraits, Owner } from "./owner.ts";
 import { heal } from "./repairs.ts";
@@ -43,10 +45,6 @@ export interface Operation {
 
 const gib = 2 ** 30;
 
-function pick<T>(items: readonly T[], number: number): T | undefined {
-  return items[number % items.length];
-}
-
 function zoneFor({ racks }: Traits, number: number): string {
   return "abcde".charAt(number % Math.max(1, racks));
 }
@@ -58,16 +56,6 @@ export function diskFor({ hasClasses, hasDbDevices, hasEncryption }: Traits, num
     hasDb: hasDbDevices && number % 2 === 0,
     isEncrypted: hasEncryption && number % 4 < 3,
   };
-}
-
-/** Runs `act` on one of the items, if there is any. */
-async function withOne<T>(
-  items: readonly T[],
-  number: number,
-  act: (item: T) => Promise<unknown>,
-): Promise<void> {
-  const item = pick(items, number);
-  if (item !== undefined) await act(item);
 }
 
 /** An owner causes or risks one fault at a time, and only in a cluster that can bear it. */
@@ -358,10 +346,17 @@ export const operations = {
   removePool: {
     routes: ["removePool"],
     weights: [0, 2],
-    run: ({ owner }, { first }) =>
+    run: ({ owner, seen }, { first }) =>
       withOne([...owner.pools.keys()].slice(1), first, async (pool) => {
         const announces = ["size", "class", "layout", "rule"].map((kind) => `${kind}.${pool}.`);
-        if (await owner.run("removePool", { pool, confirmed: true }, announces)) owner.pools.delete(pool);
+        if (await owner.run("removePool", { pool, confirmed: true }, announces)) {
+          owner.pools.delete(pool);
+          return owner.holdings.forgetPool(pool);
+        }
+        const [dependents, refusal = ""] = [owner.holdings.dependentsOf(pool), owner.history.at(-1)];
+        const isExplained = dependents.length > 0 && dependents.every((spec) => refusal.includes(spec));
+        if (!isExplained && isServing(owner, seen))
+          throw new Violation("a refusal does not name its reason", `the pool is needed by [${dependents}]`);
       }),
   },
   setReplicas: {
@@ -438,6 +433,7 @@ export const operations = {
         const announces = ["size", "class", "layout", "rule"].map((kind) => `${kind}.cephfs.${name}.`);
         if ((await owner.run("removeFileSystem", { name, confirmed: true }, announces)) === null) return;
         owner.fileSystems.splice(owner.fileSystems.indexOf(name), 1);
+        owner.holdings.policies.delete(`fs:${name}`);
       }),
   },
   pinDaemon: {

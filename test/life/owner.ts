@@ -1,5 +1,6 @@
 // The owner of a generated cluster: runs commands, and remembers what was asked for and what was accepted.
 import type { RouteName } from "../../src/features/routes.ts";
+import { Holdings } from "./holdings.ts";
 import { type Observation, observe } from "./observation.ts";
 import { Refusal, Violation, type World } from "./world.ts";
 
@@ -26,6 +27,7 @@ export class Owner {
   /** The requests with which the pools and file systems were created, as amended since. */
   readonly pools = new Map<string, Record<string, unknown>>();
   readonly fileSystems: string[] = [];
+  readonly holdings = new Holdings();
   /** Entries such as `mon n1`, with true for `enable` and false for `disable`. */
   readonly pins = new Map<string, boolean>();
   readonly off = new Set<string>();

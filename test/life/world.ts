@@ -52,6 +52,12 @@ export interface World {
   request<Reply = unknown>(host: string, route: RouteName, input?: object): Promise<Reply>;
   /** Runs a command of Ceph's own, and returns its JSON. */
   ceph<Reply = unknown>(...words: string[]): Promise<Reply>;
+  /** Runs `rbd` as a client does, and returns its output. */
+  rbd(...words: string[]): Promise<string>;
+  /** The checksum of `POOL/IMAGE` or `POOL/IMAGE@SNAPSHOT`; null if it cannot be read. */
+  checksum(spec: string): Promise<string | null>;
+  /** Lets the snapshot policies run until the condition holds. Returns false if it does not hold within two minutes. */
+  waitForPolicies(isDone: () => Promise<boolean>): Promise<boolean>;
   /** The codes and texts of everything that `status` reports, including Ceph's health checks. */
   reported(host: string): Promise<readonly Report[]>;
   setPower(host: string, isOn: boolean): Promise<void>;
@@ -70,5 +76,11 @@ export interface World {
     /** Restores a backup of the present state on this machine, after all systems were erased. */
     restoreOn(host: string): Promise<void>;
     rebuildMonitors(): Promise<void>;
+    withoutFileSystem(name: string, act: () => Promise<void>): Promise<void>;
+    /** A client creates a bucket with one object, and its user if necessary. */
+    storeObject(name: string, bucket: { readonly user: string; readonly isLocked: boolean }): void;
+    hasObject(bucket: string): boolean;
+    /** The gateways' pools exist only during `act`, because seven more pools would slow every step down. */
+    withGatewayPools(act: (pools: readonly string[]) => Promise<void>): Promise<void>;
   };
 }

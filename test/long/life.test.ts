@@ -1,4 +1,5 @@
-// One generated life on real Ceph, with at most six hosts and 15 steps. LIFE_SEED=n chooses another life.
+// One generated life on real Ceph, with at most six hosts, 15 steps, and 40 steps that work with data.
+// LIFE_SEED=n chooses another life.
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { Lab } from "../lab/support/lab.ts";
@@ -19,9 +20,16 @@ labSuite("a generated life", () => {
     await world?.lab.down();
   });
 
-  it("keeps the cluster's protection and settings at every step", { timeout: 30 * 60_000 }, async () => {
+  it("keeps the cluster's protection, settings and data at every step", {
+    timeout: 30 * 60_000,
+  }, async () => {
     // A life ends its growth and its decline with one further step each, in which all faults heal.
-    const generated = lives({ mostHosts: 6, steps: { minLength: 6, maxLength: 6 }, isSimulated: false });
+    const generated = lives({
+      mostHosts: 6,
+      steps: { minLength: 6, maxLength: 6 },
+      work: { minLength: 20, maxLength: 20 },
+      isSimulated: false,
+    });
     const [life] = await fc.sample(generated, { seed, numRuns: 1 });
     const lab = new LabWorld(await Lab.up("life", { nodes: 1 }));
     world = lab;

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
 import { routes } from "../../src/features/routes.ts";
 import { exemptions } from "../life/exemptions.ts";
-import { operations } from "../life/operations.ts";
+import { allOperations } from "../life/life.ts";
 
 it("every route that changes something is part of a generated life, or is exempt with a reason", () => {
-  const used = new Set(Object.values(operations).flatMap((operation) => operation.routes));
+  const used = new Set(Object.values(allOperations).flatMap((operation) => operation.routes));
   const changing = Object.entries(routes).flatMap(([name, { method }]) => (method === "GET" ? [] : name));
   expect([...used, ...Object.values(exemptions).flat()].sort()).toEqual(changing.sort());
 });

@@ -103,12 +103,30 @@ export class LabWorld implements World {
   async ceph<Reply>(...words: string[]): Promise<Reply> {
     const host = this.#anyHost;
     // The connection is only for commands that answer in JSON.
-    if (words.some((word) => word === "set" || word.startsWith("create"))) {
+    if (words.some((word) => word === "set" || word === "rename" || word.startsWith("create"))) {
       return (await new LabCluster(this.lab).ceph(host, ...words)) as Reply;
     }
     if (this.#connection?.host !== host) await this.stop();
     this.#connection ??= { host, ceph: new CephConnection(this.lab.hosts.node(host).holder) };
     return this.#connection.ceph.query<Reply>(...words);
+  }
+
+  rbd(...words: string[]): Promise<string> {
+    return this.lab.run(this.#anyHost, ["rbd", ...words], minutes(2));
+  }
+
+  async checksum(spec: string): Promise<string | null> {
+    const script =
+      'set -o pipefail; sum=$(rbd export --no-progress "$0" - | sha256sum) && echo "$sum" || true';
+    return (await this.lab.run(this.#anyHost, ["bash", "-c", script, spec], minutes(2))).trim() || null;
+  }
+
+  async waitForPolicies(isDone: () => Promise<boolean>): Promise<boolean> {
+    const end = performance.now() + minutes(2).deadlineMs;
+    const outcome = async () => ((await isDone()) ? "done" : performance.now() > end ? "late" : undefined);
+    return (
+      (await this.lab.waitFor("the snapshot policies", outcome, { ...minutes(3), everyMs: 1000 })) === "done"
+    );
   }
 
   async reported(host: string): Promise<Report[]> {

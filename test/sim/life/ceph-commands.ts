@@ -111,6 +111,7 @@ const changes: Answers = {
   "osd pool create": createPool,
   "osd pool rm": (ceph, [name = ""]) => ceph.removePool(name),
   "osd pool delete": (ceph, [name = ""]) => ceph.removePool(name),
+  "osd pool rename": (ceph, [from, name]) => Object.assign(poolOf(ceph, from), { name }),
   "osd pool set": (ceph, [name, option, value]) => {
     const pool = poolOf(ceph, name);
     if (option === "crush_rule") pool.rule = ruleOf(ceph, value);
@@ -140,6 +141,10 @@ const changes: Answers = {
 const reads: Answers = {
   ...answers,
   "config-key get": (ceph, [name = ""]) => ceph.keyStore.get(name) ?? refuse("ENOENT"),
+  "fs get": ({ fileSystems }, [name = ""]) => (fileSystems.has(name) ? {} : refuse("ENOENT")),
+  // The manager's snapshot schedules are not simulated. Without a known version of a manager, the leader adds none.
+  ...{ versions: () => ({}), "fs snap-schedule status": () => [], "mgr module enable": ignored },
+  "mgr module ls": () => ({ enabled_modules: [] }),
   "auth get-or-create": (_, [entity]) => [{ entity, key }],
 };
 

@@ -60,9 +60,14 @@ function example(name: string, hosts: string, test: (cluster: Example) => Promis
   );
 }
 
-/** A life of three plain hosts, with all checks of a generated life. A step that needs a host chooses n3. */
-function shortLife(...names: Step["name"][]): Promise<Owner> {
-  const growth = names.map((name) => ({ name, first: 2, second: 1, confirms: false }));
+/** A life of three plain hosts, with all checks of a generated life. By default, a step chooses n3 as its host. */
+function shortLife(...steps: (Step["name"] | (Pick<Step, "name"> & Partial<Step>))[]): Promise<Owner> {
+  const growth = steps.map((step) => ({
+    first: 2,
+    second: 1,
+    confirms: false,
+    ...(typeof step === "string" ? { name: step } : step),
+  }));
   const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
   const traits = { racks: 0, disksPerHost: 1, mostHosts: 4, ...without };
   return withClusters((newCluster) =>
@@ -379,3 +384,46 @@ example(
     }
   },
 );
+
+it("a locked object survives the removal of its bucket, its user and its pool", async () => {
+  const { history } = await shortLife(
+    { name: "storeObject", second: 0 },
+    { name: "removeBucket", confirms: true },
+    { name: "removeS3User", confirms: true },
+    "removeGatewayPool",
+  );
+  const codes = history.flatMap((line) => /was refused: .*\[(\w+)\]$/.exec(line)?.[1] ?? []);
+  expect(codes).toEqual(["BUCKET_NOT_EMPTY", "USER_HAS_BUCKETS", "POOL_NEEDED"]);
+});
+
+it("a pool of templates can be removed only after its clone is flattened", async () => {
+  const { history, pools, holdings } = await shortLife(
+    ...(["addImagePool", { name: "createImage", first: 1 }, "setPolicy", "cloneImage"] as const),
+    ...([
+      "removeSnapshot",
+      "removeImagePool",
+      { name: "flattenClone", first: 1 },
+      "removeImagePool",
+    ] as const),
+  );
+  expect(history.filter((line) => line.includes("[POOL_NEEDED]"))).toHaveLength(1);
+  expect([pools.size, holdings.images.size, holdings.policies.size]).toEqual([1, 1, 0]);
+});
+
+it("snapshot policies outlast a renamed pool and a missing file system", async () => {
+  const { history, holdings } = await shortLife(
+    ...(["createImage", "setPolicy", "renamePool"] as const),
+    ...(["createFileSystem", { name: "setPolicy", first: 1 }, "missFileSystem"] as const),
+  );
+  expect(history.filter((line) => line.endsWith("for a while"))).toHaveLength(2);
+  expect(holdings.policies.size).toBe(2);
+});
+
+it("a restored snapshot of a clone contains the data of its parent", async () => {
+  const onClone = (name: Step["name"], confirms = false) => ({ name, first: 1, confirms });
+  const { holdings } = await shortLife(
+    ...(["createImage", "cloneImage", onClone("takeSnapshot"), onClone("writeImage")] as const),
+    ...[onClone("restoreSnapshot"), onClone("restoreSnapshot", true)],
+  );
+  expect([...holdings.images.values()].map(({ snapshots }) => snapshots.size)).toEqual([1, 2, 0]);
+});

@@ -2,8 +2,7 @@
 // LIFE_MINUTES=30 keeps generating new lives for that long, and SIM_SEED=n chooses other lives.
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { live, lives } from "../../life/life.ts";
-import { operations } from "../../life/operations.ts";
+import { allOperations, live, lives } from "../../life/life.ts";
 import { useSimulatedDevices, withClusters } from "./simulate.ts";
 
 useSimulatedDevices();
@@ -19,7 +18,12 @@ it("a cluster keeps its protection and its settings through any life", {
   const end = performance.now() + minutes * 60_000;
   const accepted = new Set<string>();
   const totals = { lives: 0, actions: 0, mostHosts: 0 };
-  const generated = lives({ mostHosts: 12, steps: { minLength: 0, maxLength: 60 }, isSimulated: true });
+  const generated = lives({
+    mostHosts: 12,
+    steps: { minLength: 0, maxLength: 60 },
+    work: { minLength: 0, maxLength: 150 },
+    isSimulated: true,
+  });
   const property = fc.property(generated, async (life) => {
     const owner = await withClusters((newCluster) => live(life, newCluster(), newCluster));
     for (const route of owner.accepted) accepted.add(route);
@@ -34,9 +38,9 @@ it("a cluster keeps its protection and its settings through any life", {
     `${totals.lives} lives with ${totals.actions} actions, on up to ${totals.mostHosts} hosts\n`,
   );
   // A generator whose commands are all refused would find nothing. A restore is no request in the simulator.
-  const routes = Object.values(operations).flatMap((operation) => operation.routes);
+  const routes = Object.values(allOperations).flatMap((operation) => operation.routes);
   const never = routes.filter(
     (route) => !accepted.has(route) && !/^(backup|restore|rebuildMonitors)$/.test(route),
   );
-  expect(new Set(never).size).toBeLessThanOrEqual(minutes > 0 ? 0 : 4);
+  expect(new Set(never).size, never.join()).toBeLessThanOrEqual(minutes > 0 ? 0 : 4);
 });

@@ -14,6 +14,7 @@ import * as inventory from "../../../src/ceph/disks/inventory.ts";
 import * as luks from "../../../src/ceph/disks/luks.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { type Handle, type OsdId, osdId, type PeerId } from "../../../src/ids/ids.ts";
+import { simulatePrograms } from "./programs.ts";
 
 /** The devices of an OSD, which outlive the system of their machine. */
 export interface Store {
@@ -49,7 +50,7 @@ export class Machine {
   get deps(): object {
     const passes = async (path: string): Promise<object> => ({ path });
     const guard = { toFill: passes, toWipe: passes, toClear: passes, ownerOf: async () => null };
-    return { machine: this, paths: { data: "/" }, guard };
+    return { machine: this, guard };
   }
 }
 
@@ -72,6 +73,7 @@ async function start(deps: object, osd: number): Promise<void> {
 
 /** Replaces the functions that touch devices, until `vi.restoreAllMocks()`. */
 export function simulateDevices(): void {
+  simulatePrograms();
   vi.spyOn(disks, "statDisk").mockImplementation(async (path) => {
     const units = /(\d+)T$/.exec(path)?.[1];
     if (units === undefined) throw new MicrocephError("NOT_FOUND", `${path} does not exist on this node`);

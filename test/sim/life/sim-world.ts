@@ -1,4 +1,5 @@
 // A cluster in one process, with virtual time. Requests go to the product's own handlers and jobs.
+import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { pino } from "pino";
 import { keyPath } from "../../../src/ceph/daemons/osd-encryption.ts";
@@ -7,8 +8,10 @@ import { readSnapshot } from "../../../src/ceph/placement/read-snapshot.ts";
 import { kinds } from "../../../src/control/decisions.ts";
 import { firstSettings } from "../../../src/control/monitors/first-settings.ts";
 import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
+import { gatewayPools } from "../../../src/features/access/s3/gateway-pools.ts";
 import { features } from "../../../src/features/features.ts";
 import { lostSettingConditions } from "../../../src/features/lifecycle/members/host-settings.ts";
+import { Scheduler } from "../../../src/features/protection/snapshots/scheduler.ts";
 import { giveBack } from "../../../src/features/protection/state-backup/give-back.ts";
 import type { RouteName } from "../../../src/features/routes.ts";
 import { CapacityWatch } from "../../../src/features/storage/capacity/capacity-watch.ts";
@@ -22,14 +25,18 @@ import { handleElectorate } from "../../../src/node/member/electorate.ts";
 import { Losses } from "../../../src/node/member/losses.ts";
 import { isMaintained } from "../../../src/node/member/maintained.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
-import type { NodeContext } from "../../../src/node/node-context.ts";
+import type { NodeContext, RemovedStorage } from "../../../src/node/node-context.ts";
+import { runProgram } from "../../../src/process/run-program.ts";
 import { type Member, type NewDisk, Refusal, type Report, Violation, type World } from "../../life/world.ts";
+import { SimBuckets } from "./buckets.ts";
 import { healthChecks, simulatedFsid } from "./ceph-answers.ts";
 import { clientOf, createPool, runCommand } from "./ceph-commands.ts";
 import { CephState } from "./ceph-state.ts";
 import { runCrushtool } from "./crush-runs.ts";
+import { SimImages } from "./images.ts";
 import { Leader } from "./leader.ts";
 import { diskPath, Machine, pathOf } from "./machine.ts";
+import { simulatedData } from "./programs.ts";
 import { SimDocument, SimJournal } from "./records.ts";
 
 const { signal } = new AbortController();
@@ -45,8 +52,10 @@ const memory = {
   recommendedBytes: 0,
   plannedBytes: 0,
 };
-/** The features whose conditions concern hosts, disks and racks. */
-const reportingRoutes = ["pools", "capacity", "zones", "disks"];
+/** The features whose conditions concern hosts, disks, racks and snapshots. */
+const reportingRoutes = ["pools", "capacity", "zones", "disks", "snapshots"];
+/** The routes whose guards need no more than the simulated node has. */
+const guardedRoutes = ["removePool", "removeFileSystem"];
 /** The virtual time of a round in which something happened, and of one in which the cluster was at rest. */
 const [busyMs, restingMs] = [6_000, 35_000];
 const [restingRounds, stalledRounds, mostRounds] = [3, 12, 300];
@@ -66,6 +75,10 @@ export class SimWorld implements World {
   readonly #journal = new SimJournal(() => this.#now);
   readonly #ceph = new CephState((handle) => this.#running.some(({ member }) => member?.handle === handle));
   readonly #client = clientOf(this.#ceph);
+  readonly #paths = { data: "/", cephConf: `/simulated/${randomUUID()}`, adminKeyring: "" };
+  readonly #images = new SimImages(this.#ceph);
+  readonly #s3 = new SimBuckets();
+  readonly #schedulers = new Map<PeerId, Scheduler>();
   readonly #losses = new Losses({ now: () => this.#now, setting: () => undefined });
   readonly #view = new CephView({
     ...{ ceph: () => this.#client, now: () => this.#now, steadyNow: () => this.#now, log },
@@ -103,9 +116,36 @@ export class SimWorld implements World {
       await giveBack(this.#client, { auth: [], keyStore: {}, settings: records as never }, [], signal);
       await this.settle();
     },
+    withoutFileSystem: async (name: string, act: () => Promise<void>): Promise<void> => {
+      const { fileSystems } = this.#ceph;
+      const all = [...fileSystems];
+      fileSystems.delete(name);
+      await act();
+      fileSystems.clear();
+      for (const entry of all) fileSystems.set(...entry);
+    },
+    storeObject: (name: string, bucket: { user: string; isLocked: boolean }): void => {
+      this.#s3.users.add(bucket.user);
+      this.#s3.buckets.set(name, bucket);
+    },
+    hasObject: (bucket: string): boolean => this.#s3.buckets.has(bucket),
+    withGatewayPools: async (act: (pools: readonly string[]) => Promise<void>): Promise<void> => {
+      const names = gatewayPools.map(({ name }) => name);
+      const present = () => this.#ceph.pools.filter(({ name }) => names.includes(name));
+      for (const name of names) createPool(this.#ceph, [name, "1"]);
+      for (const pool of present()) pool.applications.rgw = {};
+      await act(names);
+      if (present().length < names.length) this.#s3.buckets.clear();
+      for (const name of names) this.#ceph.removePool(name);
+    },
   };
 
+  constructor() {
+    simulatedData.set(this.#paths.cephConf, { images: this.#images, s3: this.#s3 });
+  }
+
   async stop(): Promise<void> {
+    simulatedData.delete(this.#paths.cephConf);
     await this.#view.stop();
   }
 
@@ -171,6 +211,29 @@ export class SimWorld implements World {
     return runCommand(this.#ceph, words) as Reply;
   }
 
+  async rbd(...words: string[]): Promise<string> {
+    return JSON.stringify(this.#images.run(words)) ?? "";
+  }
+
+  async checksum(spec: string): Promise<string | null> {
+    return this.#images.checksum(spec);
+  }
+
+  async waitForPolicies(isDone: () => Promise<boolean>): Promise<boolean> {
+    for (let minute = 0; minute < 2; minute += 1) {
+      if (await isDone()) return true;
+      this.#now += 60_000;
+      await this.#refresh();
+      await this.#runPolicies();
+    }
+    return isDone();
+  }
+
+  async #runPolicies(): Promise<void> {
+    const leader = this.#electLeader()?.member.self;
+    if (leader !== undefined) await this.#schedulers.get(leader)?.run(signal);
+  }
+
   async request<Reply>(host: string, route: RouteName, input: object = {}): Promise<Reply> {
     const daemon = this.#node(host);
     const feature = features.find(({ endpoints }) => route in endpoints);
@@ -191,6 +254,8 @@ export class SimWorld implements World {
     this.#quietRounds = 0;
     try {
       if (route === "capacity") await this.#readCapacity(daemon);
+      for (const { guards = {} } of guardedRoutes.includes(route) ? features : [])
+        await (guards as typeof handlers)[route]?.(parsed, call);
       const reply = await handlers[route]?.(parsed, call);
       return ((await job) ?? reply) as Reply;
     } catch (error) {
@@ -203,7 +268,7 @@ export class SimWorld implements World {
     await this.#readCapacity(daemon);
     const conditions = features
       .filter(({ endpoints }) => reportingRoutes.some((route) => route in endpoints))
-      .flatMap((feature) => feature.conditions?.(daemon, {} as never) ?? []);
+      .flatMap((feature) => feature.conditions?.(daemon, { lease: {} } as never) ?? []);
     // The remedies of these conditions are in the capacity findings, where `status` also takes them from.
     const findings = daemon.resident(CapacityWatch).member?.assessment().findings ?? [];
     const cluster = daemon.cluster as MemberContext;
@@ -230,6 +295,7 @@ export class SimWorld implements World {
       if (round === mostRounds) throw new Violation("the leader never comes to rest", this.#lastDecisions());
       await this.#round();
     }
+    await this.#runPolicies();
   }
 
   #node(host: string): NodeContext {
@@ -372,7 +438,8 @@ export class SimWorld implements World {
       read: (call: object) => readSnapshot(this.#client, call),
     };
     const cephNode = {
-      ...{ commands: this.#client, placement, deps: machine.deps, kinds: serviceKinds },
+      ...{ commands: this.#client, placement, kinds: serviceKinds },
+      deps: { ...machine.deps, paths: this.#paths, run: runProgram },
       get access() {
         return { monitors: [...ceph.placed.mon].map((name) => ({ name, addresses: [] })) };
       },
@@ -405,6 +472,7 @@ export class SimWorld implements World {
       addressesOf: () => [address],
       isGone: (peer: PeerId) =>
         stateOf(peer) === "failed" && !isMaintained({ document }, journal.members().get(peer)?.handle ?? ""),
+      isMember: (peer: PeerId) => journal.members().has(peer),
       whenCephAnswers: async () => simulatedFsid,
     };
     const daemon = {
@@ -417,10 +485,14 @@ export class SimWorld implements World {
         jobs: { list: () => [] },
       },
       ...{ disks: { refresh: nothing }, membership: { lifecycle: { state: "member" } } },
+      notifyStorageRemoved: (storage: RemovedStorage) => {
+        for (const feature of features) feature.onStorageRemoved?.(cluster as never, storage);
+      },
       diskTurns: { run: (_keys: unknown, act: () => unknown) => act() },
       resident: (kind: unknown) =>
         kind === CapacityWatch ? watch : { reconcile: async () => ({ ...memory, daemons: [] }) },
     } as unknown as NodeContext;
+    this.#schedulers.set(self, new Scheduler(cluster as never));
     const watch: CapacityWatch = new CapacityWatch(daemon);
     return daemon;
   }
