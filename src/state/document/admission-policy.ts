@@ -10,8 +10,8 @@ export type AdmissionMode = "auto" | "approve" | "closed";
 export interface AdmissionRequest {
   readonly mode: AdmissionMode;
   /**
-   * When `auto` turns into `approve` (RFC 3339), or null for never. If the mode is `approve`, the request is not the
-   * owner's: it records that a period of `auto` ended at this time.
+   * For the mode `auto`: the time (RFC 3339) at which the mode changes to `approve`, or null for never. For the mode
+   * `approve`, a time means that the leader wrote this request to record when a period of `auto` ended.
    */
   readonly until: string | null;
   /** When the request was made, and on which member. */
@@ -24,7 +24,10 @@ export interface Admission {
   readonly mode: AdmissionMode;
   readonly until: string | null;
   readonly reason: string;
-  /** The requests from which the policy results. There are several if they were made concurrently. */
+  /**
+   * The stored requests for an admission mode that determine this policy. There are several if members made them
+   * concurrently.
+   */
   readonly specs: readonly AdmissionRequest[];
 }
 
@@ -39,8 +42,9 @@ export function foundingAdmission(foundedAt: number): { mode: AdmissionMode; unt
 }
 
 /**
- * Resolves the policy at a given time (epoch milliseconds) from the requests that no later request has replaced. The
- * strictest request wins. Without any request, the mode is `approve`.
+ * Determines the admission policy at the time `now` (epoch milliseconds). A request that only records the end of `auto`
+ * is ignored if a later request has reopened `auto`. Of the remaining requests, the strictest wins. If there are no
+ * requests, the mode is `approve`.
  */
 export function resolveAdmission(requests: readonly AdmissionRequest[], now: number): Admission {
   const specs = requests.filter((request) => !requests.some((other) => reopens(other, request)));
@@ -54,9 +58,9 @@ export function resolveAdmission(requests: readonly AdmissionRequest[], now: num
 }
 
 /**
- * Corrects a period of `auto` that was opened by a clock that ran ahead. Returns the end of a period of the same length
- * that starts now, or null if no correction is needed. The result is never later than the stored end, so a clock that
- * runs behind cannot extend a period.
+ * Corrects the end of automatic admission if the member that requested it had a clock that ran ahead. The corrected
+ * period has the requested length, but starts now. Returns the corrected end, or null if no correction is needed. The
+ * result is never later than the stored end, so a member whose clock runs behind cannot extend the period.
  */
 export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: number): string | null {
   if (mode !== "auto" || until === null) return null;
@@ -68,13 +72,17 @@ export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: nu
 }
 
 /**
- * The stored end of automatic admission, even if it has passed. Null if it has no end, or if a stricter mode is stored.
+ * The stored end time of automatic admission, even if that time has passed. Null if automatic admission never ends, or
+ * if a request for a stricter mode is stored.
  */
 export function storedAdmissionEnd({ specs }: Admission): string | null {
   return specs.every(({ mode }) => mode === "auto") ? earliest(specs) : null;
 }
 
-/** Whether `request` opens a new period of `auto` after the end that `ended` records. The new period then wins. */
+/**
+ * Whether `request` switches automatic admission on again. That is the case if `ended` records the end of a period of
+ * `auto`, and `request` asked for `auto` after that end. `request` then overrides `ended`.
+ */
 export function reopens(request: AdmissionRequest, ended: AdmissionRequest): boolean {
   if (request.mode !== "auto" || ended.mode !== "approve" || ended.until === null) return false;
   return Date.parse(request.at) >= Date.parse(ended.until);

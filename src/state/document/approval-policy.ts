@@ -19,9 +19,9 @@ export type ResolvedApproval =
   | { readonly state: "lapsed" | "ahead" | "none" };
 
 /**
- * Resolves a node's approval at a given time (epoch milliseconds) from its concurrent entries. A denial wins over an
- * approval, regardless of their order. `ahead` means that every approval is dated in the future, and would therefore
- * expire too late.
+ * Determines whether a node is approved or denied at the time `now` (epoch milliseconds). There are several `approvals`
+ * if operators wrote them concurrently. A denial always wins over an approval. The result `ahead` means that every
+ * approval is dated too far in the future. Such approvals are ignored, because they would expire too late.
  */
 export function resolveApproval(approvals: readonly Approval[], now: number): ResolvedApproval {
   const latestFirst = [...approvals].sort(

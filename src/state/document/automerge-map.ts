@@ -38,8 +38,8 @@ export function emptyDocument(): Automerge.Doc<Root> {
 }
 
 /**
- * Exercises Automerge once, because its WebAssembly is compiled on first use. A fresh node has time for that while it
- * waits for other nodes, but not at the moment when it becomes a member.
+ * Runs Automerge's main operations on throwaway documents, because its WebAssembly code is compiled on first use. A
+ * fresh node calls this while it waits for other nodes, so that the compilation does not delay its join later.
  */
 export function warmUpDocument(): void {
   let one = Automerge.change(emptyDocument(), (root) => {

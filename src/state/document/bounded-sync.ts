@@ -5,8 +5,9 @@ import { maxMessageBytes } from "./sync-messages.ts";
 const batchBytes = (maxMessageBytes * 2) / 3;
 
 /**
- * Automerge's next sync message, but never one that the other side would refuse for its size. Automerge puts all missing
- * changes into one message. Such a message is cut after its oldest changes, and the other side then asks for the rest.
+ * Generates Automerge's next sync message, and keeps the message within the peer's size limit. Automerge puts all
+ * changes that the peer lacks into one message. If that message is too large, only the oldest changes are sent, and the
+ * peer then asks for the remaining changes.
  */
 export function boundedSyncMessage(
   doc: Automerge.Doc<unknown>,
@@ -14,7 +15,8 @@ export function boundedSyncMessage(
 ): [Automerge.SyncState, Uint8Array | null] {
   const whole = Automerge.generateSyncMessage(doc, state);
   if (whole[1] === null || whole[1].length <= maxMessageBytes) return whole;
-  // For a peer that knows only the first version of the protocol, Automerge lists the changes one by one.
+  // Pretend that the peer supports only version 1 of the sync protocol. Automerge then lists the changes individually,
+  // so that the list can be truncated.
   const { theirCapabilities, sentHashes } = state as Automerge.SyncState & { theirCapabilities?: unknown };
   const [after, listed] = Automerge.generateSyncMessage(doc, { ...state, ...{ theirCapabilities: [] } });
   const message = Automerge.decodeSyncMessage(listed ?? whole[1]);

@@ -3,7 +3,10 @@ import type { Json } from "../../ids/json.ts";
 import type { Admission } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 
-/** A member's address in one of Ceph's networks, listed because it has an outage or is on Wi-Fi. */
+/**
+ * A member's address in Ceph's public or cluster network. A member reports only the addresses that have an outage or
+ * are on Wi-Fi.
+ */
 export interface CephLink {
   readonly interface: string;
   readonly address: string;
@@ -21,7 +24,7 @@ export interface HeldVirtualIp {
 /** A physical disk that an OSD uses. */
 export interface OsdDevice {
   readonly role: "data" | "db" | "wal";
-  /** The kernel's name for the disk, or the OSD's path if it is not on a named disk. */
+  /** The kernel's name for the disk. If the OSD is not on a disk with such a name, this is the OSD's path. */
   readonly name: string;
   readonly model: string;
   readonly serial: string;
@@ -33,15 +36,15 @@ export interface OsdDevice {
 
 export interface FailedProbe {
   readonly service: string;
-  /** Completes the sentence "The daemon ...". */
+  /** What the probe found, worded as the rest of a sentence that begins with "The daemon". */
   readonly problem: string;
   /** The last error in the daemon's log. */
   readonly lastError: string | null;
 }
 
 /**
- * What a node reports about itself. Only that node writes and signs its facts. They contain no liveness information or
- * other rapidly changing values.
+ * What a node reports about itself. Each node writes and signs only its own facts. The facts contain no liveness
+ * information or other rapidly changing values.
  */
 export interface NodeFacts {
   readonly name: string;
@@ -60,8 +63,8 @@ export interface NodeFacts {
     readonly path: string;
     readonly uuid: string;
     /**
-     * The OSD's state according to its supervisor, and the reason if it is not running. Absent from nodes of an earlier
-     * version.
+     * `state` is the OSD daemon's state as its supervisor reports it, and `reason` explains why the daemon is not
+     * running. Nodes that run an earlier version omit both fields.
      */
     readonly state?: string | undefined;
     readonly reason?: string | undefined;
@@ -76,46 +79,63 @@ export interface NodeFacts {
   readonly services: readonly string[];
   /** The services whose daemon has exited and is waiting to be restarted. Absent from nodes of an earlier version. */
   readonly failing?: readonly string[] | undefined;
-  /** Some of the daemons of the `failing` services, each with its last error. Absent if there are none. */
+  /**
+   * The last error of each daemon of the `failing` services. The list may be truncated, and is omitted if it is empty.
+   */
   readonly exits?:
     | readonly { readonly kind: string; readonly osd?: number | undefined; readonly error: string | null }[]
     | undefined;
-  /** Some of the daemons, such as `osd.3`, that keep being killed by signal 9. Absent if there are none. */
+  /**
+   * The daemons, such as `osd.3`, that are repeatedly killed by SIGKILL. The list may be truncated, and is omitted if
+   * it is empty.
+   */
   readonly killed?: readonly string[] | undefined;
-  /** Some of the exports that the node's NFS gateway could not mount. Absent if there are none. */
+  /**
+   * The exports that the node's NFS gateway could not mount. The list may be truncated, and is omitted if it is empty.
+   */
   readonly missingExports?: readonly string[] | undefined;
   /** Why the node's SMB gateway could not apply the current shares and users. */
   readonly shareUpdateError?: string | undefined;
   /** The connection limit of the node's SMB gateway. Absent unless the gateway has reached that limit recently. */
   readonly reachedShareLimit?: number | undefined;
   /**
-   * Why the node could not start the gateways that follow the virtual IP. Absent if it could, or if it cannot hold that
-   * address.
+   * Why the node could not start the gateways that must run on the holder of the virtual IP. Absent if the gateways
+   * started, or if the node is not a candidate for the virtual IP.
    */
   readonly gatewayObstacle?: string | undefined;
   /** The services that are deployed on the node and fail their probes. Absent if there are none. */
   readonly notAnswering?: readonly FailedProbe[] | undefined;
-  /** Some of the members that this node cannot reach although other members can. Absent if there are none. */
+  /**
+   * The members that this node cannot reach although other members can. The list may be truncated, and is omitted if it
+   * is empty.
+   */
   readonly unreached?: readonly string[] | undefined;
   /**
-   * The node's relayed requests include the ID of the target's replay cache (mesh/host/replay-cache.ts), so any request
-   * without an ID predates its upgrade. Absent from nodes of an earlier version.
+   * True if the node puts the ID of the target's replay cache (mesh/host/replay-cache.ts) into each relayed request. A
+   * request from this node without such an ID must then be a replay from before the node's upgrade. Nodes that run an
+   * earlier version omit this field.
    */
   readonly namesMemory?: boolean | undefined;
   /** The newest format that the node's version supports. Absent from nodes that support only the initial format. */
   readonly format?: number | undefined;
   /**
-   * The node does not bootstrap Ceph if the cluster has adopted or deferred it. Absent from nodes of an earlier
-   * version.
+   * True if the node's version knows that it must not bootstrap Ceph in a cluster that has adopted an existing Ceph or
+   * was created with `--defer-ceph`. Nodes that run an earlier version omit this field.
    */
   readonly knowsOrigin?: boolean | undefined;
   /** The service types that the node's version supports. Absent from nodes of an earlier version. */
   readonly serviceKinds?: readonly string[] | undefined;
-  /** The node can announce the cluster's name. Absent from nodes of an earlier version. */
+  /**
+   * True if the node's version can announce the cluster's name on the LAN. Nodes that run an earlier version omit this
+   * field.
+   */
   readonly announcesName?: boolean | undefined;
   /** The node applies a share's client lists for SMB and NFS separately. Absent from nodes of an earlier version. */
   readonly separatesClientLists?: boolean | undefined;
-  /** Absent from nodes of an earlier version, which cannot move monitors on request. */
+  /**
+   * The node's Ceph addresses that have an outage or are on Wi-Fi. Nodes that run an earlier version omit this field,
+   * so its absence also identifies such nodes.
+   */
   readonly cephLinks?: readonly CephLink[] | undefined;
   /** Network cards in Ceph's networks that have negotiated 100 Mbit/s or less. Absent if there are none. */
   readonly slowLinks?: readonly SlowLink[] | undefined;
@@ -123,7 +143,10 @@ export interface NodeFacts {
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
   readonly rollback?: RollbackFacts | undefined;
-  /** Absent unless the node is a voter whose etcd has a fault that it cannot repair. */
+  /**
+   * Damage in the node's etcd that the node cannot repair. Absent if there is no such damage, or if the node is not a
+   * voter.
+   */
   readonly etcd?: EtcdFacts | undefined;
   /** Absent from nodes of an earlier version, which do not budget their memory. */
   readonly memory?: MemoryFacts | undefined;
@@ -138,31 +161,43 @@ export interface MemoryFacts {
   readonly limitedByCgroup: boolean;
   /** The memory that Ceph and microcephd may use. */
   readonly budgetBytes: number;
-  /** The expected use with the current targets, the smallest targets and the recommended targets. */
+  /**
+   * The memory that the daemons are expected to use with their current memory targets (such as `osd_memory_target`).
+   * The next two fields give the same figure for the smallest and for the recommended memory targets.
+   */
   readonly plannedBytes: number;
   readonly minimumBytes: number;
   readonly recommendedBytes: number;
   readonly daemons: readonly {
     readonly type: string;
     readonly count: number;
-    /** The target of each of these daemons, or an estimate if they have no target. */
+    /**
+     * The memory target of each daemon in this group. For a daemon without a memory target, this is its estimated
+     * memory use.
+     */
     readonly bytes: number;
-    /** "default", "budget", "pending", "operator" or "estimate". */
+    /**
+     * Where `bytes` comes from: "default" (Ceph's default), "budget" (lowered to fit the budget), "pending" (the new
+     * target is not applied yet), "operator" (set in Ceph's configuration) or "estimate".
+     */
     readonly source: string;
   }[];
 }
 
 export interface EtcdFacts {
-  /** The first few keys whose values are damaged. */
+  /** The etcd keys whose values are damaged. Only the first few keys are listed. */
   readonly damaged: readonly string[];
-  /** True if a key that replaced the cluster's first key has been lost. */
+  /** True if a successor key of the cluster has been lost. */
   readonly keyLost: boolean;
 }
 
 export interface RollbackFacts {
   /** An OSD of the node has a newer map than the monitors. */
   readonly osdMaps?: { readonly osdEpoch: number } | undefined;
-  /** The generation in which the only voter's etcd lacks decisions that a member has recorded. */
+  /**
+   * Set if the only voter's etcd lacks decisions that a member has in its copy of the journal. The value is the
+   * generation of the journal in which the decisions are missing.
+   */
   readonly journalGeneration?: number | undefined;
 }
 
@@ -171,13 +206,14 @@ export interface NodeLabels {
   readonly zone?: string;
   readonly name?: string;
   /**
-   * The node is being removed. The value is `moving` if its data and roles are moved away first, or `dead`. Only
-   * `forget` clears this label.
+   * Set while the node is being removed from the cluster. `moving` means that the node's data and roles are first moved
+   * to other nodes. `dead` means that the node is treated as permanently lost. The label is cleared when the removal is
+   * cancelled or complete.
    */
   readonly leaving?: string;
   /**
-   * Whether the node should have the voter, monitor, manager and metadata server roles: `away` moves them to other
-   * nodes, and `preferred` moves them to this node.
+   * The operator's preference for the voter, monitor, manager and metadata server roles. The value `away` moves these
+   * roles off this node, and the value `preferred` moves them onto this node.
    */
   readonly seats?: string;
 }
@@ -187,10 +223,10 @@ export interface OsdRemoval {
   readonly osd: number;
   /**
    * When the OSD may be removed.
-   * - `drain`: once no data depends on it.
-   * - `fewer-copies`: as soon as all data stays available without it.
-   * - `now`: immediately, whatever it stores.
-   * - `replace`: once all other replicas are complete. The OSD's number is kept.
+   * - `drain`: once no data depends on the OSD.
+   * - `fewer-copies`: as soon as all data stays available without the OSD.
+   * - `now`: immediately, even if the OSD holds the only copy of some data.
+   * - `replace`: once all other replicas of the OSD's data are complete. The OSD's number is kept for the replacement.
    * - `replace-now`: like `replace`, but immediately.
    */
   readonly mode: "drain" | "fewer-copies" | "now" | "replace" | "replace-now";
@@ -225,13 +261,15 @@ export interface ClusterDocument {
   readonly admission: Admission;
   /** The approvals and denials that are in effect. Expired approvals are omitted. */
   readonly approvals: Readonly<Record<PeerId, Approval>>;
-  /** The features' entries, such as the desired state of services, by name. */
+  /**
+   * The document entries that features define for themselves, such as the desired state of a service, by entry name.
+   */
   readonly services: Readonly<Record<string, Json>>;
   readonly labels: Readonly<Record<PeerId, NodeLabels>>;
   readonly nodes: Readonly<Record<PeerId, NodeFacts>>;
   /**
-   * The join tokens by ID. If two nodes presented a token to different members at the same time, both uses are listed.
-   * The earlier use comes first, in the same order on every member.
+   * The join tokens by ID. A token has several values if two nodes presented it to different members at the same time.
+   * The values are then sorted by the time of use, in the same order on every member.
    */
   readonly tokens: Readonly<Record<string, readonly JoinToken[]>>;
   /** The removal requests by OSD UUID. */

@@ -89,7 +89,8 @@ export class DocumentStorage {
   replace(document: { epoch: number; refetching: boolean; snapshot: Uint8Array }): void {
     const { epoch, refetching, snapshot } = document;
     this.#store.transaction(() => {
-      // An earlier version would treat a later epoch as damage, and continue with an empty document.
+      // Make earlier versions of the daemon refuse this store. They would mistake a compacted document for a damaged
+      // one, and continue with an empty document.
       if (epoch > firstEpoch) this.#store.requireFormat(versionedDocumentFormat);
       this.#store.db
         .prepare(
@@ -111,7 +112,10 @@ export class DocumentStorage {
     );
   }
 
-  /** Copies the stored chunks to `document_aside` for later inspection. Call before replacing a damaged document. */
+  /**
+   * Copies the stored chunks to the table `document_aside` for later inspection. Call this before replacing a damaged
+   * document.
+   */
   copyAside(reason: string, at: string): void {
     this.#store.transaction(() => {
       const { db } = this.#store;
@@ -127,7 +131,10 @@ export class DocumentStorage {
   }
 }
 
-/** The seed of a snapshot's checksum. It makes the checksum cover the epoch. */
+/**
+ * The initial value for the CRC of a snapshot. Deriving it from the document epoch lets the CRC detect a damaged epoch
+ * too.
+ */
 function seedOf(epoch: number): number {
   return (epoch - firstEpoch) >>> 0;
 }

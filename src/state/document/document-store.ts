@@ -42,8 +42,9 @@ export interface DocumentOptions extends Declarations {
   readonly self: PeerId;
   readonly cluster: ClusterId;
   /**
-   * Set this if other members have the document, as after joining or after a damaged store was moved aside. It is
-   * ignored if a document is already stored.
+   * Set this if other members already have the document, for example after this node has joined or has replaced a
+   * damaged store. The new, empty copy is then marked as incomplete. The option is ignored if a document is already
+   * stored.
    */
   readonly refetch?: boolean;
 }
@@ -55,7 +56,7 @@ export interface DocumentDeps {
   readonly log: Logger;
   readonly sign: Sign;
   readonly verify: Verify;
-  /** Whether every member is known to have this copy's settings. Default: no. */
+  /** Returns whether every member is known to have the same settings as this node. Default: always false. */
   readonly isEverywhere?: () => boolean;
   /** Automerge's WebAssembly has aborted, so the process must restart. */
   readonly onAbort?: (error: unknown) => void;
@@ -64,13 +65,18 @@ export interface DocumentDeps {
 /** Called after each change. `local` is true if the change was made on this node. */
 export type DocumentListener = (change: { readonly local: boolean }) => void;
 
-/** A history longer than this is reported as a problem. Only a document in its first epoch can grow that long. */
+/**
+ * A history with more changes than this is reported as a problem. Only a document that has never been compacted can
+ * have such a long history.
+ */
 const manyChanges = 50_000;
 
 /**
- * The replicated document with the desired state and each node's facts. Every member can read and write it, even while
- * isolated. A write returns once it is on disk. It throws USAGE for a value that readers would ignore, and DISK_FULL.
- * Only `setFacts` may defer its write.
+ * The replicated document with the desired state and each node's facts. Every member can read and write the document,
+ * even while the member is isolated.
+ *
+ * A write method returns once the change is on disk, except that `setFacts` may defer its write. Write methods throw
+ * USAGE for an invalid value, and DISK_FULL if the disk is full.
  */
 export class DocumentStore {
   readonly self: PeerId;
@@ -131,7 +137,10 @@ export class DocumentStore {
     this.#decoded.clear();
   }
 
-  /** The untyped copy, for synchronisation and compaction. */
+  /**
+   * Raw access to this node's copy of the document, without parsing of entries. Used for synchronisation and
+   * compaction.
+   */
   get replica(): Replica {
     return this.#open();
   }
@@ -157,7 +166,10 @@ export class DocumentStore {
     return problems;
   }
 
-  /** The approvals of each node that is not denied, including those that `view` omits because of their time. */
+  /**
+   * The stored approvals of each node that has no denial. Unlike `view`, this includes approvals that have expired or
+   * are dated in the future.
+   */
   storedApprovals(): [PeerId, readonly Approval[]][] {
     return [...this.#read().approvals].filter(
       ([, approvals]) => approvals.length > 0 && approvals.every(({ verdict }) => verdict === "approve"),
@@ -177,7 +189,10 @@ export class DocumentStore {
     return { changes: automerge.changeCount(), bytes: automerge.storedBytes() + observations.storedBytes() };
   }
 
-  /** Hashes (hex) of the latest changes and of the observations. Equal heads mean equal documents. */
+  /**
+   * The hashes (hex) of the latest changes, followed by a digest of the observations. Two copies of the document are
+   * equal if these lists are equal.
+   */
   heads(): string[] {
     return this.replica.heads();
   }
@@ -186,7 +201,10 @@ export class DocumentStore {
     return this.replica.hasHeads(heads);
   }
 
-  /** The epoch increases with each compaction. A member that encounters a later epoch adopts it. */
+  /**
+   * The document epoch, which increases with each compaction. A member that finds a later epoch on a peer switches to
+   * that epoch.
+   */
   get epoch(): number {
     return this.replica.automerge.epoch;
   }
@@ -199,7 +217,8 @@ export class DocumentStore {
   /** Declares the local copy complete, because it has been fetched or there is no member to fetch it from. */
   endRefetch(): void {
     if (!this.refetching) return;
-    // These conflicts are dated by their edits, so that a new member does not warn about old conflicts again.
+    // Record each fetched conflict as noticed at the time of its edit, and not now. Otherwise a new member would warn
+    // about old conflicts again.
     noteLosses(this.#deps.store, this.replica.losses(), ({ at }) => at);
     this.replica.automerge.endRefetch();
   }
@@ -219,7 +238,9 @@ export class DocumentStore {
     return this.replica.automerge.session();
   }
 
-  /** Sets settings, or unsets those whose value is null. They are applied in small commits, with one durable write. */
+  /**
+   * Sets the given settings, and unsets each setting whose value is null. All of them are stored in one durable write.
+   */
   setSettings(settings: Readonly<Record<string, string | null>>): void {
     this.#change(
       Object.entries(settings).map(([name, value]) => ({
@@ -233,7 +254,10 @@ export class DocumentStore {
     this.setSettings({ [name]: value });
   }
 
-  /** Stores a feature's entry, or removes it with null. Features call it through their `EntryKind`. */
+  /**
+   * Stores a document entry that a feature has defined, or removes the entry if `entry` is null. Features call this
+   * method through their `EntryKind`.
+   */
   setService(name: string, entry: Json): void {
     const value = entry === null ? null : validateEntryJson(JSON.stringify(entry), name);
     this.#change([{ key: keyOf.service(validateInput(serviceName, name, "service")), value }]);
@@ -270,8 +294,8 @@ export class DocumentStore {
   }
 
   /**
-   * Sets the admission mode, replacing every request that this node has seen. `auto` ends at `until` (RFC 3339), or
-   * never if that is null.
+   * Sets the admission mode, and replaces every earlier request for a mode that this node has seen. The mode `auto`
+   * ends at `until` (RFC 3339), or never if `until` is null.
    */
   setAdmission(mode: AdmissionMode, until: string | null): void {
     const spec = validateInput(

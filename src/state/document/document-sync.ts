@@ -11,21 +11,29 @@ import { SyncResponder } from "./sync-responder.ts";
 
 /** Times in milliseconds. */
 export const syncDefaults = {
-  /** Edits are batched for this long before other members are notified. */
+  /** After an edit, this node waits this long for further edits before it notifies other members. */
   gatherMs: 50,
-  /** The jitter with which members react to the same change, so that most of them have already received it by then. */
+  /**
+   * The maximum random delay before this node reacts to another member's change. The delay keeps the members from all
+   * synchronising at once, and lets most of them receive the change before they ask for it.
+   */
   spreadMs: 200,
-  /** The average interval at which heads are compared, in case every hint was lost. */
+  /**
+   * The average interval at which this node compares the document's heads with its peers, in case all hints were lost.
+   */
   periodMs: 30_000,
 } as const;
 
 const laterEpoch = "the member has not followed a compaction";
-/** A gossip message has a size limit, and a subset of the heads works just as well as a hint. */
+/**
+ * The maximum number of document heads in a gossip message, which has a size limit. A subset of the heads is enough to
+ * show other members that there is a change.
+ */
 const maxHeadsInHint = 512;
 /**
- * The delays, in multiples of `spreadMs`, at which a member without a link to a hint's sender asks successive
- * neighbours for the change. The first neighbour may not have it yet, and no neighbour may have chosen this member as a
- * sync peer.
+ * A member may hear of a change from a sender that it has no link to. The member then asks its sync peers for the
+ * change one by one, after these delays (in multiples of `spreadMs`). Several tries are needed, because the first peer
+ * may not have the change yet, and there may be no peer that would push the change to this member.
  */
 const askSpreads = [2, 4, 5, 7, 14];
 
@@ -34,7 +42,7 @@ export interface DocumentSyncDeps {
   /** Sends a request to one member, and rejects after a deadline. Frames are smaller than 3 MiB. */
   readonly request: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   readonly connected: () => PeerId[];
-  /** Broadcasts this node's heads to all members, as a hint that may be lost. */
+  /** Gossips the heads of this node's document to all members, to announce a change. The message may be lost. */
   readonly publishHeads: (heads: string[]) => void | Promise<void>;
   readonly log: Logger;
   /** A clock in milliseconds, with any origin. */
@@ -55,12 +63,18 @@ interface Peer {
   dueAt: number;
   /** Run another exchange when the current one ends. */
   again: boolean;
-  /** Skip the scheduled exchange if this node has these heads by then. */
+  /**
+   * The document heads that the scheduled exchange is meant to fetch. The exchange is skipped if they arrive before it
+   * starts.
+   */
   unless: readonly string[] | undefined;
   failures: number;
   /** The earliest time for the next exchange after a failure. */
   notBefore: number;
-  /** Since when exchanges have been failing, and the latest reason. */
+  /**
+   * Set while exchanges with the peer keep failing: the time of the first failure, and the reason for the latest
+   * failure.
+   */
   differs: { readonly since: number; readonly reason: string } | undefined;
   /** True if the last exchange has succeeded. */
   isCaughtUp: boolean;
@@ -74,9 +88,11 @@ export interface DifferingCopy {
 }
 
 /**
- * Synchronises the document with other members. In a large cluster it uses only a few peers, and it runs one exchange
- * at a time with each. Changes travel from neighbour to neighbour, gossiped hints speed that up, and a periodic check
- * repairs whatever both missed.
+ * Synchronises the document with other members. In a large cluster, each member synchronises with only a few peers. At
+ * most one exchange runs with each peer at a time.
+ *
+ * A change spreads from peer to peer. Gossip announces the change, so that distant members fetch it sooner. A periodic
+ * comparison finds any change that a member has still missed.
  */
 export class DocumentSync {
   readonly #deps: DocumentSyncDeps;
@@ -131,7 +147,10 @@ export class DocumentSync {
     return this.#responder.handle(from, body) as Json;
   }
 
-  /** Handles a hint that another member sent with `publishHeads`. A false hint costs at most a few exchanges. */
+  /**
+   * Handles the document heads that another member has gossiped with `publishHeads`, and fetches any missing changes.
+   * Wrong heads cause at most a few needless exchanges.
+   */
   onHeads(from: PeerId, body: Json): void {
     if (!this.#started) return;
     const parsed = headsSchema.safeParse(body);
@@ -144,8 +163,8 @@ export class DocumentSync {
     const connected = this.#deps.connected();
     if (connected.includes(from)) this.#recordHeads(from, heads);
     if (this.#deps.document.hasHeads(heads)) return;
-    // The sender is already notifying its own sync peers. Other members ask a neighbour first, so that they do not all
-    // ask the sender.
+    // The sender pushes the change to its own sync peers. Any other member first asks one of its own sync peers, so
+    // that the sender is not flooded with requests.
     const chosen = this.#chosen.filter((peer) => connected.includes(peer));
     if (chosen.includes(from)) this.#scheduleExchange(from, this.#jitter(1), heads);
     else {
@@ -161,8 +180,8 @@ export class DocumentSync {
 
   onConnect(peer: PeerId): void {
     if (!this.#started || peer === this.#deps.document.self) return;
-    // Both ends see the new connection. The lower PeerId syncs immediately, and the other a little later, when little
-    // is left to do.
+    // Both members are notified of the new connection. The member with the lower PeerId syncs immediately. The other
+    // member syncs a little later, when the first exchange has probably done the work.
     const ours = this.#deps.document.self < peer;
     const known = this.#peers.get(peer);
     if (known !== undefined) known.notBefore = Number.NEGATIVE_INFINITY;
@@ -190,7 +209,7 @@ export class DocumentSync {
     return this.#deps.connected().every((id) => this.#peers.get(id)?.isCaughtUp === true);
   }
 
-  /** Whether each of these members is connected, and has last reported exactly this copy. */
+  /** Whether each of these members is connected, and last reported the same document heads as this node has. */
   isEqualOn(members: readonly PeerId[]): boolean {
     const heads = this.#deps.document.heads();
     return members.every((id) => sameHeads(this.#peers.get(id)?.heads, heads));
@@ -205,7 +224,8 @@ export class DocumentSync {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.heads = heads;
-    // The member has adopted this copy's epoch, so the retry delay no longer applies.
+    // The last exchange failed because the peer was in an earlier document epoch. The peer has caught up now, so retry
+    // without waiting for the backoff.
     if (peer.differs?.reason === laterEpoch) {
       peer.notBefore = Number.NEGATIVE_INFINITY;
       this.#scheduleExchange(from, this.#jitter(1));
@@ -248,7 +268,10 @@ export class DocumentSync {
     this.#periodTimer = this.#after(wait, () => this.#periodicCheck());
   }
 
-  /** Chooses the peers to sync with. The previous choice is kept if those that are still connected are enough. */
+  /**
+   * Chooses the peers to sync with. The previously chosen peers (`before`) are kept if enough of them are still
+   * connected.
+   */
   #choose(before: readonly PeerId[]): PeerId[] {
     const connected = this.#deps.connected();
     const kept = before.filter((peer) => connected.includes(peer));

@@ -17,7 +17,7 @@ import { DocumentStorage, type StoredDocument } from "./document-storage.ts";
 import type { EntrySource } from "./entries.ts";
 import { firstEpoch } from "./initial-change.ts";
 
-/** One side of Automerge's sync protocol with one other document. Its state is garbage-collected with the object. */
+/** This node's side of Automerge's sync protocol with one peer. A session does not need to be closed. */
 export interface SyncSession {
   /** The next message for the other side, or null if there is nothing to send until a message arrives. */
   next(): Uint8Array | null;
@@ -38,7 +38,10 @@ export interface DurableDeps {
   readonly onAbort?: (error: unknown) => void;
 }
 
-/** The start of an epoch: an empty document or another member's snapshot, and the edits that are made on it. */
+/**
+ * The initial content of a new document epoch. `edits` are applied to `snapshot`, which comes from another member, or
+ * to an empty document if there is no snapshot.
+ */
 interface EpochStart {
   readonly epoch: number;
   readonly snapshot?: Uint8Array;
@@ -46,8 +49,8 @@ interface EpochStart {
 }
 
 /**
- * The maximum number of edits per commit. With large commits, the sync protocol sends the whole document where a few
- * small commits would do.
+ * The maximum number of edits per Automerge commit. Large commits can make the sync protocol send the whole document
+ * instead of only the missing commits.
  */
 const editsPerCommit = 8;
 /**
@@ -58,9 +61,11 @@ const writesPerSnapshot = 256;
 const bytesPerSnapshot = 1024 * 1024;
 
 /**
- * A flat Automerge map of strings on disk. Every change, local or remote, is durable before the call that applies it
- * returns. The actor ID is new on each open, so that a node whose disk was rolled back never issues a different change
- * under a number that it has used before.
+ * A flat Automerge map of strings that is stored on disk. Every change, local or remote, is durable before the call
+ * that applies the change returns.
+ *
+ * The Automerge actor ID is new each time the map is opened. Otherwise a node whose disk was rolled back could reuse a
+ * sequence number for a different change.
  */
 export class DurableDocument {
   readonly #storage: DocumentStorage;
@@ -73,8 +78,8 @@ export class DurableDocument {
   #refetching = false;
 
   /**
-   * Opens the stored document, or creates an empty one. `refetch` means that other nodes have the document if none is
-   * stored here.
+   * Opens the stored document, or creates an empty document. With `refetch`, a newly created document is marked as
+   * incomplete until it has been fetched from other members.
    */
   constructor(options: { cluster: ClusterId; refetch?: boolean }, deps: DurableDeps) {
     this.#storage = new DocumentStorage(deps.store, options.cluster);
@@ -148,8 +153,8 @@ export class DurableDocument {
   }
 
   /**
-   * All values of a key. There are several if nodes wrote the key concurrently. Automerge's winner, which is the same
-   * on every node, comes first.
+   * All values of a key. A key has several values if nodes wrote it concurrently. The first value is the one that
+   * Automerge picks as the winner, which is the same on every node.
    */
   values(key: string): unknown[] {
     return this.#call(() => valuesIn(this.#doc, key));
@@ -168,8 +173,9 @@ export class DurableDocument {
   }
 
   /**
-   * Replaces the document and its history, without calling `onChange`. `transaction` must call its argument. If anything
-   * throws, the document is unchanged.
+   * Starts a new document epoch, which replaces the document and its history. Does not call `onChange`. The callback
+   * `transaction` must run the given `store` function inside a database transaction. If anything throws, the document
+   * is unchanged.
    */
   begin({ epoch, snapshot, edits }: EpochStart, transaction: (store: () => void) => void): void {
     const doc = this.#call(() => {
@@ -183,7 +189,7 @@ export class DurableDocument {
       transaction(() => this.#storage.replace({ epoch, refetching: this.#refetching, snapshot: saved }));
     } catch (error) {
       Automerge.free(doc);
-      // The storage counts its rows, and must count them again after the rollback.
+      // The transaction was rolled back, so reload the storage's cached counts of rows and bytes.
       this.#storage.load();
       throw error;
     }
@@ -292,7 +298,8 @@ export class DurableDocument {
 
   #restore(stored: StoredDocument): Automerge.Doc<Root> {
     const { doc, damage } = this.#call(() => assemble(stored));
-    // The snapshot's checksum covers the epoch. Without it, the changes could be read in the wrong format.
+    // The stored epoch can be trusted only if the snapshot's checksum, which covers the epoch, is correct. With a wrong
+    // epoch, the changes could be read in the wrong format.
     const knowsEpoch = stored.epoch >= firstEpoch && stored.chunks[0]?.isIntact === true;
     this.#epoch = knowsEpoch ? stored.epoch : firstEpoch;
     if (damage.length === 0 && knowsEpoch) return doc;

@@ -23,7 +23,10 @@ import {
 } from "./entry-schemas.ts";
 import type { DecodedFacts } from "./signed-facts.ts";
 
-/** The keys of the flat document. A key with any other prefix belongs to another version, and is preserved. */
+/**
+ * Builds the keys of the document, which is a flat map. A key with any other prefix was written by another version of
+ * the daemon, and is preserved.
+ */
 export const keyOf = {
   admission: "admission",
   setting: (name: string): string => `setting/${name}`,
@@ -41,7 +44,10 @@ export interface EntrySource {
   values(key: string): readonly unknown[];
 }
 
-/** The result of `readEntries`: every valid entry, before expiry times and conflicts are resolved. */
+/**
+ * The result of `readEntries`: every valid entry of the document. Expired entries and conflicting values are still
+ * included.
+ */
 export interface Entries {
   readonly settings: Map<string, string>;
   readonly services: Map<string, Json>;
@@ -201,7 +207,8 @@ function first<T>(values: readonly T[], use: (value: T) => void): void {
 }
 
 /**
- * A node has concurrent facts only after it has lost its disk. The latest facts win, in the same way on every member.
+ * Sorts concurrently written facts of one node, newest first and in the same order on every member. A node has
+ * concurrent facts only if it has lost its stored document and then written its facts again.
  */
 function latestFirst(facts: NodeFacts[]): NodeFacts[] {
   const rank = (each: NodeFacts): string => new Date(each.updatedAt).toISOString() + JSON.stringify(each);

@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { Json } from "../../ids/json.ts";
 import type { MergeRule } from "./merge-rule.ts";
 
-/** The features' entries in the document, by key. */
+/** The document entries that features define for themselves, by key. */
 type Services = Readonly<Record<string, Json>>;
 
 export interface WritesServices {
@@ -10,23 +10,30 @@ export interface WritesServices {
 }
 
 export interface EntrySpec<Value> {
-  /** The key of the only entry, or, if it ends with a dot, the prefix that is followed by each entry's ID. */
+  /**
+   * The key of the entry in the document. If this kind has many entries, `key` ends with a dot, and each entry is
+   * stored under `key` followed by the entry's ID.
+   */
   readonly key: string;
   readonly schema: z.ZodType<Value>;
   /**
-   * `observed` is for what a member has found or is doing. Such an entry is durable and replicated, but has no history,
-   * and the latest write wins.
+   * How concurrent edits are merged. Use `observed` for an entry in which a member reports a finding or its progress.
+   * An observed entry is durable and replicated, but has no history, and the latest write wins.
    */
   readonly merge: MergeRule<Value> | "observed";
-  /** What the owner calls the entry, for example `the share photos`. An observed entry needs no title. */
+  /**
+   * The name of the entry in messages to the owner, for example `the share photos`. An observed entry needs no title.
+   */
   title?(value: Value, id: string): string;
-  /** Derives an entry's ID from its value. An entry that is stored under any other ID is invalid. */
+  /**
+   * Derives an entry's ID from the entry's value. A value that is stored under a different ID is treated as invalid.
+   */
   idOf?(value: Value): string;
 }
 
 /**
- * One kind of entry that a feature stores in the document. The feature lists it in `entries`, so that the document
- * merges its concurrent edits, and reports an entry that cannot be parsed.
+ * One kind of entry that a feature stores in the document. The feature must list the kind in its `entries` property.
+ * The document then merges concurrent edits by the kind's rule, and reports entries of this kind that cannot be parsed.
  */
 export class EntryKind<Value = unknown> {
   readonly spec: EntrySpec<Value>;
@@ -63,7 +70,10 @@ export class EntryKind<Value = unknown> {
     return entries;
   }
 
-  /** Null removes the entry. The ID is needed only if it does not follow from the value. */
+  /**
+   * Stores an entry, or removes the entry if `value` is null. `id` may be omitted if `spec.idOf` derives it from the
+   * value.
+   */
   put(document: WritesServices, value: Value | null, id?: string): void {
     const implied = value === null ? undefined : this.spec.idOf?.(value);
     document.setService(this.keyOf(id ?? implied), value as Json);

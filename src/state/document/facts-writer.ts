@@ -1,6 +1,8 @@
 /** The minimum interval between writes of this node's facts. Changes in between are combined into one write. */
 export const factsIntervalMs = 1_000;
-/** The minimum interval between rewrites of this node's facts after another member has overwritten them. */
+/**
+ * If another member overwrites this node's facts, this node writes its facts again, but at most once in this interval.
+ */
 export const healIntervalMs = 30_000;
 
 /**
@@ -38,8 +40,8 @@ export class FactsWriter<Facts> {
   }
 
   /**
-   * Schedules a rewrite, because another member has changed this node's entry. It waits for `healIntervalMs` since the
-   * last write.
+   * Schedules a rewrite of this node's facts, because another member has overwritten them. The rewrite happens no
+   * earlier than `healIntervalMs` after the last write.
    */
   heal(): void {
     if (this.#latest === undefined) return;

@@ -27,7 +27,7 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
     const availableLength = maxFactsLength - lengthOf({ ...fitting, disks: [] });
     fitting = { ...fitting, disks: fittingDisks(disks, availableLength) };
   }
-  // Drop OSDs only if their descriptions alone exceed the limit.
+  // Drop OSDs from the list only as a last resort, if the facts are still too long without any disks.
   while (lengthOf(fitting) > maxFactsLength && fitting.osds.length > 0) {
     fitting = { ...fitting, osds: fitting.osds.slice(0, Math.floor(fitting.osds.length * 0.9)) };
   }

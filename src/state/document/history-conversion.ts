@@ -4,7 +4,7 @@ import type { KeyRules } from "./key-rules.ts";
 import type { Observation } from "./observations.ts";
 import { currentVersions, nextVersion, resolveVersions, type Version } from "./versions.ts";
 
-/** A document's content, independent of any history. */
+/** The entries of a document, without Automerge's history. */
 export interface Content {
   readonly settings: ReadonlyMap<string, readonly Version[]>;
   readonly observations: readonly Observation[];
@@ -13,7 +13,10 @@ export interface Content {
 /** The number of hexadecimal digits in an actor ID. */
 export const actorLength = 12;
 
-/** For each actor, the counter of its last edit of a setting that a change includes or depends on. */
+/**
+ * A vector clock of one Automerge change. It maps each actor to the counter of that actor's last edit of a setting,
+ * among the change and its ancestors.
+ */
 type Clock = ReadonlyMap<string, number>;
 
 interface Operation {
@@ -24,22 +27,26 @@ interface Operation {
 interface ConvertedEdit {
   readonly counter: number;
   readonly version: Version;
-  /** The Automerge operation that wrote the version's text, or null after a removal. */
+  /** The Automerge operation that wrote `version.text`, or null if the entry was removed. */
   readonly textOperation: Operation | null;
 }
 
 /**
- * Converts a document of the first epoch, whose values are plain texts, by repeating its edits with versions. Every
- * member gives the same edit the same version, so a member that was offline can convert its own copy at any later time.
+ * Converts a document from the first epoch, where each setting is plain text, to the later form, where each setting is
+ * a list of versions. The conversion replays Automerge's history and creates one version for each edit. Every member
+ * derives the same version from the same edit, so a member that was offline can convert its own copy later.
  */
 export class HistoryConversion {
   readonly #document: DurableDocument;
   readonly #rules: KeyRules;
-  /** The edits by key and by actor, in the order in which they were made. */
+  /** The converted edits, grouped by document key and then by Automerge actor, oldest first. */
   readonly #edits = new Map<string, Map<string, ConvertedEdit[]>>();
-  /** By the hash of the change. Most changes edit no setting, and share the clock of the change before them. */
+  /**
+   * The vector clock of each Automerge change, by the change's hash. Most changes edit no setting, and therefore share
+   * the clock object of their parent change.
+   */
   readonly #clocks = new Map<string, Clock>();
-  /** By the ID of an operation: the operations that have overwritten or deleted its value. */
+  /** Maps the ID of an Automerge operation to the later operations that overwrote or deleted its value. */
   readonly #successors = new Map<string, Operation[]>();
   readonly #stamps = new Map<string, number>();
   #heads: readonly string[] = [];
@@ -65,8 +72,9 @@ export class HistoryConversion {
   }
 
   /**
-   * With `keepsMerges`, each entry keeps the value that the first epoch's rules have put into effect. That is right only
-   * for an up-to-date copy, because others may have settled a conflict that an old copy still has.
+   * Converts the remaining changes and returns the result. If `keepsMerges` is true, each conflict keeps the winner
+   * that Automerge chose in the first epoch. Pass true only for an up-to-date copy of the document. An outdated copy
+   * may still contain a conflict that other members have since resolved.
    */
   finish(keepsMerges: boolean): Content {
     this.advance(Number.POSITIVE_INFINITY);
@@ -93,7 +101,8 @@ export class HistoryConversion {
         continue;
       }
       const seen = this.#currentEdits(key, clock);
-      // Automerge records a write of the value that has won a conflict as a deletion of the values that have lost.
+      // If a writer sets a conflicting key to the value that is already winning, Automerge records only a deletion of
+      // the losing values. So a deletion may leave a value in place, which is `kept`.
       const kept = winnerOf(seen.filter(({ textOperation }) => !pred.includes(idOf(textOperation))));
       const isWrite = action === "set" && typeof value === "string";
       const version = nextVersion(
@@ -117,7 +126,10 @@ export class HistoryConversion {
     this.#clocks.set(change, clock);
   }
 
-  /** The edits of a key that nothing had replaced at a clock, or, with null, in the whole history. */
+  /**
+   * The edits of a key that had not been replaced by later edits as of the vector clock `clock`. A null clock stands
+   * for the end of the history.
+   */
   #currentEdits(key: string, clock: Clock | null): ConvertedEdit[] {
     const isPast = ({ counter, actor }: Operation): boolean =>
       clock === null || counter <= (clock.get(actor) ?? 0);
@@ -129,15 +141,17 @@ export class HistoryConversion {
       const versions = currentVersions(candidates.map(({ version }) => version));
       current = versions.flatMap((version) => candidates.filter((edit) => edit.version === version));
     }
-    // An edit that only repeated a value does not protect that value against a concurrent edit.
+    // An edit that only repeated an existing value has no Automerge operation of its own. If a concurrent edit has
+    // overwritten the original operation, the repeated value is gone too.
     return current.map((edit) =>
       this.#successors.get(idOf(edit.textOperation))?.some(isPast) ? { ...edit, textOperation: null } : edit,
     );
   }
 
   /**
-   * The versions that represent the first epoch's result for these edits. If the merge rule would give a different
-   * result, this is one additional version, which every member derives identically.
+   * Returns versions that merge to the value that Automerge showed for these edits in the first epoch. Usually these
+   * are the edits' own versions. If the key's merge rule would give another value, the result is one synthetic version
+   * with Automerge's value. Every member derives the same synthetic version.
    */
   #inEffect(key: string, edits: readonly ConvertedEdit[]): readonly Version[] {
     const current = edits.map(({ version }) => version);
@@ -145,7 +159,8 @@ export class HistoryConversion {
     const rule = this.#rules.of(key);
     const { texts, losses } = resolveVersions(current, rule);
     const text = winnerOf(edits)?.version.text ?? null;
-    // For an entry with a rank, the first epoch also gave readers all concurrent values.
+    // If the key's rule has a `rank`, readers get all concurrent values, as they did in the first epoch. Automerge's
+    // winner then only needs to be among those values.
     const isSame =
       texts.length > 1 ? texts.includes(text ?? "") : (texts[0] ?? null) === text && losses.length === 0;
     if (isSame) return current;
@@ -155,7 +170,10 @@ export class HistoryConversion {
   }
 }
 
-/** The value that Automerge shows: a write beats a deletion, and the highest operation beats other writes. */
+/**
+ * The concurrent edit whose value Automerge shows. A write wins over a deletion. Among writes, the highest operation ID
+ * wins.
+ */
 function winnerOf(edits: readonly ConvertedEdit[]): ConvertedEdit | undefined {
   const rank = ({ textOperation }: ConvertedEdit): string =>
     `${textOperation?.counter}`.padStart(16, "0") + textOperation?.actor;

@@ -1,8 +1,8 @@
 import type { Change } from "@automerge/automerge";
 
-/** The epoch of a document that was never compacted. Each later epoch starts a new history. */
+/** The document epoch of a document that has never been compacted. Each compaction increments the epoch. */
 export const firstEpoch = 1;
-/** The first cluster format in which the document may leave its first epoch. */
+/** The lowest cluster format that allows the document to be compacted. */
 export const versionedDocumentFormat = 4;
 
 /**

@@ -27,7 +27,8 @@ function jsonRule<Value>(schema: z.ZodType<Value>, merge: MergeRule<Value>): Key
 }
 
 /**
- * A rule under which the value whose `choice` property comes last in `order` wins. A conflict shows the owner only that
+ * Builds a rule under which the strictest of several concurrent values wins. Values are compared by their property
+ * `choice`, and `order` lists the possible choices with the strictest last. A conflict report mentions only that
  * property.
  */
 function strictest<Value>(
@@ -44,8 +45,8 @@ function strictest<Value>(
 
 const admissionRule = strictest(admissionRequest, "mode", ["auto", "approve", "closed"]);
 /**
- * The rule for settings in which daemons record an operation. A new record must survive the concurrent deletion of an
- * earlier one.
+ * The rule for settings that a daemon writes to track an operation in progress. If one daemon writes the setting for a
+ * new operation while another deletes it for a finished operation, the write must win.
  */
 const operationRule: KeyRule = { ...textRule, recreates: true, isAutomatic: () => true };
 
@@ -58,23 +59,30 @@ const coreRules: Readonly<Record<string, KeyRule>> = {
     isAutomatic: (request?: AdmissionRequest) => request?.mode === "approve" && request.until !== null,
     recreates: true,
   },
-  // A denial must survive the concurrent withdrawal of an approval.
+  // `recreates` lets a denial win if another member concurrently deletes the node's approval.
   approval: { ...strictest(approvalSchema, "verdict", ["approve", "deny"]), recreates: true },
   removal: strictest(osdRemoval, "mode", ["now", "replace-now", "fewer-copies", "replace", "drain"]),
-  // Readers need every use of a token. A use that conflicts with the deletion of the token is not reported.
+  // The constant rank gives readers all concurrent values, so that they see every node that has used the token. If a
+  // token is used and deleted concurrently, the owner is not warned about the conflict.
   token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0, isAutomatic: () => true },
 };
 
 const servicePrefix = keyOf.service("");
 
-/** What the features declare about the keys that they write. */
+/** The features' declarations of the document keys that they write. */
 export interface Declarations {
   readonly entries?: readonly EntryKind[];
-  /** The settings that record an operation rather than the owner's choice. A name that ends with a dot is a prefix. */
+  /**
+   * The names of the settings that daemons write to track an operation, as opposed to settings that the owner chooses.
+   * A name that ends with a dot is a prefix.
+   */
   readonly operationSettings?: readonly string[];
 }
 
-/** What the document knows about each key: where its entry is stored, how it is merged, and what it is called. */
+/**
+ * Looks up, for a document key, whether the entry is an observation or a setting, which rule merges its concurrent
+ * edits, and what the entry is called in messages.
+ */
 export class KeyRules {
   readonly #kinds: readonly EntryKind[];
   readonly #operationKeys: readonly string[];
@@ -97,7 +105,10 @@ export class KeyRules {
     return (Object.hasOwn(coreRules, section) && coreRules[section]) || textRule;
   }
 
-  /** The title of a feature's entry; undefined for any other key, and for a text that is not valid. */
+  /**
+   * The name of a feature's entry in messages to the owner. Undefined if no feature declares the key, or if `text` is
+   * not a valid value.
+   */
   titleOf(key: string, text: string): string | undefined {
     const found = this.#kindOf(key);
     const value = found?.kind.spec.schema.safeParse(jsonIn(text)).data;
@@ -105,8 +116,8 @@ export class KeyRules {
   }
 
   /**
-   * Lists the entries that their features cannot parse. An entry of an unknown kind belongs to another version, and is
-   * not listed.
+   * Lists the entries that do not match the schema that their feature declares. An entry that no feature declares is
+   * not listed, because another version of the daemon may have written it.
    */
   invalidServices(services: ReadonlyMap<string, unknown>): DocumentProblem[] {
     return [...services].flatMap(([name, stored]) => {

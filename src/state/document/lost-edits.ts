@@ -33,7 +33,10 @@ export function lostEdits(
   });
 }
 
-/** Remembers when each loss was first seen, because an edit may be a year old when it arrives. Returns these times. */
+/**
+ * Stores the time at which this member first saw each overruled edit, and returns these times by edit ID. The edit's
+ * own time is no substitute, because an edit from a member that was offline may be a year old when it arrives.
+ */
 export function noteLosses(
   store: LocalStore,
   losses: readonly Loss[],

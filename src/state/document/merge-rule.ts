@@ -1,35 +1,44 @@
 import type { Json } from "../../ids/json.ts";
 
-/** The parts of a value that are merged independently of each other, by the names that the owner is shown. */
+/**
+ * A value, split into the fields that are merged independently of each other. The field names appear in conflict
+ * reports.
+ */
 export type Fields = Readonly<Record<string, Json | undefined>>;
 
 /** One of several values that were written concurrently. */
 export interface ConcurrentEdit<Value> {
   readonly value: Value;
-  /** The fields that this edit has changed without the knowledge of the others. */
+  /** The fields that this edit changed, and whose change at least one of the other concurrent writers had not seen. */
   readonly changed: readonly string[];
 }
 
 /**
- * How concurrent edits of one entry are merged. Edits of different fields all survive. Of several edits of one field
- * the latest wins, unless `restrict` chooses otherwise. A removal always wins over a concurrent edit.
+ * How concurrent edits of one entry are merged. Edits of different fields are all kept. If several edits change the
+ * same field, the latest edit wins, unless `restrict` chooses otherwise. A removal always wins over a concurrent edit.
  */
 export interface MergeRule<Value> {
   split(value: Value): Fields;
   join(fields: Fields): Value;
   /**
-   * True if a field that is absent when an entry is created counts as unspecified, so that a concurrent value for it
-   * wins.
+   * If true, a field that the entry's creator omitted means "no preference" instead of "unset". A value that another
+   * member concurrently writes to that field then wins.
    */
   readonly isSparse?: boolean;
-  /** True for a value that is derived from another entry. Only the loss of that other entry's edit is reported. */
+  /**
+   * Returns true if the value is derived from another entry. If an edit of a derived value loses a conflict, the owner
+   * is not warned, because the conflict is reported for the other entry.
+   */
   isDerived?(value: Value): boolean;
   /**
-   * Returns the end of the sentence "The result is …" for a field whose edit has lost. Null suppresses the report, and
-   * undefined selects the default text.
+   * Customises the warning about a field whose edit lost a conflict. Returns the words that follow "The result is", or
+   * null to suppress the warning, or undefined for the default text.
    */
   explain?(field: string, intended: Json | undefined, inEffect: Json | undefined): string | null | undefined;
-  /** Corrects the merged value, so that it neither widens access nor keeps less data than an edit intended. */
+  /**
+   * Adjusts the merged value to the safe side. The result must not grant more access, or retain less data, than any of
+   * the concurrent edits intended.
+   */
   restrict?(merged: Value, edits: readonly ConcurrentEdit<Value>[]): Value;
 }
 
@@ -43,8 +52,8 @@ export function wholeValue<Value>(restrict?: MergeRule<Value>["restrict"]): Merg
 }
 
 /**
- * A merge rule that treats each property as a field. The properties of a group make sense only together, and form one
- * field.
+ * A merge rule that treats each property of an object as a separate field. `groups` lists properties that make sense
+ * only together. Each group is merged as a single field.
  */
 export function byProperty<Value extends object>(
   groups: Readonly<Record<string, readonly (keyof Value & string)[]>> = {},
@@ -72,7 +81,10 @@ export function byProperty<Value extends object>(
   };
 }
 
-/** The values of the edits that have changed a field, or just the merged value if no edit has. */
+/**
+ * Returns the whole value of each concurrent edit that changed `field`. If no edit changed the field, returns only
+ * `merged`.
+ */
 export function rivalsFor<Value>(
   field: string,
   merged: Value,

@@ -1,24 +1,36 @@
 import { bucketOf, type Observation, type Observations } from "./observations.ts";
 
-/** No further bucket is added to a message once it has this many characters. */
+/**
+ * A sync message carries observations in whole hash buckets. No further bucket is added once the message has this many
+ * characters.
+ */
 const maxMessageLength = 1024 * 1024;
 
 type Digests = Readonly<Record<string, string>>;
 
-/** Some of the buckets in which two members differ, with all of one member's observations in those buckets. */
+/**
+ * Observations are grouped into hash buckets by key. This lists buckets whose digests differ between two members, and
+ * all observations that the sender has in those buckets.
+ */
 export interface BucketContents {
   readonly buckets: string[];
   readonly items: Observation[];
 }
 
-/** This member's contents of the buckets that differ from the given digests, as many as fit into a message. */
+/**
+ * Returns this member's observations in the hash buckets whose digests differ from the peer's digests (`theirs`).
+ * Buckets that do not fit into one message are omitted.
+ */
 export function differingBuckets(observations: Observations, theirs: Digests): BucketContents {
   const ours = observations.digests();
   const differing = Object.keys({ ...ours, ...theirs }).filter((bucket) => ours[bucket] !== theirs[bucket]);
   return fitting(differing, observations.list(new Set(differing)));
 }
 
-/** What this member has in those buckets and the other member lacks, as much as fits into a message. */
+/**
+ * Returns this member's observations that are missing or different in the hash buckets that the peer has sent
+ * (`theirs`). Observations that do not fit into one message are omitted.
+ */
 export function lackingItems(observations: Observations, theirs: BucketContents): Observation[] {
   const known = new Map(theirs.items.map((item) => [item.key, item]));
   const lacking = observations.list(new Set(theirs.buckets)).filter(({ key, stamp, text }) => {

@@ -7,14 +7,20 @@ import { withStoreErrors } from "../store/store-errors.ts";
 
 export const observationSchema = z.object({
   key: z.string().min(1).max(256),
-  /** The writer's clock in milliseconds, but always higher than the stamp that the writer has replaced. */
+  /**
+   * Orders the writes of one key: the highest stamp wins. A stamp is the writer's clock in milliseconds, raised if
+   * necessary to exceed the key's previous stamp.
+   */
   stamp: z.int().min(0),
   /** The entry's text, or null if the entry was removed. */
   text: z.string().nullable(),
 });
 export type Observation = z.output<typeof observationSchema>;
 
-/** How many removals are remembered, so that a member that was offline does not bring the removed entries back. */
+/**
+ * The maximum number of removed entries that are remembered as removed. Without such a marker, a member that was
+ * offline would bring the removed entry back.
+ */
 export const maxRemovals = 4096;
 
 const table = `
@@ -29,8 +35,9 @@ interface Indexed extends Observation {
 }
 
 /**
- * The members' facts and the state of runs: a durable map without history, in which the highest stamp wins. Members
- * compare it by the digests of 256 buckets.
+ * Stores the observations, such as the members' facts and the progress of backups. The map is durable and has no
+ * history: for each key, the write with the highest timestamp wins. The keys are hashed into 256 buckets, so that two
+ * members can find their differences by comparing one digest per bucket.
  */
 export class Observations {
   readonly #store: LocalStore;
@@ -67,7 +74,7 @@ export class Observations {
     return [...this.#items.keys()];
   }
 
-  /** All observations, or those in the given buckets. */
+  /** All observations, or only the observations whose keys hash into the given buckets. */
   list(buckets?: ReadonlySet<string>): Observation[] {
     return [...this.#items.values()].flatMap(({ key, stamp, text, bucket }) =>
       buckets?.has(bucket) === false ? [] : { key, stamp, text },
@@ -78,7 +85,7 @@ export class Observations {
     return this.list().reduce((sum, { key, text }) => sum + key.length + (text?.length ?? 0), 0);
   }
 
-  /** The digest of each bucket that is not empty. */
+  /** One digest for each non-empty hash bucket of observations, by bucket. */
   digests(): Readonly<Record<string, string>> {
     this.#digests ??= Object.fromEntries(
       [...Map.groupBy(this.#items.values(), ({ bucket }) => bucket)].map(([bucket, items]) => [
@@ -95,8 +102,8 @@ export class Observations {
   }
 
   /**
-   * Stores the items that are newer than the known ones, in one transaction with `alongside`. Returns whether anything
-   * changed. Throws DISK_FULL, and is then unchanged.
+   * Stores each of `items` that is newer than the stored observation with the same key. `alongside` runs in the same
+   * database transaction. Returns whether any observation changed. If the method throws DISK_FULL, nothing has changed.
    */
   merge(items: readonly Observation[], alongside?: () => void): boolean {
     const next = new Map(this.#items);

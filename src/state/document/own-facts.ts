@@ -14,7 +14,10 @@ interface OwnFactsDeps {
   readonly now: () => number;
 }
 
-/** Writes this node's entry in the document, and remembers the text that it last found or wrote there. */
+/**
+ * Writes this node's facts to the document. It remembers the encoded facts, so that it can detect when they are
+ * overwritten.
+ */
 export class OwnFacts {
   readonly #owner: Owner;
   readonly #deps: OwnFactsDeps;
@@ -25,7 +28,7 @@ export class OwnFacts {
     this.#deps = deps;
   }
 
-  /** Writes nothing if the `stored` facts differ only in their time. */
+  /** Signs and writes the facts, unless they differ from the `stored` facts only in `updatedAt`. */
   write(replica: Replica, facts: NodeFacts, stored: NodeFacts | undefined): void {
     const { self, cluster } = this.#owner;
     const key = keyOf.node(self);
@@ -39,8 +42,8 @@ export class OwnFacts {
       this.#text = current;
       return;
     }
-    // Automerge ignores a write of an equal value, which would leave the concurrent values in place. Change the time to
-    // force it.
+    // Conflicting values are cleared only by a real write, and Automerge ignores a write of the current value. Changing
+    // `updatedAt` makes the value different.
     const distinct =
       rivals.length === 0 ? facts : { ...facts, updatedAt: new Date(this.#deps.now()).toISOString() };
     const text = encodeFacts(cluster, self, distinct, this.#deps.sign);
@@ -48,7 +51,10 @@ export class OwnFacts {
     this.#text = text;
   }
 
-  /** Whether another member, or an earlier run of this node, has put something else under this node's key. */
+  /**
+   * Whether the document's entry for this node's facts differs from what this node last wrote. Another member, or an
+   * earlier run of this daemon, has then written to the entry.
+   */
   wereReplacedIn(replica: Replica): boolean {
     if (this.#text === undefined) return false;
     const values = replica.values(keyOf.node(this.#owner.self));

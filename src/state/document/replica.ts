@@ -21,19 +21,26 @@ export interface ReplicaOptions {
 }
 
 export interface ReplicaDeps extends DurableDeps {
-  /** Whether every member is known to have this copy's settings, so that the oldest removals may be forgotten. */
+  /**
+   * Whether every member is known to have the same settings as this node. Only then may a compaction drop the oldest
+   * markers of removed entries.
+   */
   readonly isEverywhere: () => boolean;
 }
 
-/** The length of the history at which the next local edit starts a new epoch. */
+/** Once Automerge's history has more changes than this, the next local edit of a setting compacts the document. */
 export const maxChanges = 100;
-/** A conversion lets other work run after this many changes, which take about 20 ms. */
+/**
+ * While it converts the first epoch's history, the daemon yields to the event loop after this many changes (about
+ * 20 ms).
+ */
 const changesPerTurn = 250;
 const rememberedDigests = 32;
 
 /**
- * This member's copy of the document. In the first epoch, Automerge holds every entry as a plain text. In later epochs
- * it holds the versions of the settings, and the observations are stored beside it. Each epoch starts a new history.
+ * This member's copy of the document. In the first document epoch, Automerge holds every entry as plain text. In later
+ * epochs, Automerge holds only the settings, each as a list of versions, and the observations are stored in a separate
+ * table.
  */
 export class Replica implements EntrySource {
   readonly automerge: DurableDocument;
@@ -42,13 +49,16 @@ export class Replica implements EntrySource {
   readonly #deps: ReplicaDeps;
   readonly #versions: StoredVersions;
   /**
-   * The actor ID is new in each run, because a disk that was restored to an earlier state would otherwise repeat a
-   * counter.
+   * Identifies this run of the daemon in edit IDs (`COUNTER@ACTOR`). With a permanent actor ID, a node whose disk was
+   * rolled back would use the same edit ID twice.
    */
   readonly #actor = randomBytes(actorLength / 2).toString("hex");
   #counter = 0;
   #conversion: HistoryConversion | undefined;
-  /** The recent digests of this copy's observations. A peer that reports one of them has no new observations. */
+  /**
+   * The last few digests of this node's observations. If a peer reports one of these digests, the peer has no
+   * observation that this node lacks.
+   */
   #digests: string[] = [];
   #discardedChanges = 0;
 
@@ -72,7 +82,8 @@ export class Replica implements EntrySource {
   }
 
   /**
-   * The length of the longest history that this process has discarded. WebAssembly never frees the memory that it used.
+   * The number of changes in the longest history that this process has discarded. The process still holds the memory
+   * for that history, because WebAssembly memory never shrinks.
    */
   get discardedChanges(): number {
     return this.#discardedChanges;
@@ -91,13 +102,16 @@ export class Replica implements EntrySource {
     return this.#versions.valuesOf(key);
   }
 
-  /** The edits that concurrent edits have overruled, until their entries are written again. */
+  /** The edits that lost a conflict with a concurrent edit. An edit is listed until its entry is written again. */
   losses(): (Loss & { readonly key: string })[] {
     const keys = this.hasVersions ? this.automerge.keys() : [];
     return keys.flatMap((key) => this.#versions.lossesOf(key).map((loss) => ({ ...loss, key })));
   }
 
-  /** Automerge's heads in sorted order. After the first epoch, the digest of the observations follows them. */
+  /**
+   * Automerge's heads in sorted order. Once the document has been compacted, the digest of the observations is
+   * appended.
+   */
   heads(): string[] {
     const heads = this.automerge.heads();
     return this.hasVersions ? [...heads, this.#digest()] : heads;
@@ -116,7 +130,8 @@ export class Replica implements EntrySource {
       rules.isObserved(key) || this.observations.get(key) !== undefined;
     const settings = edits.flatMap((edit) => (isObserved(edit) ? [] : this.#versioned(edit)));
     if (settings.length > 0) {
-      // Compact before the edit, because afterwards no other member would have exactly this copy.
+      // Compact before applying the edit. Compaction can drop old removal markers only while all members have the same
+      // document, which is not the case just after a local edit.
       this.#compactIfDue();
       this.automerge.change(settings);
     }
@@ -130,8 +145,8 @@ export class Replica implements EntrySource {
   }
 
   /**
-   * Ends the first epoch, and preserves the effective value of every entry. The copy must be up to date, and all
-   * members must support the format. Throws DISK_FULL.
+   * Compacts the document for the first time, and preserves the effective value of every entry. This node's copy must
+   * be up to date, and all members must support `versionedDocumentFormat`. Throws DISK_FULL.
    */
   async convert(signal: AbortSignal): Promise<void> {
     await this.#prepareConversion(signal);
@@ -141,8 +156,8 @@ export class Replica implements EntrySource {
   }
 
   /**
-   * Continues in another member's later epoch, and carries over every edit that the member lacks. Throws DISK_FULL, and
-   * whatever Automerge throws for a damaged snapshot.
+   * Switches to the later document epoch of another member, starting from that member's `snapshot`. Local edits that
+   * the snapshot lacks are applied on top. Throws DISK_FULL, or Automerge's error if the snapshot is damaged.
    */
   async adopt(epoch: number, snapshot: Uint8Array, signal: AbortSignal): Promise<void> {
     await this.#prepareConversion(signal);
@@ -151,7 +166,10 @@ export class Replica implements EntrySource {
     this.#begin({ epoch, snapshot, edits: (theirs) => carriedOver(settings, theirs) }, observations);
   }
 
-  /** Starts the next epoch. Any member may do that at any time, even concurrently with another. Throws DISK_FULL. */
+  /**
+   * Discards the history and starts the next document epoch. Any member may compact at any time, even while another
+   * member does the same. Throws DISK_FULL.
+   */
   compact(): void {
     const edits = compacted(this.#versions.all(), this.#versions.horizon(), this.#deps.isEverywhere());
     this.#begin({ epoch: this.automerge.epoch + 1, edits }, []);
@@ -199,8 +217,8 @@ export class Replica implements EntrySource {
   #content(keepsMerges: boolean): Content {
     if (this.hasVersions) return { settings: this.#versions.all(), observations: [] };
     const { settings, observations } = this.#converter().finish(keepsMerges);
-    // Stamp this node's own facts with the current time. They are newer than any other member's copy, even if this node
-    // has lost its history.
+    // Give this node's own facts the current time as their stamp, so that they win over the copies that other members
+    // hold. A stamp from the history could be too low if this node has lost part of its history.
     const own = keyOf.node(this.#options.self);
     const stamp = Math.floor(this.#deps.now());
     return { settings, observations: observations.map((one) => (one.key === own ? { ...one, stamp } : one)) };

@@ -21,7 +21,10 @@ const envelope = z.object({
   observations: z.array(observationSchema),
 });
 
-/** The first epoch is saved as Automerge's bytes alone, so that earlier versions can restore it. Later ones are JSON. */
+/**
+ * Serialises a document for a backup. A document that has never been compacted is saved in Automerge's binary format,
+ * so that earlier versions of the daemon can restore it. Any other document is saved as JSON.
+ */
 export function encodeDocument(saved: SavedDocument): Uint8Array {
   if (saved.epoch === firstEpoch) return saved.settings;
   return Buffer.from(JSON.stringify({ ...saved, settings: Buffer.from(saved.settings).toString("base64") }));

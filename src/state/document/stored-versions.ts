@@ -14,7 +14,10 @@ import {
 
 type Settings = ReadonlyMap<string, readonly Version[]>;
 
-/** The key that stores the time (epoch milliseconds) up to which removals have been forgotten. */
+/**
+ * The document key that stores a time in epoch milliseconds. Compaction has dropped the markers of all entries that
+ * were removed at or before that time.
+ */
 const horizonKey = "forgotten";
 
 interface Resolved extends Resolution {
@@ -22,12 +25,12 @@ interface Resolved extends Resolution {
   readonly versions: readonly Version[];
 }
 
-/** Reads an Automerge document in which each value is a list of versions. */
+/** Reads the settings of a compacted document, where each Automerge value is a JSON list of an entry's versions. */
 export class StoredVersions {
   readonly #source: EntrySource;
   readonly #rules: KeyRules;
   readonly #resolved = new Map<string, Resolved>();
-  /** The keys that have been resolved since the last change. */
+  /** The keys whose cached result in `#resolved` has been checked since the document last changed. */
   #fresh = new Set<string>();
   #liveKeys: string[] | undefined;
 
@@ -48,14 +51,14 @@ export class StoredVersions {
     return this.#liveKeys;
   }
 
-  /** The current versions of a key. */
+  /** The versions of an entry that no later edit has replaced. There are several after concurrent edits. */
   of(key: string): readonly Version[] {
     return this.#resolve(key).versions;
   }
 
   /**
-   * The values that readers get. A stored value that is not a list of versions is returned as an object, which readers
-   * report as invalid.
+   * The merged values of an entry. If the stored value is not a list of versions, it is returned wrapped in an object.
+   * Readers expect a string, and therefore report the entry as invalid.
    */
   valuesOf(key: string): readonly unknown[] {
     const { stored, versions, texts } = this.#resolve(key);
@@ -90,7 +93,10 @@ export class StoredVersions {
   }
 }
 
-/** The edits that fill a new epoch. With `forgets`, only the newest `maxRemovals` removed entries are remembered. */
+/**
+ * Returns the edits that copy all settings into the empty document of a new epoch. A removed entry is copied as a
+ * removal marker. If `forgets` is true, only the newest `maxRemovals` markers are copied.
+ */
 export function compacted(settings: Settings, horizon: number, forgets: boolean): Edit[] {
   const removals = [...settings.values()].flatMap((versions) => removedAt(versions) ?? []);
   const newest = forgets ? removals.sort((a, b) => b - a)[maxRemovals] : undefined;
@@ -101,7 +107,10 @@ export function compacted(settings: Settings, horizon: number, forgets: boolean)
   return forgotten === 0 ? edits : [...edits, { key: horizonKey, value: String(forgotten) }];
 }
 
-/** The edits that add this copy's versions to another epoch's document, if that document lacks them. */
+/**
+ * Returns the edits that add this node's versions (`settings`) to a peer's document of a later epoch (`theirs`).
+ * Versions that the peer already has need no edit.
+ */
 export function carriedOver(settings: Settings, theirs: EntrySource): Edit[] {
   const horizon = horizonIn(theirs) || undefined;
   return [...settings].flatMap(([key, own]) => {
@@ -120,7 +129,7 @@ function horizonIn(source: EntrySource): number {
   return Math.max(0, ...source.values(horizonKey).map((text) => Number(text) || 0));
 }
 
-/** When an entry was last removed; undefined if any version still has a value. */
+/** The time at which an entry was removed, or undefined if any of the entry's versions has a value. */
 function removedAt(versions: readonly Version[]): number | undefined {
   return versions.every(({ text }) => text === null) ? Math.max(...versions.map(({ at }) => at)) : undefined;
 }

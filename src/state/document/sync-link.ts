@@ -8,8 +8,9 @@ import type { Observation } from "./observations.ts";
 import { join, type Refusal, type SyncReply, sameHeads, split, syncReply } from "./sync-messages.ts";
 
 /**
- * The result of an exchange. `moved` means that the copies still differ because of edits during the exchange. `stuck`
- * means that they differ for no such reason.
+ * The result of synchronising the document with one peer. `moved` means that the two copies still differ, because one
+ * of them was edited during the exchange. `stuck` means that the copies still differ although no edit explains the
+ * difference.
  */
 export type Outcome =
   | { readonly state: "equal" | "moved" | "stuck"; readonly theirs: PeerState }
@@ -37,8 +38,9 @@ class Refused extends Error {
 }
 
 /**
- * The client side of synchronisation with one peer. The session is reused across exchanges, so that only new changes
- * are negotiated. After any failure the session is dropped, and the next exchange starts a new one.
+ * The client side of synchronising the document with one peer. Automerge's sync session is reused across exchanges, so
+ * that only new changes are negotiated. After any failure the session is dropped, and the next exchange starts a new
+ * session.
  */
 export class SyncLink {
   readonly #document: DocumentStore;
@@ -88,7 +90,8 @@ export class SyncLink {
     const last = hasSameSettings ? await this.#askHeads(signal) : await this.#runSyncProtocol(signal);
     const after = this.#document.heads();
     if (sameHeads(last.heads, after)) return { state: "equal", theirs: last };
-    // Report `moved` only if the peer's earlier changes have arrived, so that constant edits cannot hide a stuck sync.
+    // Report `moved` only if this node has received all changes that the peer had at the start of the exchange.
+    // Otherwise a steady stream of edits would hide a sync that makes no progress.
     const moved =
       (!sameHeads(before, after) || !sameHeads(first.heads, last.heads)) &&
       (epoch !== this.#document.epoch || this.#document.hasHeads(settingsIn(first.heads)));
@@ -102,7 +105,10 @@ export class SyncLink {
     return reply;
   }
 
-  /** Ends when the buckets are equal, or when the rounds are used up because observations keep changing. */
+  /**
+   * Exchanges observations until both members have the same digests. Stops after `maxRounds` if the observations keep
+   * changing.
+   */
   async #exchangeObservations(signal: AbortSignal): Promise<void> {
     const { replica } = this.#document;
     let items: Observation[] = [];
@@ -138,8 +144,8 @@ export class SyncLink {
     for (let round = 0; round < maxRounds; round += 1) {
       const message = session.sync.next();
       if (message === null && silent && answer !== undefined) return answer;
-      // Automerge has no message if it believes that the other side has no changes. Sending null asks that side for its
-      // changes.
+      // Send a request even if `message` is null, which happens when Automerge believes that the peer has nothing new.
+      // A null message asks the peer for its changes.
       const reply: SyncAnswer = await this.#sendMessage(session, message, signal);
       answer = reply;
       session.n += 1;
@@ -162,7 +168,8 @@ export class SyncLink {
     const parts = message === null ? [null] : split(message);
     const heads = this.#document.heads();
     for (const [part, data] of parts.entries()) {
-      // Send the session's epoch, because this copy may begin a new epoch between two parts.
+      // Send the epoch in which the session began, and not the current epoch, because the document may be compacted
+      // between two parts of the message.
       const body = { kind: "sync", epoch, session, n, part, of: parts.length, data, heads };
       const reply = await this.#send(body, signal);
       if (reply.kind === "sync" && part === parts.length - 1) return reply;

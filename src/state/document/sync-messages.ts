@@ -18,14 +18,14 @@ const bucket = z.string().regex(/^[0-9a-f]{1,2}$/);
 const items = z.array(observationSchema);
 
 /**
- * The sync requests, version 1.
- * - `heads` asks whether the documents differ.
- * - `sync` carries a message of Automerge's sync protocol, split into parts if it is long. Null data asks for the other
- *   side's message.
+ * The requests with which members synchronise the document (protocol version 1).
+ * - `heads` asks whether the two copies of the document differ.
+ * - `sync` carries a message of Automerge's sync protocol, split into parts if the message is long. If `data` is null,
+ *   the request only asks for the responder's next message.
  * - `more` fetches the next part of the last reply.
- * - `observations` (after the first epoch) compares the digests of buckets, and carries the items that the last reply
- *   showed to be missing.
- * - `snapshot` fetches the settings of a later epoch.
+ * - `observations` compares the digests of the observations' hash buckets. It also carries the observations that the
+ *   responder lacked according to its last reply. It is used only once the document has been compacted.
+ * - `snapshot` fetches the settings from a responder that is in a later document epoch.
  */
 export const syncRequest = z.discriminatedUnion("kind", [
   z.looseObject({ v: z.literal(1), kind: z.literal("heads"), cluster, epoch: count, heads: headsSchema }),
@@ -35,7 +35,9 @@ export const syncRequest = z.discriminatedUnion("kind", [
     cluster,
     epoch: count,
     heads: headsSchema,
-    /** A new session ID begins a session, and `n` counts its messages from 0. */
+    /**
+     * A request with an unused session ID begins a new session. `n` numbers the messages of a session, starting at 0.
+     */
     session,
     n: count,
     part: count,

@@ -1,6 +1,9 @@
 import type { PeerId } from "../../ids/ids.ts";
 
-/** A node syncs with this many ring neighbours, and with random other peers up to `syncPeerLimit`. */
+/**
+ * A node syncs with this many peers that are next to it in the circular order of PeerIds. It adds random peers until it
+ * has `syncPeerLimit` peers in total.
+ */
 export const neighbourCount = 4;
 export const syncPeerLimit = 6;
 

@@ -6,7 +6,10 @@ import { differingBuckets } from "./observation-sync.ts";
 import { join, type Refusal, type SyncReply, type SyncRequest, split, syncRequest } from "./sync-messages.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** A burst of edits causes some tens of requests per second, and each costs about half a millisecond. */
+/**
+ * These rate limits are well above the normal load. A burst of edits causes some tens of requests per second, and each
+ * request takes about half a millisecond.
+ */
 const perPeerLimit = { perSecond: 100, burst: 200 } as const;
 const totalLimit = { perSecond: 400, burst: 800 } as const;
 

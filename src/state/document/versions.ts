@@ -2,23 +2,32 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Fields, MergeRule } from "./merge-rule.ts";
 
-// Each stored value records which earlier edits of its entry its writer had seen. Two copies of an entry can therefore
-// be merged without Automerge's history, which allows the history to be discarded.
+// Each stored value of an entry records which earlier edits of that entry the writer had seen. Two copies of an entry
+// can therefore be merged without Automerge's history, so the history can be discarded.
 
 /** Identifies one edit as `COUNTER@ACTOR`. An actor is one run of one daemon, and its counter only increases. */
 const editId = z.string().regex(/^\d{1,15}@[0-9a-f]{1,32}$/);
 
 const versionSchema = z.object({
   id: editId,
-  /** For each actor, the counter of its last edit of this entry that the writer had seen. It includes `id`. */
+  /**
+   * The version vector of this entry: for each actor, the counter of the actor's last edit that the writer had seen.
+   * The vector also covers this edit itself.
+   */
   seen: z.record(z.string(), z.int().min(1)),
-  /** The edit that created the entry; several if it was created concurrently, and none in a removal. */
+  /**
+   * The ID of the edit that created the entry. There are several IDs if members created the entry concurrently. The
+   * list is empty if this version removes the entry.
+   */
   created: z.array(editId),
-  /** The last edit of each field that has changed since the entry was created. */
+  /** Maps each field that has changed since the entry was created to the ID of the edit that last changed the field. */
   edited: z.record(z.string(), editId),
-  /** The writer's clock, in milliseconds since the epoch. It only chooses among concurrent edits of one field. */
+  /**
+   * The time of the edit in epoch milliseconds. When versions are merged, it only decides between concurrent edits of
+   * one field.
+   */
   at: z.int().min(0).max(8e15),
-  /** The writer's PeerId; null for an edit from before the document had versions. */
+  /** The writer's PeerId. Null for an edit that was made before the document's first compaction. */
   by: z.string().nullable(),
   /** The entry's text, or null if the entry was removed. */
   text: z.string().nullable(),
@@ -26,31 +35,40 @@ const versionSchema = z.object({
 export type Version = z.output<typeof versionSchema>;
 export type Author = Pick<Version, "id" | "at" | "by">;
 
-/** How the texts under one key are merged. */
+/** How the values of one document key are parsed, formatted and merged. */
 export interface KeyRule {
   readonly merge: MergeRule<unknown>;
   /** Undefined if the text is not valid. */
   parse(text: string): unknown;
   format(value: unknown): string;
-  /** If set, concurrent values are not merged. Readers get all of them, the highest rank first. */
+  /**
+   * If a rule has this method, concurrent values are not merged. Readers get all concurrent values, the highest rank
+   * first.
+   */
   rank?(value: unknown, all: readonly unknown[]): number;
   /** True for a value that a daemon wrote automatically. Its loss is not reported to the owner. */
   isAutomatic?(value: unknown): boolean;
-  /** True if every write counts as creating the entry, so that a concurrent removal does not cancel it. */
+  /** If true, every write counts as creating the entry again. A write then wins over a concurrent removal. */
   readonly recreates?: boolean;
 }
 
 /** An edit that a concurrent edit has overruled. */
 export interface Loss {
   readonly version: Version;
-  /** The fields of this edit that the merged value does not reflect, or null if the entry was removed. */
+  /**
+   * The fields that this edit set, but that have a different value after the merge. Null if the edit lost to a removal
+   * of the entry.
+   */
   readonly fields: Fields | null;
   /** The merged value; empty if the entry was removed. */
   readonly inEffect: Fields;
 }
 
 export interface Resolution {
-  /** What readers get: nothing for a removed entry, and several texts only under a rule with a rank. */
+  /**
+   * The entry's value after the merge. The list is empty for a removed entry. It has several values only if the key's
+   * rule has a `rank` method.
+   */
   readonly texts: readonly string[];
   readonly losses: readonly Loss[];
 }
@@ -64,14 +82,19 @@ export function parseVersions(text: string): Version[] | undefined {
   }
 }
 
-/** The versions that no other one has replaced, in an order that is the same on every member. */
+/**
+ * Drops each version that the writer of another version had already seen. The remaining versions are concurrent, and
+ * are returned in the same order on every member.
+ */
 export function currentVersions(versions: readonly Version[]): Version[] {
   if (versions.length < 2) return [...versions];
   const distinct = [...new Map(versions.toSorted(byId).map((one) => [one.id, one])).values()];
   return distinct.filter((one) => !distinct.some((other) => other !== one && hasSeen(other, one.id)));
 }
 
-/** The version that replaces the current ones. */
+/**
+ * Builds the version for a new edit that sets the entry to `text`. The new version supersedes all `current` versions.
+ */
 export function nextVersion(
   current: readonly Version[],
   text: string | null,
@@ -167,7 +190,8 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
     .map((name) => [name, edits.find(({ version }) => isWriter(name, version))?.fields[name]] as const)
     .filter(([, part]) => part !== undefined);
   const joined = rule.merge.join(Object.fromEntries(latest));
-  // Two edits can be valid alone and invalid together. The latest one then applies, with the same restrictions.
+  // Combining the fields of two valid edits can give an invalid value. In that case, use the whole value of the latest
+  // edit instead. `restrict` is applied either way.
   const text =
     [joined, edits[0]?.value]
       .map((value) => rule.format(rule.merge.restrict?.(value, edits) ?? value))
@@ -182,14 +206,20 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
   return { texts: [text], losses };
 }
 
-/** Omits removals, and edits of an entry that another writer removed after having seen its creation. */
+/**
+ * Returns the versions that still give the entry a value. That excludes removals. It also excludes an edit if another
+ * writer concurrently removed the entry that the edit was based on.
+ */
 function liveVersions(current: readonly Version[]): Version[] {
   const isUndone = (creation: string): boolean =>
     current.some((other) => hasSeen(other, creation) && !other.created.includes(creation));
   return current.filter(({ text, created }) => text !== null && !created.some(isUndone));
 }
 
-/** The versions whose value of a field has not been replaced by a writer that had seen that value. */
+/**
+ * Returns the versions that compete for the field `name`. A version drops out if another writer saw its value of the
+ * field and then changed the field.
+ */
 function lastWriters(name: string, versions: readonly Version[]): Version[] {
   const last = versions.filter(
     (one) => !versions.some((other) => knowsField(other, name, one) && !knowsField(one, name, other)),
@@ -197,7 +227,7 @@ function lastWriters(name: string, versions: readonly Version[]): Version[] {
   return last.length > 0 ? last : [...versions];
 }
 
-/** Whether the writer of `reader` had seen the edit that gave `source` its value of the field. */
+/** Whether the writer of the version `reader` had seen the edit that set the field `name` in the version `source`. */
 function knowsField(reader: Version, name: string, source: Version): boolean {
   const edit = source.edited[name];
   return (edit === undefined ? source.created : [edit]).some((id) => hasSeen(reader, id));
@@ -217,7 +247,10 @@ function partsOf(id: string): [counter: number, actor: string] {
   return [Number(counter), actor];
 }
 
-/** Two versions of the product may convert the same old edit differently, so equal IDs need an order too. */
+/**
+ * Orders versions by ID, and by content if the IDs are equal. Equal IDs can occur, because two releases of the daemon
+ * may convert the same edit from the first epoch differently.
+ */
 function byId(a: Version, b: Version): number {
   const [left, right] = a.id === b.id ? [JSON.stringify(a), JSON.stringify(b)] : [a.id, b.id];
   return left < right ? -1 : Number(left > right);

@@ -6,7 +6,10 @@ import { type Entries, keyOf } from "./entries.ts";
 
 export type TimeIndependentView = Omit<ClusterDocument, "admission" | "approvals">;
 
-/** Resolves the valid entries for a given time (epoch milliseconds). */
+/**
+ * Builds the `ClusterDocument` as of the time `now` (epoch milliseconds), which decides whether approvals and automatic
+ * admission have expired.
+ */
 export function resolveView(
   entries: Entries,
   now: number,
@@ -33,8 +36,8 @@ export function resolveView(
 }
 
 /**
- * For each token, keeps the concurrent values that record a use, earliest first. If there is no use, keeps the winning
- * value.
+ * A join token has several values if members wrote it concurrently. Keeps the values that name a node that used the
+ * token, earliest first. If no node has used the token, keeps only the first value.
  */
 function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToken[]> {
   const resolved = new Map<string, readonly JoinToken[]>();
@@ -48,8 +51,8 @@ function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToke
 }
 
 /**
- * The part of a view that does not change with time. Callers should cache it, because planners request several views
- * per member.
+ * Builds the parts of the `ClusterDocument` that do not depend on the current time. Callers should cache the result,
+ * because planners read the document several times for each member.
  */
 export function timeIndependentView(entries: Entries): TimeIndependentView {
   return {

@@ -5,9 +5,9 @@ const probe = /^GET \/raft\/probing HTTP\/1\.1\r\n(.+\r\n)*\r\n$/;
 const maxProbeBytes = 512;
 
 /**
- * Answers etcd's health probe of a peer locally. etcd probes each peer twice in four seconds, each time over a new
- * connection, and uses the result only for its log and metrics (rafthttp, `probing_status.go`). Tunnelling the probes
- * took more packets than Raft's heartbeats.
+ * Answers the local etcd's health probe of a peer, instead of tunnelling the probe to that peer. etcd probes each peer
+ * twice in four seconds, each time over a new connection, and uses the result only for its log and metrics (rafthttp,
+ * `probing_status.go`). Tunnelling the probes would take more packets than Raft's heartbeats do.
  * @returns whether the request was a probe and has been answered. Any other request is left unread.
  */
 export async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {

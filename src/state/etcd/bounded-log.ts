@@ -7,8 +7,9 @@ export interface BoundedLogOptions {
 }
 
 /**
- * A log file that a child process appends to directly, so that a stopped parent never blocks the child. It is rotated
- * by copying and truncating, which keeps the total within twice `maxBytes`.
+ * A log file of limited size. The child process appends to the file directly, so that the child is not blocked while
+ * its parent is paused. The file is rotated by copying and truncating. Both files together hold about twice `maxBytes`
+ * at most.
  */
 export class BoundedLog {
   readonly #options: BoundedLogOptions;

@@ -99,9 +99,9 @@ export interface EtcdApi {
   /** Ends the lease and deletes its keys. Throws NOT_FOUND if the lease does not exist. */
   leaseRevoke(id: string, options?: CallOptions): Promise<void>;
   /**
-   * Reports the changes to keys that start with `prefix`, in order, starting at a revision. Reconnects after a lost
-   * connection. Resolves when the signal is aborted. Rejects with WatchCompacted if that history is gone, and with any
-   * error that `onEvents` throws.
+   * Reports the changes to keys that start with `prefix`, in order, starting at `fromRevision`. Reconnects after a lost
+   * connection. Resolves when the signal is aborted. Rejects with WatchCompacted if etcd has already compacted the
+   * requested revisions, and with any error that `onEvents` throws.
    */
   watch(
     prefix: string,

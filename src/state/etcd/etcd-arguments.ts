@@ -13,7 +13,10 @@ export interface EtcdTimers {
   readonly electionMs: number;
 }
 
-/** Each heartbeat wakes the leader's daemon and each follower's daemon twice, which is most of an idle voter's work. */
+/**
+ * The heartbeat interval is longer than etcd's default, because heartbeats are most of an idle voter's work. Each
+ * heartbeat passes through microcephd, and wakes it twice on the Raft leader and on each follower.
+ */
 export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 1000 };
 
 /** The database size above which etcd refuses writes. The journal is small, so etcd's default of 2 GiB is enough. */
@@ -74,7 +77,10 @@ export interface EtcdArguments {
   readonly timers: EtcdTimers;
   /** etcd's cluster token, which prevents members of different clusters from communicating. */
   readonly token: string;
-  /** Turns this member's data into a single-member cluster. Used only by the guided recovery. */
+  /**
+   * Passes `--force-new-cluster`, which makes this etcd a single-member cluster with its existing data. Used only when
+   * the cluster is recovered.
+   */
   readonly forceNewCluster?: boolean;
 }
 
@@ -98,7 +104,8 @@ export function etcdArguments(options: EtcdArguments, version: EtcdVersion): str
     "auto-compaction-mode": "periodic",
     "auto-compaction-retention": "1h",
     "quota-backend-bytes": quotaBytes,
-    // A member that returns from a pause or a partition must not depose a leader that all others still hear.
+    // Without pre-vote, a member that returns from a pause or a partition would force an election although the Raft
+    // leader is healthy.
     "pre-vote": true,
     logger: "zap",
     "log-outputs": "stderr",

@@ -43,7 +43,10 @@ const replyLimit = 32 * 1024 * 1024;
 /** The initial and maximum delay before a broken watch is reconnected. */
 const watchPauseMs = { first: 50, longest: 1000 };
 
-/** Only these frequent, idempotent calls reuse a connection, because a reused connection may just have been closed. */
+/**
+ * The calls that reuse an HTTP connection. A call on a reused connection can fail because etcd has just closed that
+ * connection, so only frequent calls that are safe to repeat take this risk.
+ */
 const keepAliveCalls: ReadonlySet<string> = new Set([
   "kv/range",
   "lease/keepalive",
@@ -135,7 +138,8 @@ export class EtcdClient implements EtcdApi {
         );
       } catch (error) {
         if (signal.aborted) return;
-        // Only errors of the connection are retried. A listener's error, such as DISK_FULL, has a code too.
+        // Retry only after errors of the connection. The error's type does not identify them, because the listener may
+        // throw a MicrocephError too, such as DISK_FULL.
         if (isInListener || !isMicrocephError(error)) throw error;
       }
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);

@@ -13,15 +13,17 @@ import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 export const logFile = "etcd.log";
 const identityFile = "etcd.pid";
 /**
- * This file marks that the directory has held a member's data, so missing data later means a loss and not a first
- * start. It contains the etcd version that last used the data. Earlier versions of this product left it empty.
+ * The name of a marker file, which shows that etcd has had data in this directory. If the marker exists and the data
+ * does not, the data was lost. The file contains the version of etcd that last used the data. Earlier versions of
+ * microcephd left the file empty.
  */
 const startedFile = "started";
 /** How long to wait for a killed process to exit. */
 const killDeadlineMs = 3000;
 
 /**
- * Tracks what earlier runs have left in the etcd directory: the process, the data, and the marker that there was data.
+ * Tracks what earlier runs of the daemon have left behind: a running etcd process, etcd's data, and the marker file
+ * that shows that etcd has had data.
  */
 export class EtcdDirectory {
   readonly #dir: string;
@@ -35,8 +37,9 @@ export class EtcdDirectory {
   }
 
   /**
-   * Kills an etcd that survived an earlier run, as it can if the daemon died before the parent-death signal was set.
-   * The process is not adopted, because its exit could not be observed, and a restart takes less than half a second.
+   * Kills an etcd process that is left over from an earlier run of the daemon. That can happen if the daemon died
+   * before etcd's parent-death signal was set. Reusing the process is not worthwhile: this daemon could not observe its
+   * exit, and restarting etcd takes less than half a second.
    */
   async killProcess(): Promise<boolean> {
     const text = await readFileIfPresent(join(this.#dir, identityFile));
@@ -45,9 +48,11 @@ export class EtcdDirectory {
   }
 
   /**
-   * The state of the data. `unfinished` is the data of a first start that never completed: a single etcd that is killed
-   * between creating its log and writing its first entry waits for a leader forever. `lost` means that valid data has
-   * disappeared. A new etcd in its place would have forgotten its votes.
+   * Classifies etcd's data directory.
+   * - `unfinished`: etcd's first start never completed. If a single-member etcd is killed between creating its log and
+   *   writing its first entry, it waits for a leader forever at the next start.
+   * - `lost`: etcd had valid data, which has disappeared. An etcd that started empty would have forgotten its Raft
+   *   votes.
    */
   async data(): Promise<"none" | "unfinished" | "present" | "lost"> {
     const files = await readdir(join(this.#dir, dataDirectoryName, "member", "wal")).catch(() => []);
@@ -57,7 +62,10 @@ export class EtcdDirectory {
     return started ? "lost" : "none";
   }
 
-  /** Call once etcd has answered, and before reporting that it has started. */
+  /**
+   * Writes the marker file that shows that etcd has data. Call this once etcd has answered, and before reporting that
+   * etcd has started.
+   */
   async recordStarted(version: string): Promise<void> {
     if ((await readFileIfPresent(join(this.#dir, startedFile))) !== version) {
       await writeFileAtomic(join(this.#dir, startedFile), version);
@@ -73,7 +81,8 @@ export class EtcdDirectory {
   }
 
   /**
-   * Moves the data of an unfinished first start aside. No caller has used that data, so only the latest copy is kept.
+   * Renames the data directory of a first start that never completed. Nothing of value was stored there, so a directory
+   * that was renamed in this way earlier is deleted.
    */
   async setUnfinishedAside(): Promise<void> {
     const aside = join(this.#dir, `${dataDirectoryName}.unfinished`);

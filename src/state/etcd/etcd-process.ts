@@ -43,7 +43,10 @@ export interface EtcdProcessOptions {
   readonly restartMs?: { readonly first: number; readonly longest: number };
   /** The size at which the log is rotated. One rotated file is kept. */
   readonly logBytes?: number;
-  /** Turns this member's data into a single-member cluster. Used only by the guided recovery. */
+  /**
+   * Passes `--force-new-cluster`, which makes this etcd a single-member cluster with its existing data. Used only when
+   * the cluster is recovered.
+   */
   readonly forceNewCluster?: boolean;
 }
 
@@ -70,8 +73,10 @@ const checkMs = 30_000;
 
 /**
  * Runs etcd as a child process. etcd listens only on Unix sockets in a private directory, dies with this process
- * (parent-death signal), and is restarted with increasing delays if it crashes. It never starts empty where it had data
- * before. That is reported instead, so that the caller can leave the etcd cluster and rejoin as a learner.
+ * (parent-death signal), and is restarted with increasing delays if it crashes.
+ *
+ * If etcd's data has disappeared, this class reports the loss instead of starting an empty etcd. The caller can then
+ * remove this node from the etcd cluster and add it again as a learner.
  */
 export class EtcdProcess {
   readonly clientSocket: string;
@@ -127,8 +132,9 @@ export class EtcdProcess {
   }
 
   /**
-   * Starts etcd, and resolves when it has read its data. It answers calls only once it knows a leader. After 10 s this
-   * resolves anyway while the restarts continue, except that the first member of a new cluster must answer.
+   * Starts etcd, and resolves when etcd has read its data. etcd answers calls only later, once it knows a Raft leader.
+   * If etcd is not running after 10 s, the promise resolves anyway and etcd keeps being restarted. The exception is the
+   * first member of a new cluster, for which this method throws unless etcd answers.
    *
    * Throws MISSING_PROGRAM, PATH_TOO_LONG, UPGRADE_BLOCKED if the installed version could damage the data, and
    * STATE_CORRUPT with `data.cause` "data-lost" or "removed" if etcd cannot continue with its data.
@@ -199,7 +205,7 @@ export class EtcdProcess {
       await unlink(path).catch(() => undefined);
     }
     const logStart = await this.#file.size();
-    // If `stop` was called in the meantime, nothing would end a process that is started now.
+    // `stop` may have been called during the awaits above. A process that was started now would then never be stopped.
     if (this.#stopping) return;
     const startedAt = performance.now();
     const child = await this.#file.withDescriptor((descriptor) =>
@@ -262,8 +268,8 @@ export class EtcdProcess {
   }
 
   /**
-   * Periodic maintenance. Rotates the log, and records that data exists and which version uses it, so that a later loss
-   * is detected.
+   * Periodic maintenance. Rotates etcd's log, and updates the marker file that records that etcd has data and which
+   * version of etcd uses the data. The marker lets a later start detect that the data was lost.
    */
   async #check(): Promise<void> {
     try {
@@ -277,8 +283,8 @@ export class EtcdProcess {
   }
 
   /**
-   * Waits until a new cluster's first member answers, which means that its first entry is on disk. Until then, its data
-   * is disposable.
+   * Waits until the first etcd member of a new cluster answers, which shows that its first Raft entry is on disk. If
+   * the daemon stops before that, the next start discards etcd's data.
    */
   async #untilBootstrapped(): Promise<void> {
     const status = await new EtcdClient({ socketPath: this.clientSocket }).status({

@@ -14,7 +14,7 @@ const dataLost = [
   /\bwal: |failed to (read WAL|open WAL|recover)|failed to find.*snap|db file/i,
   /snap: |snapshot (file|db)|backend/i,
   /unmarshal|proto: |unexpected EOF/i,
-  // The first record of the write-ahead log has no member ID.
+  // etcd prints this if the first record of its write-ahead log has no member ID.
   /cannot use none as id/,
   /freelist|freepages|invalid page|page \d+/i,
   /found data inconsistency|corrupt/i,

@@ -2,7 +2,10 @@ import { type IncomingMessage, request } from "node:http";
 import { z } from "zod";
 import { readBody } from "./read-body.ts";
 
-/** The deadline for the whole attempt. etcd elects itself after about a second anyway. */
+/**
+ * The deadline for triggering the election. Waiting longer is pointless, because etcd elects itself after about a
+ * second anyway.
+ */
 const deadlineMs = 500;
 const replyLimit = 64 * 1024;
 /**
@@ -14,9 +17,10 @@ const timeoutNow = 14;
 const members = z.array(z.object({ id: z.string().regex(/^\d{1,20}$/) }));
 
 /**
- * Makes the only member of an etcd cluster elect itself now, instead of after its random election timeout. It sends the
- * message for a leadership transfer to the member's own peer socket. That is safe, because no other member votes. Does
- * nothing if there are other members, including learners. If it throws, the normal election happens later.
+ * Makes the only member of an etcd cluster elect itself now, instead of after its random election timeout. To do so, it
+ * sends Raft's TimeoutNow message to the member's own peer socket. That is safe, because no other member votes. The
+ * function does nothing if the cluster has other members, including learners. If the function throws, etcd still elects
+ * itself after the timeout.
  */
 export async function electLoneVoter(socketPath: string, version: string): Promise<boolean> {
   const signal = AbortSignal.timeout(deadlineMs);

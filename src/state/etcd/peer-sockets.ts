@@ -17,7 +17,10 @@ export interface Voter {
 }
 
 export interface PeerSocketsDeps {
-  /** Opens a byte stream that ends at that member's `connectOwn()`. It may throw, because etcd retries by itself. */
+  /**
+   * Opens a tunnel to the peer, which connects the tunnel to its etcd with `connectOwn()`. This function may throw,
+   * because the local etcd retries failed connections.
+   */
   readonly openTunnel: (peer: PeerId, signal: AbortSignal) => Promise<Duplex>;
   /** Whether the member is a voter or is becoming one. The local etcd accepts connections from no other member. */
   readonly isVoter: (peer: PeerId) => boolean;
@@ -31,8 +34,8 @@ interface PeerSocket {
 }
 
 /**
- * The Unix sockets through which the local etcd reaches the other voters. There is one per voter in the etcd directory,
- * named after its peer URL. Each connection to such a socket is forwarded through a mesh tunnel.
+ * The Unix sockets through which the local etcd reaches the other voters. The etcd directory has one socket for each
+ * other voter, named after that voter's peer URL. Each connection to such a socket is forwarded through a mesh tunnel.
  */
 export class PeerSockets {
   readonly #options: { readonly dir: string; readonly self: Handle };
@@ -151,8 +154,8 @@ export class PeerSockets {
     socket.once("close", () => gone.abort());
     try {
       const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
-      // Raft's streams stay open only while the other etcd writes to them. If one is open, a probe would succeed, so
-      // answer it locally.
+      // If another connection to this voter is open and has carried data from the voter's etcd, that etcd is alive:
+      // Raft closes its streams when they fall silent. A health probe would succeed, so answer the probe locally.
       const isPeerSending = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
       if (isPeerSending && (await answerProbe(socket, signal))) return;
       const tunnel = await this.#deps.openTunnel(voter.peer, signal);

@@ -1,8 +1,9 @@
 import { request } from "node:http";
 
 /**
- * Whether etcd has read its data and is running. Its peer socket then answers, even without a quorum. The sockets
- * accept connections before that, and the client socket answers only once there is a leader.
+ * Whether etcd has read its data and is running. The check sends a request to the peer socket, which answers even
+ * without a quorum. Merely connecting would succeed too early, and the client socket answers only once there is a
+ * leader.
  */
 export function servesPeers(socketPath: string, deadlineMs: number): Promise<boolean> {
   return new Promise((resolve) => {

@@ -1,10 +1,13 @@
 const upgradeAdvice = "install etcd 3.5.26, or a later 3.5, and start microcephd once with that version";
 
 /**
- * Why the installed etcd must not run on data that the version `before` last used. Returns null if it may, or if a
- * version is unknown. etcd upgrades one minor version at a time, and never downgrades. With 3.6, voters that were once
- * learners may become learners again unless 3.5.26 has repaired their record (etcd.io, "How to prevent a common failure
- * when upgrading etcd v3.5 to v3.6"). In our clusters, every voter except the first was once a learner.
+ * Returns the reason why the installed etcd must not run on data that was last used by the etcd version `before`.
+ * Returns null if the installed etcd may run, or if either version is unknown.
+ *
+ * etcd can be upgraded only one minor version at a time, and cannot be downgraded. An upgrade to 3.6 must also pass
+ * through 3.5.26 or later. Otherwise voters that were once learners may become learners again (etcd.io, "How to prevent
+ * a common failure when upgrading etcd v3.5 to v3.6"). In our clusters, every voter except the first was once a
+ * learner.
  */
 export function etcdUpgradeObstacle(before: string | undefined, installed: string): string | null {
   const [from, to] = [numbersOf(before ?? ""), numbersOf(installed)];

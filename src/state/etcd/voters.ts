@@ -46,9 +46,11 @@ export async function addLearner(
 }
 
 /**
- * Promotes a learner to a voter once it has caught up, and does nothing for a voter. Throws NOT_FOUND for a non-member.
- * An even number of voters reduces fault tolerance, but a learner does not. A promotion that makes the number even is
- * therefore delayed until etcd would accept the next member immediately.
+ * Promotes a learner to a voter once the learner has caught up. Does nothing if the member is already a voter, and
+ * throws NOT_FOUND for a non-member.
+ *
+ * An even number of voters reduces fault tolerance, so the cluster should stay at an even number only briefly. A
+ * promotion to an even number is therefore delayed until etcd is ready to accept the next member immediately.
  */
 export async function promoteLearner(etcd: EtcdApi, handle: Handle, options: ChangeOptions): Promise<void> {
   const what = `promote ${handle}`;
@@ -78,8 +80,8 @@ export async function removeMember(etcd: EtcdApi, handle: Handle, options: Chang
 }
 
 /**
- * Removes all other members from etcd. Before 3.5.25 and 3.6.6, `--force-new-cluster` keeps learners, which would block
- * the next learner.
+ * Removes all other members from etcd after `--force-new-cluster`. Before etcd 3.5.25 and 3.6.6, that flag does not
+ * remove learners, and a leftover learner would prevent adding a new learner.
  */
 export async function removeOthers(etcd: EtcdApi, self: Handle, options: ChangeOptions): Promise<void> {
   await untilDone("remove the others", options, async (call) => {

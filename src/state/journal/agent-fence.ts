@@ -13,7 +13,10 @@ export interface FenceStore {
 
 export type Verdict =
   | { readonly verdict: "obey" }
-  /** The task was superseded by a higher number, or was cancelled. */
+  /**
+   * The task must not be executed: the agent has accepted a task with a higher decision number, or this task was
+   * cancelled.
+   */
   | { readonly verdict: "stale" }
   /** The task was executed before, with this result. */
   | { readonly verdict: "done"; readonly result: Json };
@@ -29,8 +32,11 @@ const highestKey = "fence/highest";
 const entryStatePrefix = "fence/entry/";
 
 /**
- * The agent's durable record of its tasks: the highest number that it has accepted, and the outcome of each entry. The
- * agent must consult the fence before each step, run one step of an entry at a time, and cancel only between steps.
+ * Protects an agent against outdated and repeated tasks. The fence durably stores the highest decision number that the
+ * agent has accepted, and the outcome of each decision.
+ *
+ * The agent must consult the fence before each step of a task. It must run the steps of one decision one at a time, and
+ * may cancel a task only between steps.
  */
 export class AgentFence {
   readonly #store: FenceStore;
@@ -39,7 +45,10 @@ export class AgentFence {
     this.#store = deps.store;
   }
 
-  /** Decides whether a task may be executed (`obey`). If so, its number is stored before this returns. */
+  /**
+   * Decides whether the agent may execute a task. If the verdict is `obey`, the task's decision number is on disk when
+   * this method returns.
+   */
   check(entry: EntryId, number: DecisionNumber): Verdict {
     return this.#store.transaction((): Verdict => {
       const stored = this.#stateOf(entry);
@@ -62,9 +71,9 @@ export class AgentFence {
   }
 
   /**
-   * Durably promises never to execute the entry.
-   * @returns false if the entry has already been executed and was not reverted
-   * @throws STALE_DECISION if the entry was accepted under a higher number, which means that the caller is outdated
+   * Durably promises that the agent will never execute this decision.
+   * @returns false if the agent has already executed the decision and has not reverted it
+   * @throws STALE_DECISION if the agent has accepted the decision under a higher number, so the caller is outdated
    */
   acknowledgeCancel(entry: EntryId, number: DecisionNumber, reverted = false): boolean {
     return this.#store.transaction(() => {

@@ -15,9 +15,9 @@ export function tailOf(record: JournalRecord): Tail {
 }
 
 /**
- * Checks whether a record continues the chain. `gap` means that records are missing before it, and `forked` that it
- * contradicts the stored records. `replaced` is the stored record with the same revision, which only a later generation
- * may replace.
+ * Checks whether `record` can be appended after `tail` in the journal's hash chain. `gap` means that records are
+ * missing before `record`. `forked` means that `record` contradicts the stored records. `replaced` is the stored record
+ * with the same revision, if any. Only a record of a later generation may replace a stored record.
  */
 export function checkChain(
   tail: Tail | null,
@@ -30,8 +30,8 @@ export function checkChain(
     return "forked";
   if (tail === null) return "continues";
   if (record.generation < tail.generation) return "forked";
-  // Within a generation, lease epochs only increase. After a recovery, etcd's revisions and thus the epochs start
-  // again.
+  // Within one generation, the lease epoch never decreases. A new generation may have a lower lease epoch, because
+  // etcd's revisions can start again after a recovery.
   if (record.generation === tail.generation && record.epoch < tail.epoch) return "forked";
   return "continues";
 }

@@ -8,9 +8,12 @@ import type { Entry } from "./types.ts";
 /** A key whose value in this voter's etcd is not the value that was written. */
 export interface Damage {
   readonly key: string;
-  /** Writes the right value through Raft, so every voter gets it. Null if the right value is unknown. */
+  /** Writes the correct value through Raft, so that every voter gets it. Null if the correct value is unknown. */
   readonly repair: (() => Promise<unknown>) | null;
-  /** The value was committed in this form, so it is no evidence that this voter's database is faulty. */
+  /**
+   * Set if the value was already wrong when it was written to etcd. The damage then does not suggest that this voter's
+   * database is faulty.
+   */
   readonly isCommitted?: true;
 }
 
@@ -21,7 +24,10 @@ export function damagedError(key: string): MicrocephError {
   });
 }
 
-/** Whether etcd's entry equals the one that the verified records produce. */
+/**
+ * Whether a journal entry that was read from etcd equals `verified`, the same entry as computed from the signed records
+ * in this node's copy of the journal.
+ */
 export function isEntryIntact(
   { entry, epoch }: StoredEntry,
   verified: Entry | undefined,

@@ -18,7 +18,10 @@ import type { DecisionNumber, Draft, Entry, JournalRecord } from "./types.ts";
 
 export interface DeciderOptions {
   readonly cluster: ClusterId;
-  /** The minimum generation, which is 1 in a new cluster. A higher generation in etcd's journal takes precedence. */
+  /**
+   * The lowest generation in which new records are written. It is 1 in a new cluster. If the journal in etcd already
+   * has a higher generation, the higher generation is used.
+   */
   readonly generation: number;
 }
 
@@ -29,8 +32,8 @@ export interface DeciderDeps<Key> {
   /** The mesh's `signWithClusterKey`. */
   readonly sign: Sign<Key>;
   /**
-   * Seals a record with the successor of the cluster's first key. It is absent, or returns null, while there is no
-   * successor.
+   * Signs a record's text with the cluster's successor key. While the cluster has no successor key, the function is
+   * absent or returns null.
    */
   readonly seal?: (text: string) => Promise<string | null>;
   /** This node's copy of the journal. Each record is added to it before the call that wrote the record returns. */
@@ -43,27 +46,38 @@ export interface DeciderDeps<Key> {
 export interface CloseOptions {
   readonly result?: Json;
   readonly reason: string;
-  /** The agent has durably promised not to execute the entry. */
+  /** True if the agent has durably promised not to execute the decision. */
   readonly cancelAcknowledged?: boolean;
-  /** The agent was removed, or is unreachable and has been declared dead or lost, so its promise is not required. */
+  /**
+   * True if the decision may be abandoned without the agent's promise not to execute it. That is the case if the
+   * agent's node was removed, or is unreachable and has been declared dead or lost.
+   */
   readonly agentGone?: boolean;
 }
 
-/** The maximum number of attempts for a write if the head has moved. Under our lease, only our own calls move it. */
+/**
+ * How many times a write is attempted if another record keeps being appended first. While this node holds the lease,
+ * only its own earlier calls can append such a record.
+ */
 const maxWriteAttempts = 5;
 
 /**
- * Writes decisions to the journal, one record at a time, while this node is the leader. Its methods throw LEASE_LOST
- * without the lease, and NOT_READY until `restampOpen` has run under the current lease. After NO_QUORUM or
- * DEADLINE_EXCEEDED the outcome is unknown: repeating the same call resolves it, and the call takes effect only once.
+ * Writes decisions to the journal, one record at a time, while this node is the leader.
+ *
+ * The write methods throw LEASE_LOST if this node does not hold the lease. They throw NOT_READY until `restampOpen` has
+ * run under the current lease. After NO_QUORUM or DEADLINE_EXCEEDED, the record may or may not have been written. The
+ * caller can safely repeat the same call, which takes effect only once.
  */
 export class Decider<Key = unknown> {
   readonly #deps: DeciderDeps<Key>;
   readonly #writer: JournalWriter;
   readonly #secrets: Secrets;
-  /** The lease epoch in which all open entries have been renumbered. */
+  /** The lease epoch in which `restampOpen` last completed. Writes are refused under any other lease. */
   #readyEpoch: number | null = null;
-  /** The last `open` record that turned out to have been written after its call had failed. */
+  /**
+   * The most recent `open` record that reached etcd although the call that wrote it had failed, for example by timing
+   * out.
+   */
   #openedLate: JournalRecord | null = null;
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -77,15 +91,16 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Opens a decision. After an unknown outcome, the same draft returns the entry that the first call created. A
-   * different draft is refused with STALE_DECISION, because it was planned without knowledge of that entry.
+   * Opens a decision. If an earlier call failed but its record was written after all, a call with the same draft
+   * returns the entry of that record. A call with a different draft is refused with STALE_DECISION, because the planner
+   * did not know about that entry.
    *
-   * `planned.epoch` is the lease epoch in which the draft was planned. In any other epoch the draft is refused with
+   * `planned.epoch` is the lease epoch in which the draft was planned. Under any other lease, the draft is refused with
    * LEASE_LOST, because another leader may have made decisions in between.
    */
   open(draft: Draft, planned: { readonly epoch?: number } = {}): Promise<Entry> {
-    // Read this before queueing, because an earlier call in the queue may find a record that this draft's planner did
-    // not know.
+    // Remember which late record was known when the draft was planned. While this call waits in the queue, an earlier
+    // call may discover another late record, which makes the draft stale.
     const known = this.#openedLate;
     return this.#enqueue(async () => {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
@@ -103,12 +118,15 @@ export class Decider<Key = unknown> {
     });
   }
 
-  /** Records that the entry's agent may have received the task. Call before sending the task. Idempotent. */
+  /** Records that the decision's agent may have received the task. Call this before sending the task. Idempotent. */
   handed(id: EntryId): Promise<Entry> {
     return this.#change(id, (entry) => (entry.handed ? null : change(entry, "handed", null, "")));
   }
 
-  /** Gives an open entry a new number, because its agent has already accepted a higher one. */
+  /**
+   * Gives an open decision a new, higher number. Use this if the agent refuses the task because it has already accepted
+   * a task with a higher number.
+   */
   restamp(id: EntryId): Promise<Entry> {
     return this.#change(id, (entry) =>
       change(
@@ -152,8 +170,8 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Must be called first under a new lease. It updates the copy and gives every open entry a new number, which
-   * supersedes all tasks that an earlier leader has sent.
+   * A new leader must call this before any other write. It brings this node's copy of the journal up to date, and gives
+   * every open decision a new number. The new numbers supersede all tasks that an earlier leader has sent.
    * @returns the open entries, oldest first
    */
   restampOpen(): Promise<Entry[]> {
@@ -165,7 +183,8 @@ export class Decider<Key = unknown> {
       const before = await this.#openEntries();
       const entries: Entry[] = [];
       for (const stored of before) entries.push(await this.#restampUnder(lease, stored));
-      // Even if no entry was renumbered, check that this node still held the lease when the entries were read.
+      // Confirm that this node still held the lease when it read the entries. If there was no entry to renumber, no
+      // write has checked the lease.
       await this.#writer.read(lease, null);
       this.#readyEpoch = lease.epoch;
       return entries;
@@ -173,8 +192,9 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Checks with a linearizable read whether the entry is open under exactly this number. Any voter may call it, with or
-   * without the lease. It throws without a quorum, and the caller must then do nothing irreversible.
+   * Checks with a linearizable read whether the decision is still open and has exactly this number. Any voter may call
+   * this method, with or without the lease. Without a quorum the method throws, and the caller must then do nothing
+   * irreversible.
    */
   async confirm(id: EntryId, number: DecisionNumber, signal?: AbortSignal): Promise<boolean> {
     const { etcd, copy } = this.#deps;
@@ -187,7 +207,8 @@ export class Decider<Key = unknown> {
     };
     const answer = await isOpenInEtcd();
     if (answer === isOpen(copy.entry(id))) return answer;
-    // Either the copy is behind, or etcd's value is damaged. The caller asks another voter after an error.
+    // etcd and this node's copy of the journal disagree. Either the copy is behind, or etcd's value is damaged. In the
+    // second case this method throws, and the caller asks another voter.
     await catchUp(etcd, copy, options);
     if (!isOpen(copy.entry(id))) return false;
     if (answer || (await isOpenInEtcd())) return true;
@@ -225,8 +246,8 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Reads the journal, plans a record and writes it, and repeats that if the head has moved. If `plan` returns an
-   * entry, nothing is written.
+   * Reads the journal's current state, calls `plan` to draft a record, and writes the record. Starts again if another
+   * record was appended in between. If `plan` returns an entry instead of a draft, nothing is written.
    */
   async #write(
     id: EntryId | null,
@@ -241,8 +262,8 @@ export class Decider<Key = unknown> {
     }
     for (let round = 0; round < maxWriteAttempts; round += 1) {
       const view = await this.#writer.read(lease, id);
-      // Settle after the read. A record with an unknown outcome is then either found here, or moves the head and makes
-      // the write fail.
+      // An earlier write that timed out may still have been applied. Look for its record after the read above, and not
+      // before. If the record arrives even later, it changes the journal's head, and the write below fails safely.
       const late = await this.#writer.settle();
       if (late?.event === "open") this.#openedLate = late;
       if (late) continue;

@@ -28,8 +28,8 @@ export function entryAfter(before: Entry | undefined, record: JournalRecord): Fo
 }
 
 /**
- * Whether an agent may be executing the entry. It can then be abandoned only with the agent's durable promise not to
- * execute it, or if the agent is gone.
+ * Whether an agent may be executing the decision. If so, the leader may abandon the decision only after the agent has
+ * durably promised not to execute it, or if the agent's node is permanently gone.
  */
 export function mustBeAcknowledged(entry: Pick<Entry, "handed" | "agent">): boolean {
   return entry.handed && entry.agent !== null;

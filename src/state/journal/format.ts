@@ -5,7 +5,10 @@ import type { Entry } from "./types.ts";
 /** The kind of decision that switches the cluster to a new format. The entry's body names the format. */
 export const formatKind = "cluster.format";
 
-/** The format that members may store and send. It is the cluster's first format until a switch has completed. */
+/**
+ * The format in which members may store and send data. It is the format with which the cluster was created, until a
+ * decision to switch formats is done. With `includeOpen`, a switch that is still in progress counts too.
+ */
 export function formatInForce(entries: readonly Entry[], { includeOpen = false } = {}): number {
   let inForce = initialFormat;
   for (const { kind, state, body } of entries) {

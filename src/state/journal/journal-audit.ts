@@ -22,9 +22,10 @@ const keysPerRead = 200;
 const attempts = 3;
 
 /**
- * Compares the journal in this voter's etcd with the verified copy. Old records and closed entries are compared only if
- * `isFull`. Finds nothing in an etcd that was rolled back, because that needs a recovery. Throws NO_QUORUM, and
- * NOT_READY if the journal keeps growing meanwhile.
+ * Compares the journal in this voter's etcd with this node's verified copy of the journal, and returns the damaged etcd
+ * keys. Old records and closed entries are compared only if `isFull` is true. An etcd that was rolled back is not
+ * reported as damaged, because it needs a recovery instead of a repair. Throws NO_QUORUM, or NOT_READY if records keep
+ * being appended during the audit.
  */
 export async function auditJournal(deps: JournalAuditDeps, isFull: boolean): Promise<Damage[]> {
   for (let attempt = 0; attempt < attempts; attempt += 1) {
@@ -40,14 +41,16 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
   const hash = copy.hashAt(revision);
   const entries = copy.entries();
   const wrong = isFull ? await compareHistory(deps, revision, entries) : [];
-  // This read comes last. If it finds no next record, then every read has seen the journal at `revision`.
+  // This must be the last read from etcd. If it finds no record after `revision`, then the journal did not grow during
+  // the audit, and all reads saw the same journal.
   const nextKey = recordKey(revision + 1);
   const reads = [headKey, recordKey(revision), nextKey].map((key): Operation => ({ do: "range", key }));
   const { responses } = await etcd.txn(
     { compare: [], success: [...reads, { do: "range", key: entryPrefix, prefix: true }], failure: [] },
     { signal },
   );
-  // A recovery replaces the copy's newest records, possibly with the same number of records.
+  // Compare the hash, and not only the revision. A recovery may have replaced the newest records of this node's copy
+  // with the same number of other records.
   if (copy.hashAt(revision) !== hash) return "moved";
   const [headKv, lastKv, nextKv] = responses.map(({ kvs }) => kvs[0]);
   if (nextKv !== undefined) {
@@ -80,8 +83,8 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
     repair: () =>
       etcd.txn({
         compare: [{ key: nextKey, target: "create", result: "equal", revision: 0 }],
-        // Add a put to a delete, so that etcd's revision increases on every voter, including those that have nothing to
-        // delete.
+        // Combine each delete with a put. A delete alone would increase etcd's revision only on the voters that have
+        // the stray key, and the voters' revisions would diverge.
         success: operation.do === "delete" ? [operation, putHead] : [operation],
         failure: [],
       }),
@@ -89,15 +92,18 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
 }
 
 /**
- * Checks the entries against the records. The entries are held in memory, where a bit can flip too, and a repair would
- * copy that damage to every voter.
+ * Whether the in-memory entries equal the entries that the stored records produce. A bit may have flipped in memory
+ * too, and a repair from a damaged entry would spread the damage to every voter.
  */
 function matchesRecords(entries: readonly Entry[], copy: RecordSink, revision: number): boolean {
   const records = Array.from({ length: revision }, (_, index) => copy.recordAt(index + 1) ?? []).flat();
   return isDeepStrictEqual([...foldRecords(records).entries.values()], entries);
 }
 
-/** Returns the writes that correct the records before `revision` and the closed entries. */
+/**
+ * Compares etcd's closed entries, and its records before `revision`, with this node's copy of the journal. Returns the
+ * etcd writes that would correct the differences.
+ */
 async function compareHistory(
   { etcd, copy, signal }: JournalAuditDeps,
   revision: number,
@@ -112,7 +118,8 @@ async function compareHistory(
     if (!page.has(key)) page = new Map((await readPage(recordPrefix, key)).map((kv) => [kv.key, kv]));
     const record = copy.recordAt(each);
     if (record === undefined || isRecordIntact(page.get(key), record)) continue;
-    // Check the signature, because the damage may be in the copy instead of etcd.
+    // Repair etcd only from a record with a valid signature, because the damaged record may be the one in this node's
+    // copy.
     if (copy.isSigned(record)) wrong.push(putRecord(record));
   }
   const closed = entries.filter(({ state }) => state !== "open");
@@ -126,22 +133,26 @@ async function compareHistory(
 }
 
 /**
- * Examines a record that the copy refuses. If the head has the record's hash, the record is stored as it was committed:
- * a leader of an earlier version signed it with a damaged key. No copy has accepted it and no record can follow it, but
- * the leader may have acted on it. The record therefore keeps its number and contents, and only gets a valid signature.
- * Signatures are deterministic, so every voter makes the same repair.
+ * Examines a record in etcd that this node's copy of the journal has refused.
+ *
+ * If the journal's head in etcd has the record's hash, the record was not damaged in storage. Instead, a leader that
+ * ran an earlier version signed the record with a damaged key. No member has accepted the record, and no record can
+ * follow it, but the leader may have acted on it. The repair therefore keeps the record's number and contents, and only
+ * replaces the signature. Signatures are deterministic, so every voter makes the same repair.
  */
 function refusedRecord(deps: JournalAuditDeps, kv: Kv, headKv: Kv | undefined): Damage[] {
   const { cluster, etcd, copy } = deps;
   const { key } = kv;
   const record = parseRecordText(kv.value);
-  // A valid record is refused if the copy has another history, which is not damage in etcd.
+  // If the signature is valid, the record was refused because this node's copy has a different history. etcd is not
+  // damaged then.
   if (record !== undefined && copy.isSigned(record)) return [];
   const isCommitted =
     record !== undefined &&
     decoded(decodeHead, headKv)?.hash === hashOf(record) &&
     record.previous === copy.hashAt(record.revision - 1);
-  // The copy will get the intact record from another member, if one has it.
+  // The record cannot be repaired from here. If another member has the intact record, this node's copy of the journal
+  // will fetch it from that member.
   if (!isCommitted || headKv === undefined) return [{ key, repair: null }];
   const repair = async (): Promise<void> => {
     const signed = { ...record, signature: await deps.signRecord(signedText(record)) };

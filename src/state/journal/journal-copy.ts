@@ -30,19 +30,20 @@ export interface JournalCopyDeps {
   readonly verify: Verify;
   readonly proofs: MemberProofs;
   /**
-   * The public key that sealed this node's admission, if that key also seals the journal. An empty copy accepts only
-   * records that lead up to one sealed with this key. Absent or null if the journal has no seals.
+   * Returns the successor key that sealed this node's certificate, if the journal's records are sealed with that key
+   * too. While the copy is empty, it accepts records from a non-voter only up to a record that is sealed with this key.
+   * The function is absent, or returns null, if the journal has no seals.
    */
   readonly trustedSealKey?: () => string | null;
   readonly log: Logger;
 }
 
-/** The result of offering records to the copy. */
+/** The result of `JournalCopy.take`. `taken` is the number of records that were stored. */
 export interface TakeResult {
   readonly taken: number;
   /**
-   * True if further records continue the copy but are not covered by a seal. Only a later sealed record can vouch for
-   * them.
+   * True if some records were valid but were not stored, because they lack a required seal. They can be accepted only
+   * together with a later record that is sealed.
    */
   readonly unsealed: boolean;
 }
@@ -55,9 +56,10 @@ interface TakeOptions {
 const clusterRow = "journal/cluster";
 
 /**
- * This node's signed, ordered copy of the journal, which is readable without contacting other members. It accepts only
- * records that are signed with the cluster's key and continue the chain. A removed member may still know that key. Once
- * the key has a successor, records must therefore be sealed with the successor, or come from a voter.
+ * This node's copy of the journal, which can be read without contacting other members. The copy accepts only records
+ * that are signed with the cluster's first key and continue the hash chain. A removed voter may still know that key.
+ * Once the cluster has a successor key, a record must therefore also be sealed with the successor key, or come from a
+ * voter.
  */
 export class JournalCopy implements RecordSink {
   readonly #options: JournalCopyOptions;
@@ -125,7 +127,7 @@ export class JournalCopy implements RecordSink {
     return this.#last ? numberOf(this.#last) : null;
   }
 
-  /** The newest record. Its time shows how recent this copy is. */
+  /** The newest record, or null if this copy of the journal is empty. */
   last(): JournalRecord | null {
     return this.#last;
   }
@@ -148,14 +150,18 @@ export class JournalCopy implements RecordSink {
     return this.take(records, { fromVoter: true }).taken;
   }
 
-  /** Whether a member has offered a different history of the current generation, which only a rollback produces. */
+  /**
+   * Whether another member has sent a signed record that contradicts this copy within the current generation. That
+   * happens only if a voter was rolled back, for example to a snapshot.
+   */
   get isContradicted(): boolean {
     return this.#contradictedIn !== null && this.#contradictedIn === this.#tail?.generation;
   }
 
   /**
-   * As `take`, but the records also replace records of their own generation. Only a rolled-back voter calls it, on an
-   * operator's request. @returns whether the copy now has all the records
+   * Like `take`, but the given records may also replace stored records of the same generation. Only a voter that was
+   * rolled back calls this method, at an operator's request.
+   * @returns whether this copy now contains all the given records
    */
   adopt(records: readonly JournalRecord[]): boolean {
     this.take(records, { fromVoter: false, replacesRival: true });
@@ -164,17 +170,21 @@ export class JournalCopy implements RecordSink {
   }
 
   /**
-   * Accepts records that continue the copy, in order. Known records are skipped, and an invalid record is counted and
-   * ends the batch. A record of a later generation replaces the older generation's records from its revision onwards,
-   * because the cluster was recovered without them. `fromVoter` means that a voter supplied the records. They then need
-   * no seal, because voters know every key.
+   * Stores the given records, in order, as far as they continue this copy's hash chain. Records that are already stored
+   * are skipped. Processing stops at the first invalid record.
+   *
+   * A record of a later generation replaces the stored record with the same revision and all records after it, because
+   * the cluster was recovered without those records.
+   *
+   * `fromVoter` means that a voter supplied the records. Such records need no seal, because a voter knows every key of
+   * the cluster anyway.
    */
   take(records: readonly unknown[], { fromVoter, replacesRival = false }: TakeOptions): TakeResult {
     const taken: JournalRecord[] = [];
     const { verify } = this.#deps;
     const { clusterKey } = this.#options;
-    // The current rule also applies to records that replace earlier ones, so that a former key cannot undo its own
-    // replacement.
+    // Require the newest successor key even for records that replace older records. Otherwise someone with a former key
+    // could rewrite the journal from before that key was replaced.
     let rule = this.#rule;
     let trustedKey = fromVoter ? null : this.#trustedSealKey();
     let proven = 0;
@@ -199,7 +209,7 @@ export class JournalCopy implements RecordSink {
       tail = tailOf(record);
       const needsNoSeal =
         trustedKey === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
-      // A seal covers the hash of the previous record, and thereby all earlier records.
+      // A sealed record contains the hash of the previous record, so its seal also authenticates all earlier records.
       if (fromVoter || needsNoSeal || isSealed(record, trustedKey ?? rule.key, verify)) {
         proven = taken.length;
         trustedKey = null;
@@ -227,7 +237,7 @@ export class JournalCopy implements RecordSink {
     return this.#last !== null && isSealed(this.#last, key, this.#deps.verify);
   }
 
-  /** Whether a record has a seal that could vouch for earlier, unsealed records. */
+  /** Whether the record has a seal that could authenticate the unsealed records before it. */
   mayVouch(value: unknown): boolean {
     const trustedKey = this.#trustedSealKey();
     if (trustedKey === null) return typeof value === "object" && value !== null && "seal" in value;
@@ -272,8 +282,8 @@ export class JournalCopy implements RecordSink {
   }
 
   /**
-   * If the record's revision is already stored, returns the stored record and whether it is the same. Otherwise returns
-   * null.
+   * Looks up the stored record that has the same revision as `record`. Returns the stored record (`replaced`), its
+   * predecessor (`tail`), and whether the stored record equals `record`. Returns null if that revision is not stored.
    */
   #storedBefore(record: JournalRecord): { same: boolean; tail: Tail | null; replaced: JournalRecord } | null {
     if (this.#tail === null || record.revision > this.#tail.revision) return null;
@@ -323,7 +333,8 @@ export class JournalCopy implements RecordSink {
       const after = entryAfter(this.#entries.get(record.entry), record);
       if (after.ok) this.#entries.set(record.entry, after.entry);
       else this.#badFold(after.problem);
-      // Invalidate the members only when necessary, because recomputing them verifies every certificate.
+      // Clear the cached list of members only if this entry changes it, because rebuilding the list verifies every
+      // certificate.
       if (after.ok && changesMembers(after.entry)) this.#membership = null;
       this.#last = record;
     }

@@ -71,8 +71,8 @@ export class JournalFeed {
         const newest = copy.head()?.revision ?? 0;
         copy.append(values.map((text) => JSON.parse(text)));
         const after = copy.head()?.revision ?? 0;
-        // The writer has already added this node's own records. If any other record was not accepted, throw, so that
-        // `catchUp` reads it again.
+        // The copy may have accepted nothing because it already had these records, as it does for records that this
+        // node wrote. If the copy still lacks them, throw, so that the feed starts again with `catchUp`.
         const last = Number(events.at(-1)?.kv.key.slice(recordPrefix.length));
         if (after === newest && last > after)
           throw new Error(

@@ -9,7 +9,7 @@ import { hashOf, parseRecord } from "./record.ts";
 import type { DecisionNumber } from "./types.ts";
 
 export interface JournalSyncOptions {
-  /** The interval between pulls from a random member, in case a hint was lost. */
+  /** The interval at which this node asks a random member for new records, in case the gossip about them was lost. */
   readonly everyMs?: number;
 }
 
@@ -18,11 +18,20 @@ export interface JournalSyncDeps {
   /** Sends a request to a member, which answers it with `JournalSync.handle`. */
   readonly request: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   readonly connected: () => readonly PeerId[];
-  /** Whether this node knows the member as a voter. Records from any other member need a seal that vouches for them. */
+  /**
+   * Whether this node knows the member as a voter. Once the cluster has a successor key, records from a non-voter are
+   * accepted only with a seal.
+   */
   readonly isVoter: (peer: PeerId) => boolean;
-  /** Whether this node is a voter. In a large cluster, some members are linked to no other voter. Default: false. */
+  /**
+   * Whether this node is a voter. A voter announces even the records that it has pulled, because in a large cluster
+   * some members have a link to no other voter. Default: false.
+   */
   readonly votes?: () => boolean;
-  /** Broadcasts the number of this copy's newest record to all members, as a hint. */
+  /**
+   * Gossips the decision number of this node's newest record to all members, so that they pull the records that they
+   * lack.
+   */
   readonly publishHead: (head: DecisionNumber) => void;
   /** Uniform in [0, 1). Default: Math.random. */
   readonly random?: () => number;
@@ -37,8 +46,9 @@ const defaultEveryMs = 30_000;
 export const maxRecordsPerReply = 200;
 const maxReplyLength = 1_000_000;
 /**
- * How many replies are buffered while waiting for a later sealed record to vouch for them. A new member may need to
- * buffer the whole journal.
+ * Unsealed records are buffered until a later sealed record authenticates them. These are the maximum numbers of
+ * buffered replies. `first` applies while this node's copy is empty, because a new member may have to buffer the whole
+ * journal.
  */
 const maxBufferedReplies = { first: 256, later: 32 };
 
@@ -59,7 +69,10 @@ export const pullReplySchema = z.object({
 export class JournalSync {
   readonly #options: JournalSyncOptions;
   readonly #deps: JournalSyncDeps;
-  /** The members to pull from, each with the record that its hint announced. Null means an unconditional pull. */
+  /**
+   * The members to pull records from. Each value is the decision number that the member announced, and the pull is
+   * skipped if that record arrives first. If the value is null, the pull is never skipped.
+   */
   readonly #pullQueue = new Map<PeerId, DecisionNumber | null>();
   readonly #heardFrom = new Set<PeerId>();
   #stop = new AbortController();
@@ -76,8 +89,9 @@ export class JournalSync {
 
   start(): void {
     this.#stop = new AbortController();
-    // Announce records from etcd and from this node, but not pulled records, which other members already know. A voter
-    // announces pulled records too, because its pull may overtake its etcd, whose record then causes no change event.
+    // Announce new records that came from etcd or that this node wrote. A non-voter does not announce pulled records,
+    // because other members have announced them already. A voter does, because it may pull a record before its own etcd
+    // delivers the record, and the second arrival causes no change event.
     this.#unsubscribe = this.#deps.copy.on("change", (head) => {
       if (!this.#pulling || this.#deps.votes?.()) this.#deps.publishHead(head);
     });
@@ -110,7 +124,10 @@ export class JournalSync {
     return { head: head && { ...head }, diverged, records };
   }
 
-  /** Handles a member's hint with the number of its newest record. An invalid hint is ignored. */
+  /**
+   * Handles the gossip in which a member announces the number of its newest record, and pulls the record if this node
+   * lacks it. An invalid message is ignored.
+   */
   onHead(from: PeerId, hint: Json): void {
     const parsed = numberSchema.safeParse(hint);
     if (!parsed.success) return;
@@ -129,8 +146,8 @@ export class JournalSync {
   }
 
   /**
-   * Pulls immediately, bypassing the queue, unless the copy already has the record. The peer should have the record,
-   * but the copy may still lack it afterwards. Throws if the request fails.
+   * Pulls records from the peer immediately, bypassing the queue, unless this node already has the record `number`. The
+   * caller must check afterwards whether that record has arrived. Throws if the request fails.
    */
   async reach(peer: PeerId, number: DecisionNumber, signal: AbortSignal): Promise<void> {
     if (this.#has(number)) return;
@@ -173,7 +190,7 @@ export class JournalSync {
         this.#pullQueue.clear();
         return;
       }
-      // The record has arrived in the meantime, from an earlier pull or from the local etcd.
+      // Skip the pull if the announced record has arrived in the meantime, from an earlier pull or from the local etcd.
       if (hinted !== null && this.#has(hinted)) continue;
       try {
         await this.#pull(peer, signal);
@@ -203,7 +220,8 @@ export class JournalSync {
       const own = copy.head();
       const recovered = records.length === 0 && head && own && compareNumbers(head, own) > 0;
       if (diverged || recovered) {
-        // One of the two copies has missed a recovery. Read again from the first record to find where they diverge.
+        // The two copies of the journal have different histories, because one of the members has missed a recovery.
+        // Pull again from the first record to find where the histories diverge.
         if (fromStart) return;
         fromStart = true;
         after = 0;
@@ -227,15 +245,18 @@ export class JournalSync {
       if (taken > 0 && head !== null && this.#has(head)) return;
       const now = copy.head()?.revision ?? 0;
       const last = after + records.length;
-      // If the head has not moved, these were records that both copies share. Continue towards the point where they
-      // diverge.
+      // If this node's newest revision is unchanged, the reply contained only records that this node already had.
+      // Continue after those records, to reach the point where the two histories diverge.
       const next = now !== before ? now : last;
       if (next <= after || (now === before && last > now)) return;
       after = next;
     }
   }
 
-  /** Unsealed records from a non-voter cannot be distinguished from forgeries, so pull them from a voter. */
+  /**
+   * Queues a pull from a voter other than `asked`. This is needed if `asked` sent unsealed records, which could be
+   * forged unless they come from a voter.
+   */
   #pullFromVoter(asked: PeerId): void {
     const { connected, isVoter } = this.#deps;
     const voter = connected().find((peer) => peer !== asked && isVoter(peer));

@@ -13,17 +13,22 @@ import { hashOf, maxRecordBytes, parseRecord, parseRecordText, signedText, witho
 import { decodeEntry, decodeHead, encodeEntry, encodeHead, type Head, headOf } from "./stored.ts";
 import type { DecisionNumber, Entry, JournalRecord, RecordEvent } from "./types.ts";
 
-/** The state of the journal, from one linearizable read under our lease. */
+/**
+ * The journal's head and one entry, from a single linearizable read that also confirmed that this node holds the lease.
+ */
 export interface View {
   readonly head: Head | null;
-  /** The mod revision of the head key. The next record is written only if it is unchanged. */
+  /** etcd's mod revision of the key `headKey`. The next record is written only if that revision is still the same. */
   readonly headRevision: number;
   readonly entry: Entry | null;
-  /** The lease epoch in which the entry got its number. */
+  /** The lease epoch in which `entry` got its current decision number, or null if there is no entry. */
   readonly stampedUnder: number | null;
 }
 
-/** A record to be written. For `open`, the entry's ID is derived from the record's number. */
+/**
+ * The contents of a record that is about to be written. For the event `open`, `entry` is null, and the new entry's ID
+ * is derived from the record's decision number.
+ */
 export interface RecordDraft {
   readonly event: RecordEvent;
   readonly entry: Entry | null;
@@ -37,7 +42,7 @@ export interface RecordDraft {
 export interface JournalWriterDeps {
   readonly etcd: EtcdApi;
   readonly signRecord: (text: string) => string;
-  /** Seals a record with the successor of the cluster's first key. Returns null while there is no successor. */
+  /** Signs a record's text with the cluster's successor key. Returns null while the cluster has no successor key. */
   readonly sealRecord: (text: string) => Promise<string | null>;
   readonly copy: RecordSink;
   /** Epoch milliseconds. */
@@ -45,19 +50,24 @@ export interface JournalWriterDeps {
   readonly log: Logger;
 }
 
-/** How often the same record is sent before an unknown outcome is reported to the caller. */
+/**
+ * How many times a record is sent to etcd if no attempt gets a definite answer. After that, the caller gets the error.
+ */
 const maxAttemptsPerRecord = 2;
 
 /**
- * Writes one record at a time, in a transaction that succeeds only if this node still holds the same lease and the head
- * is unchanged. A record with an unknown outcome is looked up before anything else is written. A retry sends the same
- * bytes under the same number, so the record takes effect at most once.
+ * Writes one journal record at a time. Each write is an etcd transaction that succeeds only if this node still holds
+ * the same lease and no other record has been appended.
+ *
+ * If a write times out, the writer checks whether the record reached etcd before it writes anything else. A retry sends
+ * the same bytes under the same number, so the record takes effect at most once.
  */
 export class JournalWriter {
   readonly #options: { readonly cluster: ClusterId; readonly generation: number };
   readonly #deps: JournalWriterDeps;
   /**
-   * The records whose outcome is unknown. They all continue the same head, so at most one of them can still be applied.
+   * The records whose write failed without a definite answer, so etcd may still apply them. They all follow the same
+   * previous record, so etcd can apply at most one of them.
    */
   #unsettled: JournalRecord[] = [];
 
@@ -166,7 +176,8 @@ export class JournalWriter {
     };
     const { etcd, copy } = this.#deps;
     await this.#assertNotRolledBack(view, number);
-    // The copy must be up to date, because it determines which key seals the record.
+    // Bring this node's copy of the journal up to date first, because the copy determines which key must seal the new
+    // record.
     if ((copy.head()?.revision ?? 0) < number.revision - 1) {
       await catchUp(etcd, copy);
       if (event === "open") {
@@ -190,7 +201,8 @@ export class JournalWriter {
     if (!record)
       throw new TypeError(`a record of the decision journal is not valid: ${event} of ${unsigned.entry}`);
     if (!copy.isSigned(record)) {
-      // No member would accept the record, and no record could follow it.
+      // The signature is invalid. If the record were written, no member would accept it, and no record could ever
+      // follow it.
       throw new MicrocephError(
         "STATE_CORRUPT",
         "the decision was not recorded, because this node's copy of the cluster's key is damaged",
@@ -201,8 +213,8 @@ export class JournalWriter {
   }
 
   /**
-   * The next record takes its number and the previous hash from the head, so verify the head. The copy must be up to
-   * date.
+   * Throws unless the journal's head in etcd matches this node's copy of the journal, which must be up to date. The
+   * next record takes its number and previous hash from the head, so a damaged head would corrupt that record.
    */
   #assertHeadIntact({ head }: View): void {
     if (head === null) return;
@@ -213,7 +225,10 @@ export class JournalWriter {
     }
   }
 
-  /** A damaged entry would be signed into the next record, and written back to every voter. */
+  /**
+   * Throws if the entry in etcd differs from the entry in this node's copy of the journal. Without this check, the
+   * damaged entry would go into the next signed record, and from there to every voter.
+   */
   #assertEntryIntact({ head, entry, stampedUnder }: View): void {
     const { copy } = this.#deps;
     if (head === null || entry === null || stampedUnder === null) return;
@@ -224,8 +239,9 @@ export class JournalWriter {
   }
 
   /**
-   * Refuses to write to a rolled-back etcd. The copy would reject the record, so the decision would be executed
-   * repeatedly without being recorded.
+   * Throws if etcd lacks records that this node's copy of the journal has, as after a rollback to a snapshot. The copy
+   * would reject any record that is written to such an etcd. The decision would then be executed again and again
+   * without ever being recorded.
    */
   async #assertNotRolledBack(view: View, number: DecisionNumber): Promise<void> {
     const { copy } = this.#deps;
@@ -248,7 +264,8 @@ export class JournalWriter {
   async #try(lease: Lease, view: View, record: JournalRecord, entry: Entry): Promise<boolean> {
     const { revision, epoch } = record;
     const head = headOf(this.#options.cluster, record);
-    // A `handed` record does not change the entry's number, so the entry keeps the epoch of that number.
+    // Each entry is stored with the lease epoch in which it got its decision number. A `handed` record does not
+    // renumber the entry, so the stored lease epoch is kept.
     const stampedUnder = record.event === "handed" ? (view.stampedUnder ?? epoch) : epoch;
     const value = encodeEntry({ epoch: stampedUnder, entry });
     const put: Operation[] =
@@ -275,7 +292,8 @@ export class JournalWriter {
     });
     if (result.succeeded) return true;
     const [leaseKv, recordKv] = result.responses.map((response) => response.kvs[0]);
-    // An earlier attempt to write the same record has succeeded after all.
+    // The transaction failed because an earlier attempt had already written this same record, so the write has
+    // succeeded.
     if (recordKv && isSameRecord(record, recordKv.value)) return true;
     requireLease(leaseKv, lease);
     return false;

@@ -4,7 +4,7 @@ import type { EntryId } from "../../ids/ids.ts";
 export const headKey = "/microceph/head";
 export const recordPrefix = "/microceph/record/";
 /**
- * This prefix holds only open entries, so that a new leader can read them all at once. Closed entries move to
+ * The prefix of the open entries, which a new leader reads all at once. When an entry is closed, it moves to
  * `closedPrefix`.
  */
 export const entryPrefix = "/microceph/entry/";

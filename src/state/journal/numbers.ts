@@ -14,8 +14,8 @@ export function sameNumber(a: DecisionNumber, b: DecisionNumber): boolean {
 const revisionsPerGeneration = 1_000_000_000_000;
 
 /**
- * The ID of the entry that the record with this number opens. A later generation may reuse a revision that was lost in
- * a disaster. Each generation's IDs therefore start 10^12 higher, so that they never collide with older entries.
+ * Derives the ID of a new entry from the number of its `open` record. After a recovery, the new generation may reuse
+ * the revisions of lost records. Each generation's IDs therefore start 10^12 higher, so that no ID is used twice.
  */
 export function entryIdOf(number: DecisionNumber, kind: string): EntryId {
   const { generation, revision } = number;

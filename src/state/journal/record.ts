@@ -10,7 +10,10 @@ import type { DecisionNumber, JournalRecord } from "./types.ts";
  * frame.
  */
 export const maxRecordBytes = 128 * 1024;
-/** The signature domain of records. A signature made for any other domain is invalid here. */
+/**
+ * A label that is signed together with each record, so that a signature made for any other purpose is invalid for a
+ * record.
+ */
 export const recordDomain = "journal-record";
 
 /** Signs with the cluster's private key. The mesh's `signWithClusterKey` implements it. */

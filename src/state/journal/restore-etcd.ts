@@ -10,8 +10,9 @@ const keysPerRead = 200;
 const operationsPerWrite = 4;
 
 /**
- * Makes the journal in a rolled-back etcd equal to the verified records of this node's copy. Nothing else may write to
- * etcd meanwhile. Idempotent, and it does nothing once etcd has a record of `generation`, in which the voter continues.
+ * Overwrites the journal in a rolled-back etcd with the verified records from this node's copy of the journal. Nothing
+ * else may write to etcd meanwhile. `generation` is the new generation in which the voter will continue. The function
+ * is idempotent, and does nothing once etcd has a record of that generation.
  */
 export async function restoreEtcd(
   etcd: Pick<EtcdApi, "range" | "txn">,

@@ -17,8 +17,8 @@ export interface OtherHistory {
 }
 
 /**
- * Reads the part of a member's copy that differs from this node's. Returns null if that copy is empty or a recovery has
- * superseded it.
+ * Reads the records in which another member's copy of the journal differs from this node's copy. Returns null if the
+ * member's copy is empty or belongs to an earlier generation.
  */
 export async function readOtherHistory(
   own: OwnHistory,
@@ -29,7 +29,8 @@ export async function readOtherHistory(
   const { head } = await ask(0, "", 0);
   const ownHead = own.head();
   if (head === null || head.generation < (ownHead?.generation ?? 0)) return null;
-  // A hash covers all earlier records, so the copies are equal up to one revision and differ after it.
+  // Find the last common revision by binary search. That works because each record's hash covers all earlier records,
+  // so two copies never agree again after they diverge.
   let common = 0;
   for (let limit = Math.min(head.revision, ownHead?.revision ?? 0); common < limit; ) {
     const middle = Math.ceil((common + limit) / 2);
@@ -53,8 +54,8 @@ export async function readOtherHistory(
 }
 
 /**
- * The history that contains every record of every other member. Returns null if this node's copy already does, and
- * "conflict" if the members contradict each other, so that no history does.
+ * Picks the member's history that contains all records of all the `others`. Returns null if this node's own copy
+ * already contains all those records. Returns "conflict" if two members have contradicting records.
  */
 export function completeHistory(
   own: OwnHistory,

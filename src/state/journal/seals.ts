@@ -13,13 +13,13 @@ const replaced = z.object({
   step: z.object({ key: z.string().max(64), before: z.string().max(64), signature: z.string().max(128) }),
 });
 
-/** Determines which key must seal the next record. */
+/** Describes whether the next journal record needs a seal, and from which successor key. */
 export interface SealRule {
   /** The current sealing key. Null while the cluster has only its first key, which signs every record. */
   readonly key: string | null;
   /**
-   * Whether any record has been sealed since the first replacement. Members of the previous release do not seal
-   * records.
+   * Whether the journal contains a sealed record yet. Seals are required only from then on, because a leader that runs
+   * the previous release does not seal records even if there is a successor key.
    */
   readonly begun: boolean;
 }
@@ -32,7 +32,10 @@ export function isSealed(record: JournalRecord, key: string | null, verify: Veri
   return verify(key, sealDomain, withoutSeal(record), record.seal);
 }
 
-/** The seal rule for the records after this one. A new key is accepted only if the previous key has signed it. */
+/**
+ * Returns the seal rule that applies after `record`. If the record introduces a new successor key, the rule switches to
+ * that key only if the previous key has signed the new key.
+ */
 export function ruleAfter(
   rule: SealRule,
   record: JournalRecord,

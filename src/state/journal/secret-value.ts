@@ -8,7 +8,10 @@ export interface StoredSecret {
   readonly hasChecksum: boolean;
 }
 
-/** etcd does not checksum its values. The checksum is a field of the secret, which earlier versions ignore. */
+/**
+ * Serialises a secret with a checksum, because etcd does not checksum its values. The checksum is stored as an extra
+ * field, which earlier versions of the daemon ignore.
+ */
 export function encodeSecret(value: Json): string {
   return JSON.stringify(isObject(value) ? { ...value, checksum: checksumOf(value) } : value);
 }
@@ -26,12 +29,16 @@ export function decodeSecret(text: string): StoredSecret | undefined {
   }
 }
 
-/** Yields every ASCII text that differs from `text` in one bit. For a secret, there are only a few thousand. */
+/**
+ * Yields every ASCII text that differs from `text` in one bit, as candidates for repairing a damaged secret. A secret
+ * is short, so there are only a few thousand candidates.
+ */
 export function* oneBitAway(text: string): Generator<string> {
   const singleBits = [1, 2, 4, 8, 16, 32, 64];
   for (let index = 0; index < text.length; index += 1) {
     const code = text.charCodeAt(index);
-    // A byte with a flipped top bit is not UTF-8, so decoding has replaced it, and it may have been any character.
+    // A non-ASCII character means that the top bit of this byte flipped, and that UTF-8 decoding then replaced the
+    // byte. The original value is unknown, so try every ASCII character.
     const codes = code < 128 ? singleBits.map((bit) => code ^ bit) : Array(128).keys();
     for (const other of codes)
       yield text.slice(0, index) + String.fromCharCode(other) + text.slice(index + 1);

@@ -8,8 +8,8 @@ import { secretKey } from "./keys.ts";
 import { decodeSecret, encodeSecret } from "./secret-value.ts";
 
 /**
- * Stores the cluster's keys and Ceph's keys, which must not be in the journal. They exist only in the voters' etcd, and
- * are written only while this node holds the lease.
+ * Stores the cluster's keys and Ceph's keys in the voters' etcd. They must not be in the journal, which every member
+ * can read. A write succeeds only while this node holds the lease.
  */
 export class Secrets {
   readonly #deps: { readonly etcd: EtcdApi; readonly lease: () => Lease };
@@ -56,7 +56,8 @@ export class Secrets {
     );
     if (result.succeeded) return value;
     const [leaseKv, secretKv] = result.responses.map((response) => response.kvs[0]);
-    // The secret already exists, from another writer or from our own first attempt. The stored value wins.
+    // The secret already exists, because another writer or this call's own first attempt has created it. Return the
+    // stored value.
     if (secretKv) return verifiedValue(secretKv);
     requireLease(leaseKv, lease);
     throw new MicrocephError("INTERNAL", `the secret ${name} could not be stored in etcd`);

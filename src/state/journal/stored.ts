@@ -19,13 +19,18 @@ export interface Head extends DecisionNumber {
   readonly epoch: number;
 }
 
-/** An entry as it is stored in etcd, with the lease epoch in which it got its number. */
+/**
+ * A journal entry as it is stored in etcd. `epoch` is the lease epoch in which the entry got its current decision
+ * number.
+ */
 export interface StoredEntry {
   readonly epoch: number;
   readonly entry: Entry;
 }
 
-/** No lease has this epoch, so the next leader gives an open entry that is stored with it a new number. */
+/**
+ * A lease epoch that no real lease has. An open entry that is stored with this epoch is renumbered by the next leader.
+ */
 export const noEpoch = 1;
 
 const count = z.int().min(1);

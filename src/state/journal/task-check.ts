@@ -24,10 +24,10 @@ export interface TaskFacts {
 }
 
 /**
- * Checks a task against the signed journal: the entry must be open under this number, the sender must have assigned
- * that number, and the task must be for this node.
- * @throws NOT_READY if the copy lacks the record, STALE_DECISION if the task was superseded, and USAGE if the journal
- *   has no such decision
+ * Checks a received task against the signed journal. The decision must be open and have the task's number. The sender
+ * must be the leader that assigned that number, and the decision must not be assigned to another node.
+ * @throws NOT_READY if this node does not have the record yet, STALE_DECISION if the task was superseded, and USAGE if
+ *   the journal has no such decision
  */
 export function checkTask(task: ReceivedTask, { self, from, entry, record }: TaskFacts): void {
   const { number } = task;

@@ -2,8 +2,8 @@ import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 
 /**
- * The number of a decision. Numbers are totally ordered: first by generation, which increases only in a recovery or
- * restore, and then by the journal's gapless count of records.
+ * The number of a decision. Numbers are ordered first by `generation`, which increases only when the cluster is
+ * recovered or restored, and then by `revision`, which counts the journal's records without gaps.
  */
 export interface DecisionNumber {
   readonly generation: number;
@@ -11,8 +11,9 @@ export interface DecisionNumber {
 }
 
 /**
- * What a record does to its entry. `restamp` gives the entry a new number, as a new leader does. `handed` records that
- * an agent may have received the task. `done` and `abandoned` close the entry.
+ * What a record does to its entry. `open` creates the entry. `restamp` gives the entry a new decision number, for
+ * example after a change of leader. `handed` records that an agent may have received the task. `done` and `abandoned`
+ * close the entry.
  */
 export type RecordEvent = "open" | "restamp" | "handed" | "done" | "abandoned";
 
@@ -21,7 +22,10 @@ export interface JournalRecord {
   readonly v: 1;
   readonly generation: number;
   readonly revision: number;
-  /** The epoch (create revision) of the lease under which the record was written. */
+  /**
+   * The lease epoch of the leader that wrote the record, which is the etcd revision that created the leader's lease
+   * key.
+   */
   readonly epoch: number;
   /** The writer's clock in RFC 3339, for display only. */
   readonly at: string;
@@ -39,9 +43,9 @@ export interface JournalRecord {
   /** The SHA-256 (hex) of the previous record's canonical JSON, or "" in the first record. */
   readonly previous: string;
   /**
-   * A signature in base64 by the successor of the cluster's first key. It covers the canonical JSON of all fields
-   * except `seal` and `signature`. Absent before the first key replacement, and in records written by the previous
-   * release.
+   * A second signature in base64, made with the cluster's successor key. It covers the canonical JSON of all fields
+   * except `seal` and `signature`. Absent if the cluster had no successor key yet, or if the previous release wrote the
+   * record.
    */
   readonly seal?: string;
   /** A signature in base64 by the cluster's first key. It covers the canonical JSON of all other fields. */
@@ -50,18 +54,18 @@ export interface JournalRecord {
 
 export type EntryState = "open" | "done" | "abandoned";
 
-/** A decision: the state that results from all records of one entry. */
+/** The current state of one decision, as computed from all of the decision's journal records. */
 export interface Entry {
   readonly id: EntryId;
   readonly kind: string;
   readonly body: Json;
   readonly agent: PeerId | null;
   readonly state: EntryState;
-  /** The number of the entry's latest `open` or `restamp` record. The entry is executed under this number. */
+  /** The number of the entry's latest `open` or `restamp` record. Tasks for this decision carry this number. */
   readonly number: DecisionNumber;
   /**
-   * An agent may have received the task, so the entry can be abandoned only with that agent's acknowledgement or after
-   * its removal.
+   * True if an agent may have received the task. The decision can then be abandoned only if the agent acknowledges the
+   * cancellation, or if the agent's node is permanently gone.
    */
   readonly handed: boolean;
   readonly result: Json;

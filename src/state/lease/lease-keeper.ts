@@ -21,7 +21,8 @@ export interface LeaseKeeperDeps {
   /** This node does not take a free lease while this returns false. Default: true. */
   readonly mayLead?: () => boolean;
   /**
-   * The wall clock in milliseconds. It is only compared with the progress of `now`, to detect jumps. Default: Date.now.
+   * The wall clock in milliseconds. It is used only to detect a jump in time, by comparing it with the monotonic clock
+   * `now`. Default: Date.now.
    */
   readonly wall?: () => number;
   /** Resolves after the delay, or earlier if the signal aborts. Default: real timers. */
@@ -33,9 +34,12 @@ export interface LeaseEvents {
   readonly taken: (lease: Lease) => void;
   /** This node no longer holds the lease, because it was revoked, has expired or was released. */
   readonly lost: (lease: Lease) => void;
-  /** This node may still hold the lease, but must abort the work that it began under it. See `shaky()`. */
+  /**
+   * The lease is in doubt ("shaky"), because its renewal is overdue or the clock has jumped. This node may still hold
+   * the lease, but must abort the work that it began as leader.
+   */
   readonly shaky: (lease: Lease) => void;
-  /** The lease was shaky, and has now been renewed. */
+  /** The lease was in doubt (see the event `shaky`), but has now been renewed. */
   readonly steady: (lease: Lease) => void;
   /** The lease holder has changed, as far as this node knows. */
   readonly holder: (lease: Lease | null) => void;
@@ -44,7 +48,10 @@ export interface LeaseEvents {
 const retryMs = { first: 200, longest: 2000 };
 /** The delay before a failed renewal is retried. */
 const renewRetryMs = 100;
-/** When a failed leader's lease is revoked: the deadline for reading the lease, and the delay between attempts. */
+/**
+ * These two times apply when this node revokes a failed leader's lease. `revokeReadMs` is the deadline for reading the
+ * lease, and `revokeRetryMs` is the delay between attempts.
+ */
 const revokeReadMs = 1000;
 const revokeRetryMs = 50;
 /** After resigning, this node does not campaign for this long, which lets another voter take the lease. */
@@ -52,8 +59,9 @@ const yieldMs = 3_000;
 const resignDeadlineMs = 1000;
 
 /**
- * Continuously campaigns for the leader lease, and renews it while it can. Its view of the lease only tells the leader
- * when to stop working. Safety depends on the journal's transactions, which compare the lease key's create revision.
+ * Continuously tries to acquire the leader lease, and renews the lease while this node holds it. This class only tells
+ * the leader when to stop working, and may learn late that the lease is lost. That is safe, because every journal
+ * transaction checks the lease in etcd again.
  */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
@@ -115,7 +123,10 @@ export class LeaseKeeper {
     return this.#own ? remainingMs(this.#own.renewal, this.#deps.now()) : 0;
   }
 
-  /** Whether work under the lease must be aborted, and the state be read again. Also true if this node has no lease. */
+  /**
+   * Whether the lease is in doubt, because its renewal is overdue or the clock has jumped. The leader must then abort
+   * its work, and read the journal again before it continues. Also true if this node does not hold the lease.
+   */
   shaky(): boolean {
     return this.#own === null || isShaky(this.#own.renewal, this.#deps.now(), this.#wall());
   }
@@ -127,9 +138,9 @@ export class LeaseKeeper {
   }
 
   /**
-   * Revokes the lease of a failed leader, so that its successor need not wait for the TTL. A lease that any voter has
-   * taken in the meantime is not affected. Failures are retried for one TTL, because etcd may have lost its Raft leader
-   * too.
+   * Revokes the lease of a failed leader, so that the next leader need not wait for the TTL to expire. If a new lease
+   * has been taken in the meantime, the new lease is not revoked. The method retries for up to one TTL, because etcd
+   * may be electing a new Raft leader at the same time.
    * @returns false if the peer does not hold the lease
    */
   async revokeHolder(peer: PeerId): Promise<boolean> {
@@ -177,7 +188,8 @@ export class LeaseKeeper {
       const lease = decodeLease(kv);
       this.#setHolder(lease);
       if (lease.holder === this.#options.self) {
-        // The lease is from an earlier run, or from a transaction whose reply was lost. Nothing is renewing it.
+        // The lease names this node, but nothing is renewing it. It is left over from an earlier run of the daemon, or
+        // from a transaction whose reply was lost.
         await this.#revoke(lease.leaseId, signal);
       } else {
         await untilDeleted(etcd, leaseKey, revision + 1, signal);
@@ -209,8 +221,8 @@ export class LeaseKeeper {
       taken = true;
       await this.#keep({ holder: self, epoch: revision, leaseId: id }, renewal, signal);
     } finally {
-      // Revoke the TTL lease even if the outcome is unknown. Without it, the key can neither remain nor be created
-      // later.
+      // If the transaction timed out, etcd may have created the lease key, or may still create it. Revoking the TTL
+      // lease deletes the key in the first case, and makes the transaction fail in the second.
       if (!taken) await this.#revoke(id).catch(() => undefined);
     }
   }
@@ -239,7 +251,8 @@ export class LeaseKeeper {
     this.#setHolder(null);
     this.#deps.log.info({ epoch: lease.epoch }, "leader lease lost");
     this.#emit("lost", lease);
-    // Revoke the lease in case it still exists, after a stop or a late renewal.
+    // The lease may still exist in etcd, for example if this node is stopping or a renewal arrived late. Revoke it, so
+    // that another voter can take over immediately.
     await this.#revoke(lease.leaseId, undefined, resignDeadlineMs).catch(() => undefined);
   }
 
@@ -249,7 +262,7 @@ export class LeaseKeeper {
     while (!signal.aborted) {
       const own = this.#own;
       if (!own || now() >= own.renewal.sentAt + own.renewal.ttlMs) return;
-      // Whatever made the lease shaky, renew it immediately to find out whether it still exists.
+      // If the lease has just come into doubt, renew it immediately. The reply shows whether the lease still exists.
       if (this.#becameShaky()) nextTry = now();
       const wakeAt = own.shakyEmitted ? nextTry : Math.min(nextTry, shakyAt(own.renewal));
       const restMs = wakeAt - now();
@@ -272,7 +285,8 @@ export class LeaseKeeper {
     const own = this.#own;
     if (!own) return "gone";
     const sending = this.#sendingNow(this.#options.ttlSeconds);
-    // Limit the call, so that the half and the end of the TTL are noticed even if it hangs.
+    // Give the call a deadline, so that a hanging call cannot delay the events `shaky` (at half of the TTL) and `lost`
+    // (at the end of the TTL).
     const until = own.shakyEmitted ? own.renewal.sentAt + own.renewal.ttlMs : shakyAt(own.renewal);
     const deadlineMs = Math.max(1, Math.ceil(until - sending.sentAt));
     try {

@@ -8,7 +8,7 @@ export const leaseKey = "/microceph/lease";
 /** The leader lease and its holder. */
 export interface Lease {
   readonly holder: PeerId;
-  /** The etcd revision that created the key. No two leases have the same epoch. */
+  /** The etcd revision that created the lease key. No two leases have the same epoch. */
   readonly epoch: number;
   /** The ID, in decimal, of the TTL lease that the key is bound to. */
   readonly leaseId: string;
@@ -23,7 +23,10 @@ export function encodeLease(holder: PeerId, leaseId: string): string {
   return JSON.stringify({ holder, leaseId });
 }
 
-/** Whether the value names a voter, and also names the TTL lease that the key is actually bound to. */
+/**
+ * Whether the value of the lease key is plausible. The holder must be a voter, and the lease ID in the value must be
+ * the ID of the etcd lease that the key is attached to.
+ */
 export function isLeaseIntact(kv: Kv, isVoter: (peer: PeerId) => boolean): boolean {
   try {
     const { holder, leaseId } = decodeLease(kv);

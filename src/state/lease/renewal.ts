@@ -6,8 +6,8 @@ export interface Renewal {
 }
 
 /**
- * If the two clocks diverge by more than this, time has jumped: the machine was suspended or restored from a snapshot,
- * or its clock was set. Slewing by NTP stays far below this limit.
+ * If the wall clock and the monotonic clock diverge by more than this, time has jumped: the machine was suspended or
+ * restored from a snapshot, or its clock was set. Slewing by NTP stays far below this limit.
  */
 export const clockGapMs = 1000;
 
@@ -16,7 +16,10 @@ export function remainingMs(renewal: Renewal, now: number): number {
   return Math.max(0, renewal.sentAt + renewal.ttlMs - now);
 }
 
-/** The monotonic time at which the lease becomes shaky unless it is renewed. */
+/**
+ * The monotonic time at which half of the lease's TTL has passed. If the lease is not renewed by then, the leader must
+ * stop its work.
+ */
 export function shakyAt(renewal: Renewal): number {
   return renewal.sentAt + renewal.ttlMs / 2;
 }

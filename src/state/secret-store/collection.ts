@@ -2,18 +2,21 @@ import type { LocalStore } from "../store/local-store.ts";
 
 export type SecretFile = Pick<LocalStore, "get" | "put" | "delete" | "list">;
 
-/** Some fields of a collection's state. A feature can use them without knowing the rest of the collection. */
+/**
+ * The schema of some fields in a collection of secrets. A feature can use these fields without knowing the collection's
+ * other fields.
+ */
 export interface SecretFields<State> {
   readonly schema: { parse(value: unknown): State };
 }
 
 export interface StoredSecrets<State> {
-  /** The cluster to which the state belongs; null if the state belongs to this node alone. */
+  /** The cluster to which the secrets belong. Null if the node stored them before it was a member of a cluster. */
   readonly cluster: string | null;
   readonly state: State;
 }
 
-/** One kind of secrets: how they are stored, and how two copies are merged. */
+/** Defines one collection of secrets: how its contents (`State`) are stored, and how two members' copies are merged. */
 export interface SecretCollection<State> extends SecretFields<State> {
   /** Identifies the collection in backups and in the log. It must never change. */
   readonly name: string;
@@ -22,11 +25,17 @@ export interface SecretCollection<State> extends SecretFields<State> {
   readonly empty: State;
   /** How often a member compares its copy with that of one random member. */
   readonly compareIntervalMs: number;
-  /** Members that have merged the same changes, in any order, must have the same state. */
+  /**
+   * Merges another member's secrets into this node's secrets. The result must not depend on the order in which changes
+   * are merged.
+   */
   merge(own: State, other: Partial<State>): State;
-  /** Two members have the same state if their digests are equal. */
+  /** A hash of the collection's contents. Members compare digests to find out whether their copies differ. */
   digest(state: State): string;
-  /** True if the state lets somebody in. A node that joins brings such a state only into a cluster that has none. */
+  /**
+   * True if these secrets let somebody sign in. A joining node contributes such secrets to the cluster only if the
+   * cluster's own secrets let nobody sign in.
+   */
   grantsAccess(state: State): boolean;
   /** Returns `empty` itself if nothing is stored. */
   read(file: SecretFile): StoredSecrets<State>;
@@ -34,9 +43,12 @@ export interface SecretCollection<State> extends SecretFields<State> {
 }
 
 export interface SecretMessage<State> {
-  /** The digest of the sender's whole state. */
+  /** The digest of the sender's whole copy of the collection. */
   readonly digest: string;
-  /** A change, or the whole state, for the receiver to merge. */
+  /**
+   * A change, or the sender's whole copy of the collection, which the receiver merges. Null if only digests are
+   * compared.
+   */
   readonly state: State | null;
 }
 

@@ -2,12 +2,15 @@ import { canonicalJson } from "../../ids/canonical-json.ts";
 
 // The building blocks of a collection's `merge`.
 
-/** A version that wins over `previous`, even if this node's clock is behind. */
+/**
+ * Returns a version number that is higher than that of `previous`. It is the current time, unless this node's clock is
+ * behind.
+ */
 export function nextVersion(previous: { readonly version: number } | null | undefined, now: number): number {
   return Math.max(Math.floor(now), (previous?.version ?? 0) + 1);
 }
 
-/** One item for each key, sorted by key. */
+/** Merges the items that have the same key with `combine`, and returns the results sorted by key. */
 export function unite<T>(items: readonly T[], keyOf: (item: T) => string, combine: (a: T, b: T) => T): T[] {
   return [...Map.groupBy(items, keyOf)]
     .sort(([a], [b]) => (a < b ? -1 : 1))

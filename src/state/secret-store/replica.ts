@@ -4,7 +4,10 @@ import type { Logger } from "pino";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { SecretCollection, SecretFile, SecretMessage, SecretPeer } from "./collection.ts";
 
-/** After its start, a member waits this long for another member before it trusts its own copy. */
+/**
+ * After the daemon starts, a member waits up to this long to synchronise with another member. After that, it uses its
+ * own copy of the secrets, which may be outdated.
+ */
 export const startGraceMs = 6_000;
 const retryMs = 2_000;
 
@@ -23,10 +26,16 @@ export class Replica<State> {
   readonly #listeners: (() => void)[] = [];
   /** The last exchange with each member since that member became reachable. */
   readonly #exchanges = new Map<string, { at: number; hasFailed: boolean; first: Promise<boolean> }>();
-  /** The last answer of each member that has answered. */
+  /**
+   * How each member answered the last exchange: `state` for a normal reply, or `unsupported` if the member's version
+   * does not have this collection.
+   */
   readonly #answers = new Map<string, "state" | "unsupported">();
   #state: State;
-  /** Null while the state belongs to this node alone, as it does before the node has a cluster. */
+  /**
+   * The cluster to which the secrets belong. Null while they belong only to this node, for example before it joins a
+   * cluster.
+   */
   #cluster: string | null;
   #memberSince: number | undefined;
   #comparedAt = 0;
@@ -54,12 +63,15 @@ export class Replica<State> {
     return this.#answers.get(peer) === "unsupported";
   }
 
-  /** True if this member has another member's state, or has waited for it long enough. */
+  /**
+   * True if this member has synchronised the collection with another member, has no other member to ask, or has waited
+   * `startGraceMs` for an answer.
+   */
   get isCurrent(): boolean {
     return this.#cluster !== null && !this.#isStarting();
   }
 
-  /** The state, after catching up with every member that has just become reachable. */
+  /** Returns the collection's contents, after synchronising with every member that has just become reachable. */
   async current(): Promise<State> {
     await this.#catchUp();
     while (this.#isStarting()) {
@@ -69,9 +81,13 @@ export class Replica<State> {
     return this.#state;
   }
 
-  /** Repairs what the members have missed. Call it every few seconds. It never throws. */
+  /**
+   * Synchronises with other members, to repair changes that a member has missed. Call this every few seconds. It never
+   * throws.
+   */
   async reconcile(): Promise<void> {
-    // A member without a state has nothing to send, and the others send theirs when it becomes reachable.
+    // If this node's copy is empty, it has nothing to send. It need not ask either, because the other members send
+    // their copies when this node becomes reachable.
     if (this.#state === this.collection.empty) return;
     await this.#catchUp();
     const peers = this.#peers().filter(({ isReachable }) => isReachable);
@@ -82,12 +98,15 @@ export class Replica<State> {
     if (peer !== undefined) await this.#synchronise(peer, null);
   }
 
-  /** Makes the next `reconcile` compare with every member, because one of them is known to lack something. */
+  /**
+   * Makes the next `reconcile` compare the collection with every member. Call this if some member is known to lack a
+   * secret.
+   */
   compareSoon(): void {
     this.#exchanges.clear();
   }
 
-  /** Stores a change without sending it. Throws DISK_FULL. */
+  /** Stores a change on this node, without sending the change to other members. Throws DISK_FULL. */
   put(delta: Partial<State>): void {
     this.#followMembership();
     this.replace(this.collection.merge(this.#state, delta));
@@ -102,13 +121,16 @@ export class Replica<State> {
     return this.spread(delta);
   }
 
-  /** Like `change`, but a full disk does not fail it. People must be able to sign in and act on such a host. */
+  /**
+   * Like `change`, but does not throw if the disk is full. The change then stays in memory, so that people can still
+   * sign in and work on a host with a full disk.
+   */
   async note(delta: Partial<State>): Promise<void> {
     this.#adopt(this.collection.merge(this.#state, delta));
     await this.spread(delta);
   }
 
-  /** Replaces this node's copy, for example with that of a backup. Throws DISK_FULL. */
+  /** Replaces this node's copy of the collection, for example with the copy from a backup. Throws DISK_FULL. */
   replace(state: State, cluster = this.#cluster): void {
     this.collection.write(this.#deps.store, { cluster, state });
     this.#cluster = cluster;
@@ -151,7 +173,8 @@ export class Replica<State> {
         this.#exchanges.set(peer.id, { at: now, hasFailed: false, first });
         return first;
       }
-      // Nobody waits for a retry, or one hanging member would delay every request.
+      // Retry a failed exchange in the background. If callers waited for the retry, one hanging member would delay
+      // every request.
       if (last.hasFailed && now - last.at >= retryMs) {
         last.at = now;
         void this.#synchronise(peer, null);
@@ -161,13 +184,17 @@ export class Replica<State> {
     await Promise.all(waits);
     const membership = this.#deps.membership();
     if (this.#cluster !== null || membership === null) return;
-    // A state that grants access becomes the cluster's only when every member has reported having none.
+    // This node still has secrets from before it joined that let somebody sign in. Share them with the cluster only
+    // after every member has answered, and none of the members had such secrets.
     if (!membership.peers.every(({ id }) => this.#answers.has(id))) return;
     this.#join(membership.cluster, this.#state);
     await this.spread(this.#state);
   }
 
-  /** Returns whether the member now has this node's state, or has a version without the collection. */
+  /**
+   * Exchanges secrets with one member. Returns true if the member now has this node's secrets, or if the member's
+   * version does not have this collection.
+   */
   async #synchronise(peer: SecretPeer<State>, delta: State | null): Promise<boolean> {
     let hasFailed = false;
     try {
@@ -189,7 +216,10 @@ export class Replica<State> {
     return !hasFailed;
   }
 
-  /** A node sends nothing until it knows whether its own state or that of its cluster applies. */
+  /**
+   * Builds a message for another member. A joining node reports an empty collection until it knows whether its own
+   * secrets or the cluster's secrets apply.
+   */
   #message(state: State | null): SecretMessage<State> {
     if (this.#cluster === null) return { digest: this.collection.digest(this.collection.empty), state: null };
     return { digest: this.collection.digest(this.#state), state };
@@ -198,7 +228,8 @@ export class Replica<State> {
   #receive(state: State): void {
     const cluster = this.#deps.membership()?.cluster;
     if (cluster === undefined) return;
-    // A node that joins must not bring an administrator into a cluster that has its own.
+    // If the cluster already has secrets that let somebody sign in, discard the secrets from before this node joined.
+    // Otherwise joining would add an administrator to the cluster.
     if (this.#cluster === null && this.collection.grantsAccess(state))
       this.#join(cluster, this.collection.empty);
     const merged = this.collection.merge(this.#state, state);
@@ -212,7 +243,10 @@ export class Replica<State> {
     return this.#deps.membership()?.peers ?? [];
   }
 
-  /** Discards the state of another cluster. A state that grants no access becomes the cluster's at once. */
+  /**
+   * Assigns the stored secrets to this node's current cluster. Secrets of another cluster are discarded. Secrets from
+   * before the node joined are assigned here only if they let nobody sign in.
+   */
   #followMembership(): void {
     const membership = this.#deps.membership();
     if (membership === null) return;

@@ -1,19 +1,24 @@
 import type { LocalStore } from "./local-store.ts";
 
-/** A stored event: its sequence number in this node's stream, and its line as readers receive it. */
+/** An event as it is stored on disk. `seq` is the event's sequence number among this node's events. */
 export interface StoredEvent {
   readonly seq: number;
   /** The event as JSON. */
   readonly line: string;
-  /** Whether this node publishes the event to the other members. `told` is also the name of the stored column. */
+  /**
+   * Whether this node publishes the event to the other members. The field is named after the database column `told`.
+   */
   readonly told: boolean;
 }
 
 export interface RingBatch {
   readonly events: readonly StoredEvent[];
-  /** How far each source of events has been read, by name. */
+  /** For each source that events are generated from, by name: the position up to which the source has been read. */
   readonly cursors: ReadonlyMap<string, number>;
-  /** A later run assigns only sequence numbers above this one. */
+  /**
+   * The highest sequence number that this run of the daemon may assign. After a crash, the next run continues above
+   * this number.
+   */
   readonly reserved: number;
 }
 
@@ -21,8 +26,8 @@ const reservedKey = "events/reserved";
 const cleanKey = "events/clean";
 
 /**
- * Stores this node's most recent events on disk. They are written in batches, so a crash may lose the last few. Their
- * sequence numbers are reserved in advance, so no number is ever used twice.
+ * Stores this node's most recent events on disk. The events are written in batches, so a crash may lose the last few
+ * events. Sequence numbers are reserved on disk in advance, so no number is used twice even after a crash.
  */
 export class EventRing {
   readonly #store: LocalStore;
@@ -34,8 +39,8 @@ export class EventRing {
   }
 
   /**
-   * Creates the tables. Returns the last reserved and the last stored number, and whether the previous run shut down
-   * cleanly.
+   * Creates the tables. Returns the highest reserved sequence number (`reserved`), the sequence number of the newest
+   * stored event (`last`), and whether the previous run of the daemon shut down cleanly.
    */
   open(): { readonly reserved: number; readonly clean: boolean; readonly last: number } {
     const { db } = this.#store;

@@ -7,7 +7,10 @@ import type { Json } from "../../ids/json.ts";
 import { initialFormat, newestFormat } from "../../version/formats.ts";
 import { corrupt, withStoreErrors } from "./store-errors.ts";
 
-/** The schema version of a new file. `requireFormat` raises it to the number of a format. */
+/**
+ * The schema version of a new database file. `requireFormat` later raises the schema version to the number of a cluster
+ * format.
+ */
 const firstSchemaVersion = 1;
 
 /** How long a statement waits for another process that holds the file's write lock. */
@@ -108,14 +111,15 @@ export class LocalStore {
     });
   }
 
-  /** The format that a version must support to open this file. */
+  /** The cluster format that a version of the daemon must support to open this file. */
   requiredFormat(): number {
     return withStoreErrors(this.path, () => Math.max(schemaVersion(this.path, this.db), initialFormat));
   }
 
   /**
-   * From now on, a version that does not support `format` refuses this file with STATE_TOO_NEW. The requirement is
-   * never lowered. Inside a transaction, it is part of that transaction.
+   * Marks the file, so that any version of the daemon that does not support `format` refuses to open it
+   * (STATE_TOO_NEW). The required format is never lowered. If a transaction is open, the mark is written as part of
+   * that transaction.
    */
   requireFormat(format: number): void {
     if (format <= this.requiredFormat()) return;

@@ -28,8 +28,9 @@ function setAside(path: string, at: Date): string {
   const stamp = at.toISOString().replaceAll(/[-:]/g, "");
   let aside = `${path}.corrupt-${stamp}`;
   for (let n = 2; existsSync(aside); n += 1) aside = `${path}.corrupt-${stamp}-${n}`;
-  // Move the database first, because without its write-ahead log it could look intact but be outdated. If a crash
-  // leaves the log behind, SQLite finds it beside an empty database and discards it (pagerOpenWalIfPresent).
+  // Move the database before its write-ahead log. If a crash left the database behind without its log, the database
+  // could look intact but be outdated. A log that is left behind is harmless: SQLite discards a log that it finds
+  // beside an empty database (pagerOpenWalIfPresent).
   renameSync(path, aside);
   for (const suffix of companionSuffixes) {
     if (existsSync(path + suffix)) renameSync(path + suffix, aside + suffix);
