@@ -7,12 +7,13 @@ export const keyUsageSchema = z.object({
   run: z.string().max(64),
   name: label,
   /**
-   * How strongly a cluster depends on the key. A node also counts as a member if it merely has a member's Ceph data.
+   * The node's relation to a cluster, which decides whether the node key can be replaced. A node that has a member's
+   * Ceph data on disk counts as `member`, even if its stored state does not say so.
    */
   binding: z.enum(["none", "claim", "member", "removed"]),
   /** Only a daemon in the stage `running` runs Ceph daemons and takes part in the mesh. */
   stage: z.enum(["starting", "running", "blocked"]),
-  /** The state directory was last used on different hardware. */
+  /** True if the state directory was last used on different hardware, which suggests that this machine is a clone. */
   moved: z.boolean(),
   /** When this state directory last entered the stage `running` after a boot, in epoch milliseconds; 0 if unknown. */
   lastStart: z.number().min(0).max(8.64e15),
@@ -22,8 +23,9 @@ export type KeyUsage = z.infer<typeof keyUsageSchema>;
 export type DuplicateAction = "continue" | "replace-key" | "block";
 
 /**
- * Decides what a daemon does after another daemon has proved that it holds the same key. A running member always
- * continues: it cannot know which machine has the data that the user wants to keep.
+ * Decides what this daemon does after another daemon has proved that it holds the same node key. A member that is
+ * already running always continues, because it cannot know which of the two machines has the data that the user wants
+ * to keep.
  */
 export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction {
   switch (own.binding) {
@@ -35,7 +37,8 @@ export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction
     }
     case "member":
       if (own.stage !== "starting" || !isActiveMember(other)) return "continue";
-      // Version 0.1 reports neither a run ID nor its state, so it may be an unused clone of this member's template.
+      // An empty run ID means that the other daemon runs version 0.1, which does not report its state. That daemon may
+      // be an unused clone of the same machine image, so it does not block a member whose hardware is unchanged.
       if (other.run === "" && !own.moved) return "continue";
       return other.stage === "running" || startsFirst(other, own) ? "block" : "continue";
     case "removed":
@@ -43,14 +46,14 @@ export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction
   }
 }
 
-/** Whether the daemon is running as the member, or is about to. */
+/** Whether the daemon is running as a member of a cluster, or is starting to. */
 export function isActiveMember({ binding, stage }: KeyUsage): boolean {
   return binding === "member" && stage !== "blocked";
 }
 
 /**
- * Picks the winner of two daemons that boot together with one member's key. The daemon whose hardware has not changed
- * wins. If that does not decide, the daemon that ran most recently wins.
+ * Whether the daemon `one` may start, if it boots at the same time as the daemon `other` with the same member's key.
+ * The daemon whose hardware has not changed wins. If that does not decide, the daemon that ran most recently wins.
  */
 function startsFirst(one: KeyUsage, other: KeyUsage): boolean {
   if (one.moved !== other.moved) return other.moved;

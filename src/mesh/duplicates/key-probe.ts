@@ -37,8 +37,8 @@ export function parseKeyProbe(request: Json): KeyProbeRequest | undefined {
 
 /**
  * Finds out whether another daemon holds this node's private key. The Noise handshake proves that the lobby at an
- * address holds the key. A nonce shows whether that lobby is this daemon's own, reached through a second interface,
- * NAT or a relay.
+ * address holds the key. That lobby could be this daemon's own, reached through a second interface, NAT or a relay.
+ * Each probe therefore carries a nonce, by which this daemon recognises its own probes.
  */
 export class KeyProbe {
   readonly #self: PeerId;
@@ -57,7 +57,8 @@ export class KeyProbe {
     target: { readonly address: string; readonly port: number },
     ownPort: number,
   ): Promise<KeyUsage | null> {
-    // Two copies of a machine's memory can draw the same random numbers, but not at the same nanosecond.
+    // Two clones of a running virtual machine can generate the same random UUID. Adding the time in nanoseconds keeps
+    // their nonces distinct.
     const nonce = `${randomUUID()} ${process.hrtime.bigint()}`;
     this.#pendingNonces.add(nonce);
     try {

@@ -42,19 +42,22 @@ export interface DialerDeps {
 /** The delay before the next address is tried in parallel with the earlier ones (the attempt delay of RFC 8305). */
 const staggerMs = 250;
 /**
- * The peer with the higher PeerId delays its first dial by this long. The other peer's dial usually arrives in the
- * meantime, and one connection is enough.
+ * When two peers want to connect, the peer with the higher PeerId delays its first dial by this long. The other peer's
+ * dial usually arrives in the meantime, which avoids a duplicate connection.
  */
 const higherPeerDelayMs = 250;
 /** A connection that has lasted this long counts as a success, so its loss resets the backoff. */
 const stableAfterMs = 5000;
 
 /**
- * If a proven connection is lost before `stableAfterMs`, the failure count is capped at this value, because the peer is
- * evidently running and accepts this node.
+ * If a connection has carried a heartbeat but is lost before `stableAfterMs`, the backoff's failure count is capped at
+ * this value. The peer is evidently running and accepts this node, so a long backoff is not justified.
  */
 const maxFailuresAfterShortConnection = 3;
-/** The interval at which the dialer checks whether an unproven connection has closed. */
+/**
+ * While a connection is open but has carried no heartbeat yet, the dialer checks at this interval whether it has
+ * closed.
+ */
 const unprovenPollMs = 1000;
 
 /** Dials every member that is not connected, and retries indefinitely. */
@@ -131,7 +134,10 @@ export class Dialer {
     return target?.dialing !== undefined && this.#deps.now() - target.dialingSince <= withinMs;
   }
 
-  /** Call when the first connection to the peer is proven (`up`), or when the last one is lost. */
+  /**
+   * Call this with `up` true when the peer becomes connected, which is when its first heartbeat arrives. Call it with
+   * `up` false when the last connection to the peer is lost.
+   */
   changed(peer: PeerId, up: boolean): void {
     const target = this.#targets.get(peer);
     if (target === undefined) return;
@@ -170,7 +176,8 @@ export class Dialer {
     target.timer = setTimeout(() => {
       if (target.dialing !== undefined || target.upSince !== undefined) return;
       if (this.#deps.isLinked(target.peer)) {
-        // The unproven connection may still deliver a heartbeat, or close without a call to `changed`.
+        // A connection is open, but has carried no heartbeat yet. Check again later, because `changed` is not called if
+        // such a connection closes.
         this.#schedule(target, unprovenPollMs);
         return;
       }
@@ -204,7 +211,8 @@ export class Dialer {
     } finally {
       clearTimeout(timer);
       target.dialing = undefined;
-      // Schedule a retry even after a successful dial: `changed` is not called if the connection is never proven.
+      // Schedule a retry even after a successful dial. If the new connection closes before its first heartbeat,
+      // `changed` is not called, and nothing else would dial again.
       target.failures += 1;
       this.#schedule(target, redialDelayMs(target.failures, this.#deps.random()));
     }

@@ -1,8 +1,11 @@
 import type { Connection, Stream, Topology } from "@libp2p/interface";
 
-/** The number of heartbeat intervals for which gossip may be broken on a connection before its streams are replaced. */
+/** If gossip on a connection stays broken for this many heartbeat intervals, the gossip streams are reset. */
 const firstResetTicks = 3;
-/** The wait doubles up to this number of heartbeats, so that a slow link has time to open the new streams. */
+/**
+ * The wait between two resets doubles up to this many heartbeat intervals, so that a slow link has time to open new
+ * streams.
+ */
 const longestWaitTicks = 60;
 
 export interface GossipRepairDeps {
@@ -13,9 +16,10 @@ export interface GossipRepairDeps {
 }
 
 /**
- * gossipsub has one stream in each direction per peer, and sends its subscriptions only when it opens its stream. If
- * an older connection closes after a newer one has opened, it drops a stream or forgets the peer's subscriptions, and
- * restores neither. This repair needs only the library's behaviour at the other end, so one side is enough.
+ * Works around a bug in gossipsub. gossipsub has one stream in each direction per peer, and sends its subscriptions
+ * only when it opens its outbound stream. If an older connection to a peer closes after a newer connection has opened,
+ * gossipsub drops a stream or forgets the peer's subscriptions, and never recovers. The repair works even if the peer
+ * runs plain gossipsub without this class.
  */
 export class GossipRepair {
   readonly #deps: GossipRepairDeps;
@@ -25,7 +29,10 @@ export class GossipRepair {
     this.#deps = deps;
   }
 
-  /** Call at each heartbeat, with the connection in use and whether gossipsub knows that peer's subscriptions. */
+  /**
+   * Repairs gossip on a connection if necessary. Call this at each heartbeat. `isSubscribed` says whether gossipsub
+   * knows the subscriptions of the connection's peer.
+   */
   check(connection: Connection, isSubscribed: boolean): void {
     const streams = connection.streams.filter(({ protocol }) => this.#deps.protocols.includes(protocol));
     const openDirections = new Set(streams.filter(isOpenAtBothEnds).map(({ direction }) => direction));
@@ -40,25 +47,33 @@ export class GossipRepair {
     this.#broken.set(connection, { ticks, resetAt });
     if (isDue) this.#reset(connection, streams);
     else {
-      // This opens our stream if there is none. The peer answers a new stream by opening its own, if it has none.
+      // Report the peer to gossipsub again, which opens the outbound gossip stream if it is missing. When the peer sees
+      // a new stream, it opens its own outbound stream if that is missing too.
       for (const topology of this.#deps.topologies()) {
         void topology.onConnect?.(connection.remotePeer, connection);
       }
     }
   }
 
-  /** The next heartbeat opens the new streams, because gossipsub drops the peer again when it notices the abort. */
+  /**
+   * Closes the gossip streams of a connection. New streams are opened only at the next heartbeat, because gossipsub
+   * drops the peer once more when it notices the aborted streams.
+   */
   #reset(connection: Connection, streams: readonly Stream[]): void {
     this.#deps.onReset(connection);
     for (const topology of this.#deps.topologies()) void topology.onDisconnect?.(connection.remotePeer);
-    // The peer keeps using a stream that we only close, and so would never send its subscriptions again.
+    // Abort the inbound stream instead of closing it. The peer would keep using a stream that is only closed at this
+    // end, and so would never send its subscriptions again.
     for (const stream of streams) {
       if (stream.direction === "inbound") stream.abort(new Error("gossip is restarted"));
     }
   }
 }
 
-/** A peer that forgets this node closes its end of both streams, which is the only sign of that here. */
+/**
+ * When the peer's gossipsub forgets this node, the peer closes its end of both gossip streams. This node can detect
+ * that only from the remote write status.
+ */
 function isOpenAtBothEnds({ writeStatus, remoteWriteStatus }: Stream): boolean {
   return writeStatus === "writable" && remoteWriteStatus === "writable";
 }

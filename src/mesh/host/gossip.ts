@@ -44,8 +44,8 @@ export function gossipOptions(cluster: ClusterId): Partial<GossipsubOpts> {
     Dout: 2,
     Dscore: 4,
     scoreParams: {
-      // Disable these penalties, because all peers are members. Several may share an address (one host, or NAT), and a
-      // quick reconnect is not an attack.
+      // Disable gossipsub's penalties for shared IP addresses and for misbehaviour, because all peers are members.
+      // Several members may share an address (one host, or NAT), and a quick reconnect is not an attack.
       IPColocationFactorWeight: 0,
       behaviourPenaltyWeight: 0,
     },
@@ -57,7 +57,7 @@ export interface GossipDeps {
   readonly log: Logger;
 }
 
-/** Broadcasts hints to all members over gossipsub. */
+/** Broadcasts small messages to all members over gossipsub. Delivery is not guaranteed. */
 export class Gossip {
   readonly #cluster: ClusterId;
   readonly #deps: GossipDeps;

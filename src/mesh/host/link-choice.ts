@@ -1,7 +1,7 @@
 /** The properties by which `chooseLink` picks one of several connections to a peer. */
 export interface LinkFacts {
   readonly id: string;
-  /** Whether the peer with the lower PeerId opened the connection. */
+  /** Whether the connection was opened by the end that has the lower PeerId. */
   readonly dialedByLower: boolean;
   /** The monotonic time at which the connection was opened, in milliseconds. */
   readonly openedAt: number;
@@ -13,9 +13,9 @@ export interface LinkFacts {
 export const simultaneousMs = 3000;
 
 /**
- * Chooses which of several connections to one peer to keep. Among simultaneous dials, the dial of the lower PeerId
- * wins, so that both ends make the same choice. Otherwise the newest wins, because a peer dials again only after it has
- * lost the older connection.
+ * Chooses which of several connections to one peer to keep. If both ends dialled at about the same time, the connection
+ * that the lower PeerId opened wins, so that both ends make the same choice. Otherwise the newest connection wins,
+ * because a peer dials again only after it has lost the older connection.
  */
 export function chooseLink<T extends LinkFacts>(links: readonly T[]): T | undefined {
   const proven = links.filter((link) => link.proven);

@@ -5,7 +5,10 @@ import { meshProtocol } from "../../version/protocol.ts";
 /** The heartbeat protocol of the initial format, which every version speaks. */
 export const heartbeatProtocol = `/microceph/pulse/${meshProtocol}`;
 
-/** Members redial at least every 30 s, so a member that has not been refused for this long has gone offline. */
+/**
+ * How long a refused member is reported as outdated. A running member redials at least every 30 s, so a member that has
+ * not tried to connect for this long is offline.
+ */
 const rememberMs = 90_000;
 
 /**
@@ -52,8 +55,8 @@ export class LinkFormats {
   accepts(peer: PeerId, protocol: string): boolean {
     const format = this.#formats.get(protocol) ?? initialFormat;
     const isAccepted = format >= this.#required;
-    // If the negotiated format is the newest that this node supports, then this node is the outdated one, and not the
-    // peer.
+    // Remember the peer as outdated only if this node supports a newer format than the negotiated one. Otherwise it is
+    // this node that lacks the required format.
     if (!isAccepted && format < this.#newest) this.#refusedAt.set(peer, this.#now());
     else this.#refusedAt.delete(peer);
     return isAccepted;

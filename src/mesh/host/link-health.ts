@@ -1,16 +1,16 @@
 /** The number of missed heartbeats that a healthy link tolerates. A heartbeat is sent every second. */
 const minSilentTicks = 3;
 /**
- * The upper limit of that tolerance, for a link that has been slow before, for example on a loaded host or during a
- * long transfer on a slow network.
+ * The number of missed heartbeats that a link tolerates at most. The tolerance grows towards this limit on a link that
+ * has been slow before, for example on a loaded host or during a long transfer.
  */
 const maxSilentTicks = 6;
 const decay = 0.1;
 
 /**
- * Detects a dead connection. Silence is counted in local heartbeat ticks instead of elapsed time. After this process
- * was paused or the machine slept, only one tick passes before the buffered heartbeats are read, so a healthy
- * connection is not closed.
+ * Detects a dead connection. Silence is counted in ticks of the local heartbeat timer, and not in elapsed time. A pause
+ * of this process, or a sleep of the machine, therefore counts as only one tick. The peer's buffered heartbeats are
+ * read before the next tick, so a healthy connection is not closed.
  */
 export class LinkHealth {
   #silentTicks = 0;

@@ -15,7 +15,10 @@ interface Link extends LinkFacts {
   heartbeatStream: Stream | undefined;
   /** Another connection to the peer was chosen. This one is closed after a grace period for its open streams. */
   retired: boolean;
-  /** The connection is being aborted. That closes the heartbeat stream, whose listener must not abort it again. */
+  /**
+   * True while the connection is being aborted. Aborting closes the heartbeat stream, and this flag keeps the stream's
+   * close listener from aborting the connection again.
+   */
   cut: boolean;
 }
 
@@ -43,9 +46,10 @@ const provingTicks = 5;
 const retireMs = 1000;
 
 /**
- * Tracks the connections to members. A connection is used only once it is proven, which means that a heartbeat of the
- * peer has arrived on it: a dial also succeeds if the peer's connection gater closes the connection a moment later.
- * Both ends send a heartbeat every second to detect a dead connection.
+ * Tracks the connections to members. Both ends send a heartbeat every second to detect a dead connection.
+ *
+ * A connection is used only once it is "proven", which means that a heartbeat from the peer has arrived on it. A
+ * successful dial is not enough, because the peer's connection gater may close the connection a moment later.
  */
 export class Links {
   readonly #options: LinksOptions;
@@ -112,7 +116,10 @@ export class Links {
     for (const link of this.#linksTo(peer)) abortLink(link, reason);
   }
 
-  /** Aborts the connections that this node dialled. Inbound connections are kept, because the peer still needs them. */
+  /**
+   * Aborts the connections to a peer that this node dialled. Connections that the peer dialled are kept, because the
+   * peer may still need them.
+   */
   release(peer: PeerId, reason: string): void {
     for (const link of this.#linksTo(peer))
       if (link.connection.direction === "outbound") abortLink(link, reason);
@@ -186,7 +193,8 @@ export class Links {
   }
 
   #attach(link: Link, stream: Stream): void {
-    // No version sends a request or opens a tunnel before it has received a heartbeat on the connection.
+    // Check the format before sending the first heartbeat. That keeps an outdated peer from using the connection,
+    // because every version waits for a heartbeat before it sends a request or opens a tunnel.
     if (!this.#checkFormat(link, stream)) return;
     link.heartbeatStream = stream;
     stream.addEventListener("message", () => {
@@ -205,7 +213,8 @@ export class Links {
       this.#up.add(link.peer);
       this.#deps.onChange(link.peer, true);
     }
-    // Only the peer with the lower PeerId closes duplicates. Otherwise each peer could close a different one.
+    // Only the end with the lower PeerId closes duplicate connections. Otherwise each end could close a different
+    // connection, and no connection would remain.
     if (this.#options.self < link.peer) this.#retireOthers(link.peer);
   }
 

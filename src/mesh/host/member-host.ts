@@ -36,13 +36,15 @@ export async function createMemberHost({
         maxInboundStreams: 2048,
         maxOutboundStreams: 2048,
         streamOptions: {
-          // A paused reader may still receive a whole window. That must fit in its buffer, or the stream is reset.
+          // A stream whose reader is paused may still receive a whole flow-control window of data. The window must fit
+          // into the read buffer, or the stream is reset.
           maxStreamWindowSize: 1024 * 1024,
           maxReadBufferLength: 8 * 1024 * 1024,
         },
       }),
     ],
-    // Our heartbeats replace libp2p's monitor, because they allow for delays in this process.
+    // The heartbeats in links.ts replace libp2p's connection monitor. Unlike the monitor, they do not close a healthy
+    // connection when this process was paused or overloaded.
     connectionMonitor: { enabled: false },
     connectionManager: {
       maxConnections: 1000,

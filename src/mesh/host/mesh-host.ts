@@ -31,7 +31,10 @@ export interface MeshHostOptions {
   /** With 0, the system picks a free port, which `MeshHost.port` then returns. */
   readonly port: number;
   readonly cluster: ClusterId;
-  /** The interval between heartbeats on each connection. A connection is closed after 3 to 4 silent intervals. */
+  /**
+   * The interval between heartbeats on each connection. A connection is normally closed after 3 to 4 intervals without
+   * a heartbeat.
+   */
   readonly heartbeatIntervalMs?: number;
   /** The newest format that this host offers. Default: the newest that this version supports. */
   readonly format?: number;
@@ -44,7 +47,10 @@ export interface MeshHostDeps {
   /** A monotonic clock in milliseconds. */
   readonly now?: () => number;
   readonly random?: () => number;
-  /** Whether the member has announced that its relayed requests include the ID of the target's replay cache. */
+  /**
+   * Whether the member's version puts the ID of the target's replay cache into each relayed request (see
+   * replay-cache.ts).
+   */
   readonly sendsCacheId?: (peer: PeerId) => boolean;
 }
 
@@ -52,7 +58,10 @@ export type ConnectionListener = (peer: PeerId, up: boolean) => void;
 
 /** The timeout for one round of attempts on all addresses of a peer. */
 const dialMs = 4000;
-/** If this node began to dial a peer within this time, that dial wins over an inbound dial from the same peer. */
+/**
+ * If this node began to dial a peer less than this long ago, an inbound connection from that peer counts as a
+ * simultaneous dial. The end with the lower PeerId refuses such a connection.
+ */
 const simultaneousDialMs = 1000;
 const streamLimits = { maxInboundStreams: 512, maxOutboundStreams: 512 };
 
@@ -203,8 +212,9 @@ export class MeshHost {
   }
 
   /**
-   * Sets which members have direct links. Call after `setMembers`. Without an overlay, every pair is linked. Outbound
-   * links that are no longer needed are closed, and inbound links are kept.
+   * Sets the overlay, which determines the members that this node has a direct link to. Call this after `setMembers`.
+   * Without an overlay, every pair of members is linked. Links that this node dialled and no longer needs are closed.
+   * Links that other members dialled are kept.
    *
    * `isUp` is called for each relayed request, and returns whether a member can be used as a relay.
    */
@@ -240,8 +250,9 @@ export class MeshHost {
   }
 
   /**
-   * Calls the listener when a member's daemon has exited: its connection was lost, and its host then refused a dial.
-   * The listener is called once per lost connection. It is not called for an unreachable host, which refuses nothing.
+   * Calls the listener when a member's daemon has exited. This node concludes that if the connection to the member is
+   * lost and the member's host then refuses a new connection. The listener is called once per lost connection. It is
+   * not called if the host is unreachable, because such a host sends no refusal.
    * @returns a function that removes the listener
    */
   onDaemonExit(listener: (peer: PeerId) => void): () => void {
@@ -286,7 +297,7 @@ export class MeshHost {
     this.#rpc.handle(method, handler);
   }
 
-  /** Broadcasts at most 16 KiB of JSON to all members. The message is only a hint, because it may be lost. */
+  /** Broadcasts at most 16 KiB of JSON to all members. The message may be lost, so receivers must not depend on it. */
   publish(topic: Topic, body: Json): Promise<void> {
     return this.#gossip.publish(topic, body);
   }
@@ -359,8 +370,8 @@ export class MeshHost {
   }
 
   /**
-   * Runs during the Noise handshake, before any of our protocols. Refuses non-members, and the redundant one of two
-   * simultaneous dials.
+   * Whether to reject a connection. Runs during the Noise handshake, before any of our protocols. Non-members are
+   * rejected. If two members dial each other at once, the member with the lower PeerId rejects the inbound connection.
    */
   #refuses(remote: { toString(): string }, inbound: boolean): boolean {
     const peer = remote.toString();

@@ -1,8 +1,9 @@
 import type { Peer, PeerId, PeerStore } from "@libp2p/interface";
 
 /**
- * For each new stream, libp2p records the protocol in the peer store, which takes a lock, decodes the peer's record and
- * sets timers. Nothing reads our own protocols from that store, so this patch records them only once per connection.
+ * Patches libp2p's peer store, so that it records each of our protocols only once per connection. Unpatched, libp2p
+ * records the protocol for every new stream, and each time takes a lock, decodes the peer's data and sets timers.
+ * Skipping that is safe, because nothing reads our protocols from the peer store.
  */
 export function recordProtocolsOnce(store: Pick<PeerStore, "merge">): void {
   const merge = store.merge.bind(store);

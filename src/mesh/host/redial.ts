@@ -20,7 +20,8 @@ export interface Endpoint {
 export const maxEndpoints = 12;
 
 /**
- * Orders the endpoints for dialling, without duplicates: the last one that worked, then hints, then recorded addresses.
+ * Orders a peer's endpoints for dialling, without duplicates. The endpoint that last worked comes first. Next come the
+ * endpoints at which the peer was recently seen (`hinted`), and then its stored endpoints (`recorded`).
  */
 export function endpointsToTry(
   lastGood: Endpoint | undefined,

@@ -20,15 +20,15 @@ export interface RelayLimits {
   readonly carried: number;
   /** The maximum number of concurrently forwarded requests from one neighbour. */
   readonly carriedPerPeer: number;
-  /** The number of nonces that the replay cache stores under one ID. */
+  /** The number of nonces after which the replay cache starts a new set with a new cache ID (see replay-cache.ts). */
   readonly remembered: number;
   /** The maximum number of routes that are tried, one after the other. */
   readonly routes: number;
 }
 
 /**
- * The maximum number of attempts per request. A request is sent again if the target's cache ID has changed, as after a
- * restart.
+ * The maximum number of attempts per request. A request is sent again if the ID of the target's replay cache has
+ * changed, for example because the target has restarted.
  */
 const maxAttempts = 3;
 const defaultLimits: RelayLimits = { carried: 64, carriedPerPeer: 16, remembered: 16_384, routes: 3 };
@@ -46,8 +46,8 @@ const requestSchema = z.looseObject({
   nonce: z.uuid(),
   deadlineMs: z.number().positive().max(600_000),
   /**
-   * The author's signature in base64. It covers the author, target, method, body and nonce, but not the route or the
-   * deadline.
+   * The signature, in base64, of the member that created the request (`author`). It covers the author, target, method,
+   * body and nonce, but not the route or the deadline.
    */
   signature,
 });
@@ -56,7 +56,10 @@ const replySchema = z.looseObject({
   /** The target's signature in base64. It covers the reply and the request's nonce. */
   signature,
 });
-/** The target's signed reply to a request with an unknown cache ID. The request was not executed. */
+/**
+ * The reply with which the target rejects a request that names an unknown replay cache. The request was not executed.
+ * `relayMemory` is the current ID of the target's replay cache.
+ */
 const expiredCacheSchema = z.looseObject({
   error: z.looseObject({ data: z.looseObject({ relayMemory: z.string().regex(/^[0-9a-f]{12}$/) }) }),
 });
@@ -72,7 +75,10 @@ export interface RelayDeps {
   /** Returns the body of a reply from `serve`, or throws the error that the reply contains. */
   readonly open: (reply: Json) => Json;
   readonly admits: (peer: PeerId) => boolean;
-  /** Whether this member's requests include the ID of the target's replay cache. Those of an earlier version do not. */
+  /**
+   * Whether the member's version puts the ID of the target's replay cache into each relayed request. Earlier versions
+   * do not.
+   */
   readonly sendsCacheId: (author: PeerId) => boolean;
   readonly isConnected: (peer: PeerId) => boolean;
   /** The routes to a member without a direct link, best first. Each route lists its relays in order. */
@@ -80,9 +86,10 @@ export interface RelayDeps {
 }
 
 /**
- * Sends requests through one or two other members when there is no direct link. The author signs the request and the
- * target signs the reply, so a relay can neither alter them nor impersonate another member. A relay is a member, and
- * may read them. The request lists its whole route, which each hop shortens, so a request cannot loop.
+ * Sends requests through one or two other members (relays) when there is no direct link to the target. The author signs
+ * the request and the target signs the reply, so a relay can neither alter these messages nor impersonate a member. A
+ * relay can read the messages, which is acceptable because it is a member. A request cannot loop, because it lists its
+ * whole route and each relay removes one hop from the list.
  */
 export class Relay {
   readonly #deps: RelayDeps;
@@ -118,7 +125,9 @@ export class Relay {
     for (let tries = 1; ; tries += 1) {
       const reply = await this.#send(target, method, body, { ...deadline, endsAt });
       const cacheId = expiredCacheSchema.safeParse(reply).data?.error.data.relayMemory;
-      // The reply has a cache ID if the target has restarted, or if this is this node's first request to it.
+      // The target rejects the request and reports the ID of its replay cache if this node sent a wrong ID. That
+      // happens at the first request to a target, and after the target has restarted. In that case, retry with the
+      // reported ID.
       if (cacheId === undefined || tries === maxAttempts) return this.#deps.open(reply);
       this.#targetCacheIds.set(target, cacheId);
     }

@@ -5,13 +5,16 @@ export const unknownCacheId = "000000000000";
 
 /**
  * Creates the nonce for one relayed request: a version 8 UUID (RFC 9562, section 5.8) that begins with the ID of the
- * target's replay cache. Members of the previous release accept any UUID.
+ * target's replay cache. The nonce is a UUID so that members that run the previous release accept it too.
  */
 export function nonceFor(cacheId: string): string {
   return `${cacheId.slice(0, 8)}-${cacheId.slice(8)}-8${randomUUID().slice(15)}`;
 }
 
-/** The cache ID in a nonce. Returns null for a nonce from the previous release, which is valid for any cache. */
+/**
+ * Extracts the ID of the replay cache from a nonce. Returns null if the sender runs the previous release, whose nonces
+ * contain no such ID.
+ */
 export function cacheIdOf(nonce: string): string | null {
   return nonce[14] === "8" ? nonce.slice(0, 8) + nonce.slice(9, 13) : null;
 }
@@ -22,14 +25,16 @@ interface Generation {
 }
 
 /**
- * Remembers the nonces of relayed requests, so that each request is executed at most once. The cache gets a new random
- * ID at startup and whenever it is full, and each request includes that ID. A request that is replayed after its nonce
- * was forgotten therefore has an expired ID. No clock is needed.
+ * Remembers the nonces of relayed requests, so that each request is executed at most once.
+ *
+ * The cache forgets old nonces at startup and whenever it is full, and takes a new random ID each time. Every request
+ * includes the cache's ID. If a request is replayed after its nonce was forgotten, the request has an expired ID and is
+ * rejected. This scheme does not depend on clocks.
  */
 export class ReplayCache {
   readonly #capacity: number;
   #current: Generation = newGeneration();
-  /** The previous generation is kept, because requests with its ID may still be in flight. */
+  /** The cache's previous ID and its nonces. They are kept, because requests with that ID may still be in flight. */
   #previous: Generation | null = null;
 
   constructor(capacity: number) {

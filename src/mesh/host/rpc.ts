@@ -22,9 +22,9 @@ export type RpcHandler = (from: PeerId, body: Json, signal: AbortSignal) => Prom
 
 export interface RequestOptions extends Deadline {
   /**
-   * Set this if the request is harmless when it arrives after the caller has given up, as a query is. Such a request
-   * may reuse an idle stream. Any other request is sent only after the member has accepted a new stream, which shows
-   * that the member is responsive.
+   * Set this if it does no harm when the member executes the request after the caller has given up, as with a query.
+   * Such a request may be sent on an idle stream from an earlier request. Any other request is sent only after the
+   * member has accepted a new stream, which shows that the member is responsive.
    */
   readonly mayArriveLate?: boolean;
 }

@@ -57,7 +57,10 @@ export class StreamDuplex extends Duplex {
     this.#stream.pause();
   }
 
-  /** The `end` event also fires when the connection is lost. It marks the end of the data only after the peer's FIN. */
+  /**
+   * Handles the stream's `end` event, which libp2p also emits when the connection is lost. Report a clean end of the
+   * data only if the peer has sent a FIN.
+   */
   #onEnd(): void {
     if (this.#remoteClosed && !this.readableEnded && !this.destroyed) this.push(null);
   }

@@ -21,17 +21,19 @@ export interface TcpListenerOptions {
 }
 
 /**
- * Listens and dials with libp2p's TCP transport directly, for three reasons. Every dial gets its own connection,
- * whereas the connection manager shares one between callers, and the first caller to finish closes it for all. A port
- * in use causes a coded error with the address. IPv6 link-local peers work in both directions, which libp2p alone does
- * not support.
+ * Listens and dials with libp2p's TCP transport directly, bypassing libp2p's connection manager. There are three
+ * reasons:
+ * - Every dial gets its own connection. The connection manager shares a connection between callers, and the first
+ *   caller to finish closes it for all callers.
+ * - If the port is in use, the error has one of our error codes and names the address.
+ * - IPv6 link-local addresses work for both inbound and outbound connections, which libp2p alone does not support.
  */
 export class TcpListener {
   readonly #options: TcpListenerOptions;
   #components: Libp2pComponents | undefined;
   #transport: TcpTransport | undefined;
   readonly #listeners: Listener[] = [];
-  /** The zones of inbound link-local sockets, keyed by `ip port`. */
+  /** The IPv6 zone (the `eth0` in `fe80::1%eth0`) of each inbound link-local socket, keyed by the remote `ip port`. */
   readonly #zones = new Map<string, string>();
   #port = 0;
 
@@ -85,8 +87,8 @@ export class TcpListener {
     if (address === undefined) throw new TypeError("not an IP address");
     const upgrader = batchingUpgrader(this.components.upgrader);
     const listener = this.#requireTransport().createListener({ upgrader });
-    // @libp2p/tcp refuses sockets whose remote address has a zone, so strip the zone first. The server is a private
-    // field of the library's listener.
+    // @libp2p/tcp refuses sockets whose remote address has an IPv6 zone (`%eth0`), so strip the zone before the library
+    // sees the socket. That needs the `net.Server`, which is a private field of the library's listener.
     const server: unknown = Reflect.get(listener, "server");
     if (server instanceof Server) server.prependListener("connection", (socket) => this.#stripZone(socket));
     await listener.listen(tcpMultiaddr(address, this.#port));
@@ -132,10 +134,11 @@ export class TcpListener {
     const plain = tcpMultiaddr(parsed, port);
     const target = expect === undefined ? plain : plain.encapsulate(`/p2p/${peerIdFromString(expect)}`);
     const upgrader = batchingUpgrader(this.components.upgrader);
-    // The transport passes its options to net.connect, where they override the multiaddr. That lets us add the zone.
+    // A multiaddr cannot pass an IPv6 zone (`%eth0`) to the socket. The transport forwards its options to net.connect,
+    // so a `host` option with the zone overrides the multiaddr.
     const host = parsed.zone === undefined ? {} : { host: `${parsed.ip}%${parsed.zone}` };
-    // Node keeps the signal of a connect for the life of the socket. Use a separate signal, so that aborting the
-    // caller's signal later does not close the connection.
+    // Node.js destroys a socket whenever the signal that was passed to net.connect aborts, even long after connecting.
+    // Use a separate signal, so that the caller's signal can abort only the dial.
     const connecting = new AbortController();
     const abort = (): void => connecting.abort(signal.reason);
     signal.addEventListener("abort", abort, { once: true });

@@ -9,9 +9,9 @@ interface Window {
 }
 
 /**
- * Patches yamux to send a window update only when half of the window is used, as other implementations do. The
- * specification allows this (hashicorp/yamux, spec.md, "Flow Control"). Unpatched, @libp2p/yamux answers every data
- * frame with an update, which doubles the packets for small messages (docs/design/mesh.md).
+ * Patches yamux to send a window update only once half of a stream's receive window is used, as other implementations
+ * do. The specification allows this (hashicorp/yamux, spec.md, "Flow Control"). Unpatched, @libp2p/yamux answers every
+ * data frame with a window update, which doubles the number of packets for small messages (docs/design/mesh.md).
  */
 export function yamuxWithFewerUpdates(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
   const make = yamux(init);

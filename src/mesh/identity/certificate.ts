@@ -11,8 +11,8 @@ import {
 } from "./cluster-key.ts";
 
 /**
- * The member that a certificate or tombstone is about. `generation` and `decision` form the number of the journal
- * decision that admitted or removed it.
+ * Identifies the member that a certificate or tombstone is about. `generation` and `decision` together are the number
+ * of the decision that admitted or removed the member.
  */
 export interface MemberFields {
   readonly peer: PeerId;
@@ -31,21 +31,21 @@ interface SignedByCluster extends MemberFields {
 }
 
 /**
- * Proves to nodes without a journal that the cluster admitted this peer. Members rely on the journal instead, so an
- * expired certificate does not lock a member out of the mesh.
+ * Proves that the cluster admitted this peer. The proof is meant for nodes that have no copy of the journal, such as
+ * fresh nodes. Members check the journal instead, so a member whose certificate has expired can still use the mesh.
  */
 export interface MemberCertificate extends SignedByCluster {
   /** The expiry time in epoch milliseconds. Certificates from the previous release do not expire. */
   readonly until?: number;
   /**
-   * A second signature, made with the successor of the cluster's first key, over all fields except `seal` and
-   * `signature`. A removed voter knows the first key but not its successor, so the seal shows that the signer was not
-   * removed. Members of the previous release check only `signature`.
+   * A second signature, made with the cluster's successor key, over all fields except `seal` and `signature`. A removed
+   * voter knows the cluster's first key but not the successor key, so it cannot forge the seal. Members that run the
+   * previous release check only `signature`.
    */
   readonly seal?: { readonly key: string; readonly signature: string };
   /**
-   * The seal's key also seals the journal. A node that fills an empty copy of the journal with this certificate accepts
-   * only records that lead up to a record sealed with that key.
+   * Set if the journal's records are sealed with the same key as this certificate. When the new member first fetches
+   * the journal, it then requires the fetched records to end with a record that is sealed with that key.
    */
   readonly sealsJournal?: true;
 }
@@ -107,8 +107,8 @@ function sealOf(statement: object, successor: KeyPair): { key: string; signature
 }
 
 /**
- * The public key that issued a verified certificate: the seal's key if there is a seal, or else the cluster's first
- * key.
+ * The public key that issued a certificate, which must already be verified. That is the successor key in `seal` if the
+ * certificate has a seal, and otherwise the cluster's first key.
  */
 export function signerOf({ clusterKey, seal }: MemberCertificate): string {
   return seal?.key ?? clusterKey;

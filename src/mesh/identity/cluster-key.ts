@@ -21,7 +21,8 @@ export interface KeyPair {
 export interface ClusterKey extends KeyPair {
   readonly id: ClusterId;
   /**
-   * The key that replaced this one after a member who knew it was removed. It seals certificates and journal records.
+   * The newest successor key. The cluster generates a successor key after removing a member that knew the current key.
+   * The successor key adds a second signature (the seal) to certificates and journal records.
    */
   readonly successor?: KeyPair;
 }

@@ -4,12 +4,15 @@ import { type KeyPair, signWithClusterKey, verifyWithClusterKey } from "./cluste
 
 const domain = "cluster-key-succession";
 /**
- * The maximum number of key replacements in a lobby message. A member that was offline for more replacements than this
- * can no longer verify the current key.
+ * The maximum number of replacements of the cluster's key that a lobby message lists. A member that has missed more
+ * replacements than this while it was offline can no longer verify the current key.
  */
 export const maxSuccession = 12;
 
-/** One replacement of the key that proves membership: the new public key, signed with the previous key (`before`). */
+/**
+ * One replacement of the cluster's key. `key` is the new public key, and `signature` is the signature over `key` that
+ * was made with the previous key (`before`).
+ */
 export const keyStepSchema = z.object({
   key: z.string().length(44),
   before: z.string().length(44),
@@ -22,8 +25,9 @@ export function signKeyStep(before: KeyPair, key: string): KeyStep {
 }
 
 /**
- * The key that issued a verified certificate, and every earlier key from which a chain of signatures leads to it. A
- * member that considers one of these keys current has merely missed its replacement. `steps` is ordered oldest first.
+ * Returns the key that issued a verified certificate, together with all predecessors of that key that `steps` proves.
+ * `steps` lists the key replacements, oldest first. If a member finds its own current key in the result, the member has
+ * only missed later replacements, and can trust the certificate.
  */
 export function keyChainOf(certificate: MemberCertificate, steps: readonly KeyStep[]): ReadonlySet<string> {
   let last = signerOf(certificate);

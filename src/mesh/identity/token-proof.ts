@@ -12,8 +12,9 @@ export interface TokenProofScope {
 }
 
 /**
- * A token's secret determines an Ed25519 key. Members store only the public key, so they can verify a proof but cannot
- * forge one. With a shared key, as in an HMAC, anyone who ever had the document could join with an unused token.
+ * Derives an Ed25519 key pair from a join token's secret. Members store only the public key, so they can verify that a
+ * node has the token, but cannot forge that proof. If the document held a shared key instead, as for an HMAC, anyone
+ * who ever had a copy of the document could join with an unused token.
  */
 function keyOf(secret: string): ReturnType<typeof keyPairFrom> {
   return keyPairFrom(createHash("sha256").update(`microceph\0join-token-key\0${secret}`).digest());

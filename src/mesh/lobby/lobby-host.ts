@@ -170,7 +170,8 @@ export class LobbyHost {
       return await withDeadline({ deadlineMs: options.deadlineMs, signal }, what, async (within) => {
         connection = await this.#listener.dial(address, port, undefined, within);
         if (within.aborted) {
-          // The call has already failed, so the `finally` block below will not close this connection.
+          // The deadline passed or the caller cancelled during the dial. The `finally` block below has then already
+          // run, so close the new connection here.
           this.#track(closeConnection(connection));
           throw within.reason;
         }

@@ -46,16 +46,25 @@ export interface DecisionNumber {
 
 /**
  * An attempt to create a cluster (a "founding") that a node knows of. `firm` means that the cluster may already exist,
- * because the founder has committed or a claimed node has confirmed.
+ * because the founder has committed or a node has confirmed the founder's claim.
  */
 const founding = z.object({ cluster, founder: peer.nullable(), firm: z.boolean() });
 
-/** A node's view of the network. A founder uses these views to decide whether it has a majority. */
+/**
+ * The "lobby view": the other nodes and clusters that a node sees on the network. A founder combines the lobby views of
+ * the nodes that it claims, to decide whether a majority of all fresh nodes supports it.
+ */
 const lobbyViewFields = {
-  /** Up to 24 nodes without a cluster that have answered this node. `seesCount` is their full number. */
+  /**
+   * The nodes without a cluster that have answered this node's hello. The list holds at most 24 nodes, and `seesCount`
+   * is the total number.
+   */
   sees: z.array(peer).max(maxSeenPeers),
   seesCount: count,
-  /** The clusters for which a member has presented a certificate to this node in the last 30 s. */
+  /**
+   * The clusters that this node knows to exist, because one of their members has presented a certificate in the last
+   * 30 s.
+   */
   clusters: z.array(cluster).max(maxListedClusters),
   /** The attempts to create a cluster that this node sees, except the attempt that it takes part in. */
   foundings: z.array(founding).max(maxListedFoundings),
@@ -80,14 +89,17 @@ export const helloReplySchema = z.object({
   window: z.object({ open: z.boolean(), until: z.string().max(40).nullable() }),
   disks: z.object({ count, bytes: count }),
   /**
-   * Whether the node is willing to create a cluster now. False while its join window is closed, and after a failed
-   * attempt.
+   * Whether the node is willing to create a cluster now. False while the node's join window is closed, and for a while
+   * after the node has failed to create a cluster.
    */
   mayFound: z.boolean(),
-  /** The cluster that the node is creating. `founded` becomes true when the node has committed to it. */
+  /**
+   * The ID of the cluster that the node is creating, or null. `founded` becomes true once the node has committed to
+   * creating that cluster.
+   */
   founding: cluster.nullable(),
   founded: z.boolean(),
-  /** The claim that the node has accepted. `founder` is null if the claim came from a member. */
+  /** The claim that the node has accepted. `founder` is null if the claim came from a member of an existing cluster. */
   claim: z
     .looseObject({ cluster, founder: peer.nullable(), confirmed: z.boolean(), entry: entry.nullable() })
     .nullable(),
@@ -127,8 +139,8 @@ const founderClaim = z.object({
   signature: base64,
 });
 /**
- * A claim by a member. `entry` is the journal entry that reserves the admission, and `number` identifies its first
- * record.
+ * A claim by a member of an existing cluster. `entry` is the ID of the open `member.admit` decision for the claimed
+ * node, and `number` is the number with which that decision was opened.
  */
 const memberClaim = z.object({
   v: version,
@@ -141,8 +153,8 @@ const memberClaim = z.object({
 });
 const confirm = z.object({ v: version, kind: z.literal("confirm"), cluster });
 /**
- * Withdraws a claim. The founder sends it, or a member with its certificate. A claim with a later number than `upTo` is
- * kept.
+ * Withdraws a claim. The sender is either the founder that made the claim, or a member, which must include its
+ * certificate. The node keeps a claim whose decision number is higher than `upTo`.
  */
 const release = z.object({
   v: version,
@@ -186,7 +198,8 @@ const token = z.object({
   secret: z.string().regex(/^[A-Za-z0-9_-]{22,64}$/),
 });
 /**
- * `number` identifies the claim's reservation, so that a member whose journal copy is older does not deny the claim.
+ * A claimed node asks for the status of its claim. `number` is the decision number that came with the claim. A member
+ * that does not have that decision yet answers `behind` instead of denying the claim.
  */
 const claimStatus = z.object({
   v: version,
@@ -248,7 +261,8 @@ export const refusalCodes = [
 export type RefusalCode = (typeof refusalCodes)[number];
 
 /**
- * With the refusal `listening`, the time for which the node will keep listening, if known. An invalid value is ignored.
+ * Accompanies the refusal `listening`, which means that the node is still discovering other nodes. The value is the
+ * time until the node can accept a claim, if known. An invalid value is ignored.
  */
 export const retryInMs = z.number().positive().max(3_000).optional().catch(undefined);
 const refusal = z.object({ v: version, refused: z.enum(refusalCodes), retryInMs });
@@ -276,8 +290,8 @@ export const introduceReplySchema = z.union([introduced, tombstoneReply, refusal
 /**
  * The reply to `claim-status`.
  * - `founding`: the responder is still creating the cluster.
- * - `reserved`: the journal has an open entry for the admission, or will get one.
- * - `admitted`: the reply includes the certificate.
+ * - `reserved`: the cluster has opened a decision to admit the node, or will open such a decision.
+ * - `admitted`: the node was admitted, and the reply includes its certificate.
  * - `behind`: the responder's copy of the journal is too old to answer.
  * - `unknown`: the claim can never succeed.
  */

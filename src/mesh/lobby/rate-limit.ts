@@ -13,8 +13,9 @@ interface Bucket {
 }
 
 /**
- * One token bucket per address, and one shared bucket. Memory is bounded: above `maxKeys` addresses, the least recently
- * used address is forgotten. That gives it a full bucket again, but the shared bucket still limits it.
+ * A rate limiter with one token bucket per address, and one bucket that all addresses share. To bound memory, only the
+ * `maxKeys` most recently used addresses are tracked. A forgotten address starts with a full bucket again, but the
+ * shared bucket still limits its requests.
  */
 export class RateLimiter {
   readonly #perKey: Rate;

@@ -5,28 +5,29 @@ import type { NeighbourReport } from "./neighbour-report.ts";
 export type AdmissionMode = "auto" | "approve" | "closed";
 
 /**
- * One member's report of its neighbours. `at` is the time on the leader's clock at which the report arrived, or at
- * which the leader made its own report.
+ * The list of discovered nodes that one member has reported to the leader. `at` is the time on the leader's clock at
+ * which the leader received the report, or created it if the report is the leader's own.
  */
 export interface ReceivedReport {
   readonly at: number;
   readonly neighbours: readonly NeighbourReport[];
 }
 
-/** An open `member.admit` entry. */
+/** A reserved admission: a `member.admit` decision that is still open, because the node has not joined yet. */
 export interface Reservation {
   readonly entry: EntryId;
   readonly peer: PeerId;
   readonly name: string;
   readonly handle: Handle;
-  /** The number of the entry's first record, which the claim includes. */
+  /** The number with which the decision was opened. The claim that is sent to the node includes this number. */
   readonly openedNumber: DecisionNumber;
   readonly openedAt: number;
 }
 
 /**
- * The result of delivering a claim, which the leader remembers while it holds the lease. `later` means that the node is
- * still discovering its neighbours and accepts no claim yet. `inMs` is the remaining time, if the node reported it.
+ * The result of delivering a claim to a node. The leader remembers the result for as long as it is the leader. `later`
+ * means that the node is still discovering other nodes and accepts no claim yet. `inMs` is the time until the node can
+ * accept a claim, if the node reported that time.
  */
 export type ClaimOutcome =
   | { readonly outcome: "accepted" }
@@ -37,7 +38,7 @@ export type ClaimOutcome =
 /** The approval or denial of a node by an operator, or its approval by a join token. */
 export interface Verdict {
   readonly verdict: "approve" | "deny";
-  /** Epoch ms. */
+  /** When the node was approved or denied, in epoch milliseconds. */
   readonly at: number;
   /** The ID of the join token. The admission binds the token to this node. */
   readonly token?: string;
@@ -66,7 +67,10 @@ export interface AdmissionFacts {
     readonly tombstones: ReadonlySet<PeerId>;
     /** Every handle that was ever assigned, including the handles of removed members. */
     readonly handlesEverGiven: ReadonlySet<string>;
-    /** The nodes that confirmed the creation of the cluster. They are admitted regardless of the admission mode. */
+    /**
+     * The nodes that confirmed the founder's claim when the cluster was created. They are admitted regardless of the
+     * admission mode.
+     */
     readonly founders: ReadonlySet<PeerId>;
     /** The format that a node must read to join. Default: the format that every version reads. */
     readonly format?: number;
@@ -79,7 +83,10 @@ export interface AdmissionFacts {
   readonly refusals: ReadonlyMap<PeerId, { readonly code: string; readonly at: number }>;
 }
 
-/** One action of the admission plan. `via` is the member that can reach the node and delivers the message. */
+/**
+ * One action that the leader takes to admit or reject a node. `via` is the member that can reach the node, and that
+ * therefore delivers the leader's message to the node.
+ */
 export type AdmissionStep =
   | {
       readonly do: "reserve";
@@ -102,8 +109,9 @@ export type AdmissionStep =
       readonly peer: PeerId;
       readonly handle: Handle;
       /**
-       * Set if the node's last report still shows it as fresh. This member then delivers the certificate immediately,
-       * without waiting for a report that shows the node as claimed.
+       * The member that delivers the certificate to the node right after the decision is closed. Set if the latest
+       * report still shows the node as fresh, so that the delivery need not wait for a report that shows the node as
+       * claimed.
        */
       readonly admitVia?: PeerId;
     }

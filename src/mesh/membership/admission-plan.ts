@@ -17,7 +17,10 @@ import { mergeReports, type SeenNode } from "./merge-reports.ts";
 export const approvalLifetimeMs = 24 * 3_600_000;
 /** The delay before a node that refused a claim is claimed again. */
 export const refusalBackoffMs = 60_000;
-/** A reservation is abandoned if no member sees the node and the reservation is this old. */
+/**
+ * The leader abandons a node's admission if no member sees the node and the admission was reserved at least this long
+ * ago.
+ */
 export const unseenMs = 600_000;
 /** The maximum number of concurrent admissions, so that a rack of booting nodes does not flood the journal. */
 export const maxReservations = 8;
@@ -33,8 +36,8 @@ const tooOld =
   "the node's version is too old for the format or the services of this cluster: upgrade MicroCeph Mesh on that node";
 
 /**
- * The reason why a node is waiting, or undefined for a routine reason: its join window, the admission mode or the
- * queue.
+ * Returns the reason why a node is waiting, if the reason is unusual. Returns undefined if the node is waiting only for
+ * its join window, for the admission mode or an approval, or for other admissions to finish.
  */
 export function obstacleOf({ stage, reason }: Pick<PendingNode, "stage" | "reason">): string | undefined {
   return stage === "waiting" && !Object.values<string>(routineWaits).includes(reason) ? reason : undefined;
@@ -110,7 +113,7 @@ function planReservation(
   addPending(draft, facts, node, "reserved", "is being claimed");
 }
 
-/** Why the reservation must be abandoned, or undefined while it may still lead to an admission. */
+/** Why the leader must abandon a node's reserved admission, or undefined if the admission may still succeed. */
 function reasonToAbandon(
   facts: AdmissionFacts,
   { entry, peer, openedAt }: Reservation,
@@ -125,8 +128,8 @@ function reasonToAbandon(
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }
-  // The node's report may be older than the reservation, so only permanent states count here. For anything else, the
-  // node's own reply to the claim decides.
+  // The report about the node may be older than the reservation, so abandon the admission only for a state that cannot
+  // have changed since. In any other state, the node's reply to the claim decides.
   if (node.report.state === "removed") return "the node was removed from a cluster and must be reset";
   const { proven } = node.report;
   return proven !== null && proven.id !== facts.cluster.id
@@ -145,7 +148,8 @@ function planMember(
     draft.steps.push({ do: "admit", peer, via });
     return;
   }
-  // An operator released the node just as it was admitted. Delivering the same claim again lets it complete the join.
+  // The journal lists the node as a member, but the node is fresh: an operator ran `mesh release` on it just as it was
+  // admitted. Delivering the same claim again lets the node finish joining.
   if (report.state === "fresh" && report.windowOpen && wouldAcceptOurClaim(node, facts)) {
     draft.steps.push({ do: "claim", peer, via, entry: member.entry, number: member.openedNumber });
     return;
@@ -225,8 +229,8 @@ function reasonNotToClaim(
 }
 
 /**
- * Members send claims only with unexpired certificates, so `bad-proof` suggests that the node's clock differs from
- * theirs.
+ * Describes a node's refusal of a claim. Members send claims only with unexpired certificates. The refusal `bad-proof`
+ * therefore suggests that the node's clock is wrong, so that the certificate looked expired.
  */
 function refusalText(code: string): string {
   return code === "bad-proof"

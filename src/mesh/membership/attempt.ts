@@ -12,18 +12,24 @@ export interface Participant {
   readonly lastAskedAt: number;
   /** A request to the node is in flight. */
   readonly inFlight: boolean;
-  /** The merged views from all of the node's replies in this attempt, or null before its first reply. */
+  /**
+   * The nodes and clusters that this participant sees, merged from all its replies during this attempt. Null before its
+   * first reply.
+   */
   readonly lobbyView: LobbyView | null;
 }
 
 /**
- * The founder's in-memory state of an attempt to create a cluster. Whatever must survive a crash is stored by the nodes
- * that accepted a claim.
+ * The founder's in-memory state of an attempt to create a cluster. This state need not survive a crash, because each
+ * node that accepts a claim stores the claim on its own disk.
  */
 export interface Attempt {
   readonly cluster: ClusterId;
   readonly startedAt: number;
-  /** When the second round (confirmation) began, or null during the first round (claims). */
+  /**
+   * An attempt has two rounds: the founder first claims the nodes, and then asks them to confirm. This is the time at
+   * which the second round began, or null during the first round.
+   */
   readonly confirmingSince: number | null;
   readonly participants: ReadonlyMap<PeerId, Participant>;
 }
@@ -31,12 +37,17 @@ export interface Attempt {
 export interface AttemptFacts {
   readonly self: PeerId;
   readonly now: number;
-  /** Until this time, the founder has not listened long enough since its start to send requests or decide anything. */
+  /**
+   * The founder sends no claim before this time, because it has only just started and is still discovering other nodes.
+   */
   readonly listensUntil: number;
   readonly expect: number;
-  /** The founder's own view. */
+  /** The nodes and clusters that the founder itself sees. */
   readonly lobbyView: LobbyView;
-  /** The nodes on the chosen subnet that are eligible or have accepted a claim. Empty if no subnet could be chosen. */
+  /**
+   * The nodes in the cluster's future public network that are fresh and can be claimed, or that have already accepted
+   * this attempt's claim. Empty if no public network could be chosen.
+   */
   readonly reachable: readonly PeerId[];
 }
 
@@ -44,7 +55,10 @@ export type AttemptStep =
   | { readonly step: "claim"; readonly peers: readonly PeerId[]; readonly wakeAt: number }
   | { readonly step: "confirm"; readonly peers: readonly PeerId[]; readonly wakeAt: number }
   | { readonly step: "commit"; readonly acceptors: readonly PeerId[] }
-  /** Give up and release the claims. `backOff` means that the attempt failed, so another node should try next. */
+  /**
+   * Give up the attempt and release the claimed nodes. `backOff` is true if the attempt failed, so that another node
+   * should try next. It is false if the attempt only gives way to another cluster or founder.
+   */
   | { readonly step: "yield"; readonly backOff: boolean; readonly reason: string };
 
 export function newAttempt(cluster: ClusterId, now: number): Attempt {
@@ -85,7 +99,8 @@ export function nextStep(attempt: Attempt, facts: AttemptFacts): AttemptStep {
     return { step: "commit", acceptors: peersOf(confirmed) };
   }
   if (!isSupported(attempt, holding, facts)) {
-    // Some nodes have released themselves in the meantime, and can be claimed again.
+    // Too few nodes still hold this founder's claim, because some have dropped it since the first round. Claim them
+    // again.
     return {
       step: "claim",
       peers: peersDue(attempt, facts.reachable, "accepted", facts),
@@ -100,7 +115,8 @@ export function nextStep(attempt: Attempt, facts: AttemptFacts): AttemptStep {
 }
 
 /**
- * Describes an existing cluster, or another attempt that takes precedence, if the founder or a participant sees one.
+ * Returns the reason why the founder must give up, or undefined if there is no such reason. The founder must give up if
+ * it or a participant sees an existing cluster, or another founder's attempt that takes precedence.
  */
 function findObstacle(attempt: Attempt, { self, lobbyView }: AttemptFacts): string | undefined {
   const views = [lobbyView, ...[...attempt.participants.values()].flatMap((one) => one.lobbyView ?? [])];
@@ -118,7 +134,8 @@ export function takesPrecedence(founding: SeenFounding, self: PeerId): boolean {
 }
 
 /**
- * Whether the supporters are at least `expect` nodes, and a majority of all fresh nodes that they and the founder see.
+ * Whether the attempt has enough support. The supporters are the founder and the nodes in `holding`. There must be at
+ * least `expect` supporters, and they must be a majority of all fresh nodes that the founder or any participant sees.
  */
 function isSupported(attempt: Attempt, holding: readonly Participant[], facts: AttemptFacts): boolean {
   const { support, total } = countSupport(attempt, holding, facts);
@@ -132,13 +149,14 @@ function countSupport(
 ): { support: number; total: number } {
   const all = new Set<PeerId>([self, ...lobbyView.sees, ...peersOf(holding)]);
   let largestView = lobbyView.seesCount;
-  // The views of participants that have released their claim count too. A node may still exist although no current
+  // Also count the nodes that former supporters have reported. Such a node may still exist, even if no current
   // supporter sees it.
   for (const one of attempt.participants.values()) {
     for (const peer of one.lobbyView?.sees ?? []) all.add(peer);
     largestView = Math.max(largestView, one.lobbyView?.seesCount ?? 0);
   }
-  // Lists of peers are truncated, so the total is at least the largest reported count plus the node that reported it.
+  // Each reported list of nodes may be truncated, but its `seesCount` is exact. The total is therefore at least the
+  // largest `seesCount`, plus one for the node that reported that count.
   return { support: holding.length + 1, total: Math.max(all.size, largestView + 1) };
 }
 
@@ -181,7 +199,10 @@ function peersOf(participants: readonly Participant[]): PeerId[] {
   return participants.map(({ peer }) => peer).sort();
 }
 
-/** Starts the confirmation round once enough nodes have accepted, and resets the failure counts. */
+/**
+ * Returns the attempt in its second round, in which the founder asks the nodes to confirm. Each participant's failure
+ * count is reset.
+ */
 export function withConfirming(attempt: Attempt, now: number): Attempt {
   if (attempt.confirmingSince !== null) return attempt;
   const participants = [...attempt.participants].map(
@@ -216,7 +237,8 @@ export function withAnswer(
 }
 
 /**
- * Returns the newer view plus the nodes of the older one, because a participant that has restarted sees no nodes yet.
+ * Merges two lobby views from the same participant. The nodes in the older view are kept, because a participant that
+ * has just restarted does not see any nodes yet.
  */
 function mergeViews(older: LobbyView | null, newer: LobbyView): LobbyView {
   if (older === null) return newer;

@@ -25,11 +25,14 @@ export interface InterfaceFact {
   /** The kernel reaches this address's subnet through another interface, which has a lower route metric. */
   readonly standby?: boolean;
   /**
-   * Set if Ceph uses this address and it is currently unavailable. The host is expected to get it back when the outage
-   * ends.
+   * Set if Ceph uses this address, but the address is currently unavailable. The host is expected to get the address
+   * back when the outage ends.
    */
   readonly outage?: "no-carrier" | "no-address";
-  /** The host did not have this subnet while it was in the public network, so the LAN may have been renumbered. */
+  /**
+   * True if this subnet is new: the host never had it at the same time as an address in Ceph's public network. The LAN
+   * may therefore have been renumbered to this subnet.
+   */
   readonly newLan?: boolean;
 }
 

@@ -11,7 +11,10 @@ export interface ClaimFacts {
   readonly now: number;
   /** When this daemon started, in epoch milliseconds. */
   readonly startedAt: number;
-  /** Since when this node has been able to discover other nodes, in epoch milliseconds. Null until it discovers one. */
+  /**
+   * The time since which this node's discovery has been working, in epoch milliseconds. Null until the first node is
+   * discovered.
+   */
   readonly discoveringSince: number | null;
   /** The number of discovered lobbies that have neither answered nor failed yet. */
   readonly untried: number;
@@ -26,8 +29,8 @@ export interface ClaimFacts {
 }
 
 /**
- * `hold` means: store the claim on disk, and then accept it. `repeat` means: the claim is already stored, so accept it
- * again.
+ * A node's answer to a claim. `hold` means that the node must store the claim on disk and then accept it. `repeat`
+ * means that the node has already stored the claim, and only has to accept it again.
  */
 export type ClaimDecision =
   | { readonly answer: "hold"; readonly claim: HeldClaim }
@@ -40,8 +43,8 @@ export type ClaimDecision =
     };
 
 /**
- * Decides whether to accept a claim. A node holds at most one claim, and refuses if it might be joining the wrong
- * cluster.
+ * Decides whether this node accepts a claim. A node holds at most one claim. It refuses a claim if it cannot be sure
+ * that the claim comes from the right cluster.
  */
 export function decideClaim(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   const { lifecycle } = facts;
@@ -70,8 +73,8 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
         ? { answer: "repeat" }
         : refuse("not-fresh", "another node is creating the same cluster");
     }
-    // The cluster now exists and has reserved an admission. That claim replaces a founder's claim or an earlier
-    // reservation.
+    // The new claim comes from a member, so the cluster now exists. The new claim replaces the founder's claim, or a
+    // member's claim with a lower decision number.
     if (held.by === "founder" || isLater(claim, held)) return { answer: "hold", claim };
     return { answer: "repeat" };
   }
@@ -82,8 +85,8 @@ function decideWhileFounding(facts: ClaimFacts, own: ClusterId, claim: HeldClaim
   if (claim.by === "member") return decideWhileFresh(facts, claim);
   if (claim.cluster === own)
     return refuse("not-fresh", "the node is itself creating the cluster that it was invited to join");
-  // Both nodes are creating a cluster. The higher PeerId gives up its attempt, in the same write that accepts the
-  // claim.
+  // This node and the sender are both creating a cluster. The node with the higher PeerId gives up its own attempt and
+  // accepts the other node's claim, in a single write to disk.
   return claim.founder < facts.self
     ? decideWhileFresh(facts, claim)
     : refuse(
@@ -107,8 +110,8 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
     if (others.length > 0) {
       return refuse("two-clusters", "the node sees more than one cluster, and no operator has chosen one");
     }
-    // This node may not have discovered a second cluster yet. Wait, so that a cluster does not win merely by claiming
-    // first.
+    // There may be a second cluster that this node has not discovered yet. Refuse claims until discovery has had enough
+    // time, so that a cluster does not get the node merely by claiming it first.
     const remainingMs =
       (facts.discoveringSince ?? facts.startedAt) + protocolTimes.minDiscoveryMs - facts.now;
     if (remainingMs <= 0 && facts.untried === 0) return { answer: "hold", claim };
@@ -120,7 +123,8 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   }
   if (facts.clusters.length > 0)
     return refuse("other-cluster", "the node has discovered an existing cluster");
-  // The founder computes its majority from this node's view, so the node must listen for a while before it accepts.
+  // The founder counts the fresh nodes that this node reports, to check that it has a majority. This node must
+  // therefore have had time to discover other nodes before it accepts.
   if (facts.now - facts.startedAt < facts.quietMs)
     return refuse("listening", "the node has only just started");
   const other = facts.foundings.find(

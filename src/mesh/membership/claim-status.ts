@@ -22,8 +22,8 @@ export type ClaimStatus =
   | { readonly status: "admitted"; readonly certificate: MemberCertificate };
 
 /**
- * Answers a claimed node that asks for the status of its claim. The reply `unknown` releases that node, so it is given
- * only if the claim can never succeed.
+ * Answers a claimed node that asks for the status of its claim. The reply `unknown` makes the node drop the claim, so
+ * this reply is given only if the claim can never succeed.
  */
 export function claimStatus(
   lifecycle: Lifecycle,
@@ -31,7 +31,8 @@ export function claimStatus(
   requester: PeerId,
   { cluster, number }: Pick<ClaimStatusRequest, "cluster" | "number">,
 ): ClaimStatus {
-  // A founder that gave up has deleted the cluster's key, so that cluster can never be created.
+  // This node has nothing to do with that cluster. If it was the cluster's founder, it has given up and deleted the
+  // cluster's key, so the cluster can never be created.
   if (clusterOf(lifecycle) !== cluster) return { status: "unknown" };
   switch (lifecycle.state) {
     case "founding":
@@ -55,8 +56,8 @@ function statusFromJournal(known: JournalStatus, number: DecisionNumber | null):
   if (number !== null) {
     return { status: isBefore(known.head, number) ? "behind" : "unknown" };
   }
-  // A founder's claim has no number. The cluster will reserve the admission, unless it has abandoned it or denied the
-  // node.
+  // A claim without a decision number came from the founder. The cluster will reserve the node's admission later,
+  // unless it has already abandoned that admission or an operator has denied the node.
   return { status: known.admission === "abandoned" || known.denied ? "unknown" : "reserved" };
 }
 

@@ -81,7 +81,10 @@ export class ClaimedRole implements Role {
     );
   }
 
-  /** Picks two peers in rotation, from the founder and the members that have presented a certificate of the cluster. */
+  /**
+   * Picks up to two peers to ask for the status of the claim. The candidates are the founder and the nodes that have
+   * presented a certificate of the cluster. Successive calls rotate through the candidates.
+   */
   #peersToPoll(claim: HeldClaim): PeerId[] {
     const { clock, neighbours, neighbour } = this.#context;
     const proven = provenClusters(neighbours(), clock.now()).find(({ id }) => id === claim.cluster);

@@ -46,7 +46,7 @@ export interface LobbyCaller {
   readonly address: string;
 }
 
-/** Another node that has presented a certificate of this cluster, and its address in the mesh. */
+/** Another node that has presented a certificate of this cluster, together with that node's mesh address. */
 export interface IntroducedMember {
   readonly certificate: MemberCertificate;
   readonly address: string;
@@ -69,13 +69,13 @@ export interface MemberView {
   /** Members to dial first, best first. */
   contacts(): readonly Contact[];
   /**
-   * Called when a node without a tombstone presents a valid certificate of this cluster. This member's copy of the
-   * journal may lack that node's admission.
+   * Called when a node presents a valid certificate of this cluster and is not known to be removed. This member may not
+   * know the node yet, because its copy of the journal may be behind.
    */
   introduced(member: IntroducedMember): void;
   /**
-   * Whether this node considers the peer a member. For a node that has the journal, a certificate alone does not prove
-   * that.
+   * Whether this node considers the peer a member. Once this node has a copy of the journal, the journal decides, and
+   * the peer's certificate alone is not enough.
    */
   isMember(peer: PeerId): boolean;
   /**
@@ -108,7 +108,10 @@ export interface MembershipHooks {
   onNeighbours?(): void;
 }
 
-/** What the roles of a node share: the current facts, the stored lifecycle state, and the lobby client. */
+/**
+ * What all `Role` classes (fresh, founder, claimed and member) share: this node's knowledge of its neighbours, its
+ * stored lifecycle state, and access to other lobbies.
+ */
 export interface Context {
   readonly self: PeerId;
   readonly startedAt: number;
@@ -122,7 +125,10 @@ export interface Context {
   neighbour(peer: PeerId): Neighbour | undefined;
   /** The number of discovered lobbies that have neither answered nor failed yet. */
   untried(): number;
-  /** Since when this node has been able to discover other nodes, in epoch milliseconds. Null until it discovers one. */
+  /**
+   * The time since which this node's discovery has been working, in epoch milliseconds. Null until the first node is
+   * discovered.
+   */
   discoveringSince(): number | null;
   interfaces(): readonly InterfaceFact[];
   window(): ClaimWindow;
@@ -142,9 +148,12 @@ export interface Context {
   background(what: string, run: () => Promise<void>): void;
 }
 
-/** What a node does while it is in one state. */
+/** The behaviour of a node in one lifecycle state, such as fresh, claimed or member. */
 export interface Role {
-  /** Acts on the current facts. Returns the time at which to run again if no event occurs, or null for no timer. */
+  /**
+   * Does whatever the node's current situation requires. Returns the time at which to call `step` again if no event
+   * occurs before then, or null if only an event should trigger the next call.
+   */
   step(): number | null;
   /** A sentence for the operator that says what the node is waiting for, or null if it is not waiting. */
   waitingFor(): string | null;

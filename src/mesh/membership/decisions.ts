@@ -3,8 +3,8 @@ import { decideClaim } from "./claim-decision.ts";
 import { electFounder } from "./election.ts";
 
 /**
- * The pure functions that decide how a cluster forms. They are injected, so that the simulation can weaken one and
- * check that it then finds the violation (two clusters on one LAN).
+ * The pure functions that decide how a cluster forms. They are injected, so that a test can replace one function with a
+ * faulty version, and check that the simulation then detects two clusters on one LAN.
  */
 export interface FormationDecisions {
   /** Decides whether a fresh node starts to create a cluster. */

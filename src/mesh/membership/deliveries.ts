@@ -17,8 +17,8 @@ import { admissionMessage } from "./lobby-responder.ts";
 export type DeliveryOutcome = ClaimOutcome;
 
 /**
- * Delivers claims, certificates and releases to other nodes' lobbies on behalf of the leader, which is either this
- * member or calls it by RPC. Every delivery is idempotent.
+ * Delivers claims, certificates and releases to other nodes' lobbies on behalf of the leader. The leader may be this
+ * member, or another member that requests the delivery by RPC. Every delivery is idempotent.
  */
 export class Deliveries {
   readonly #context: Context;
@@ -27,7 +27,10 @@ export class Deliveries {
     this.#context = context;
   }
 
-  /** Delivers the claim for a reservation. `accepted` means that the node has stored the claim on disk. */
+  /**
+   * Sends a claim to a node whose admission the leader has reserved. The outcome `accepted` means that the node has
+   * stored the claim on disk.
+   */
   async claim(
     peer: PeerId,
     reservation: { readonly entry: EntryId; readonly number: DecisionNumber },
@@ -70,7 +73,10 @@ export class Deliveries {
     return this.#deliver(peer, request, plainReplySchema);
   }
 
-  /** Releases a node from a claim of this cluster, unless the claim's reservation is later than `upTo`. */
+  /**
+   * Tells a node to drop its claim from this cluster. The node keeps a claim whose decision number is higher than
+   * `upTo`.
+   */
   async release(peer: PeerId, upTo: DecisionNumber | null): Promise<ClaimOutcome> {
     const state = this.#context.record.current;
     if (state.state !== "member") return notAMember;
@@ -106,7 +112,8 @@ export class Deliveries {
   }
 }
 
-// Reported as `unreachable`, because the target node has not refused, so its reservation must not be abandoned.
+// These failures are this node's own, so they are reported as `unreachable`. The outcome `refused` would make the
+// leader abandon the other node's admission.
 const notAMember: ClaimOutcome = { outcome: "unreachable", detail: "this node is not a member yet" };
 const certificateExpired: ClaimOutcome = {
   outcome: "unreachable",

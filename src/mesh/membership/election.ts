@@ -21,7 +21,10 @@ export interface ElectionFacts {
   /** The number of discovered lobbies that have neither answered nor failed yet. */
   readonly untried: number;
   readonly interfaces: readonly InterfaceFact[];
-  /** When the set of fresh nodes last changed. */
+  /**
+   * When the set of visible fresh nodes last changed. No cluster is created until the set has been stable for
+   * `quietMs`.
+   */
   readonly quietSince: number;
 }
 
@@ -36,9 +39,12 @@ export type Election =
     };
 
 /**
- * Decides whether this fresh node starts to create a cluster now. It must have the lowest PeerId of the fresh nodes
- * that have answered, at least `expect` of those nodes must share a subnet, their set must be unchanged for `quietMs`,
- * and no cluster or other attempt may be visible.
+ * Decides whether this fresh node starts to create a cluster now. All of these conditions must hold:
+ * - This node has the lowest PeerId of the fresh nodes that have answered, or the nodes with lower PeerIds have not
+ *   acted in time.
+ * - At least `expect` fresh nodes share a subnet.
+ * - The set of fresh nodes has not changed for `quietMs`.
+ * - No existing cluster, and no other founder's attempt, is visible.
  */
 export function electFounder(facts: ElectionFacts): Election {
   const { self, now, expect } = facts;
@@ -97,8 +103,8 @@ export function electFounder(facts: ElectionFacts): Election {
   }
   if (facts.untried > 0)
     return wait(`${counted(facts.untried, "discovered node has", "discovered nodes have")} not answered yet`);
-  // A node with a lower PeerId may never act, for example because it sees too few nodes. Wait only `fallbackMs` for
-  // each.
+  // Nodes with a lower PeerId get the first chance to create the cluster. Such a node may never act, for example
+  // because it sees too few nodes, so wait only `fallbackMs` for each of them.
   const turn = facts.quietSince + facts.quietMs + before.length * protocolTimes.fallbackMs;
   if (now < turn) {
     const what =
@@ -141,9 +147,9 @@ export function quietFrom(now: number): QuietPeriod {
 }
 
 /**
- * Updates the quiet period with the current set of fresh nodes. A new node restarts the period. So does the loss of a
- * node with a lower PeerId, because another node must take over as founder. A node that returns within `flapMs` does
- * not.
+ * Updates the quiet period, which is the time for which the set of fresh nodes has been stable. The period restarts
+ * when a new node appears. It also restarts when a node with a lower PeerId disappears, because another node must then
+ * become the founder. A node that returns within `flapMs` does not count as new.
  */
 export function trackQuiet(
   quiet: QuietPeriod,

@@ -24,8 +24,8 @@ export class FounderRole implements Role {
   #lastStep: AttemptStep | null = null;
 
   /**
-   * `onGiveUp` is called when an attempt ends without a cluster. `failed` is false if it yielded to another cluster or
-   * attempt.
+   * `onGiveUp` is called when an attempt ends without creating a cluster. Its argument `failed` is false if the attempt
+   * only gave way to an existing cluster or to another founder.
    */
   constructor(context: Context, onGiveUp: (failed: boolean) => void) {
     this.#context = context;
@@ -109,8 +109,8 @@ export class FounderRole implements Role {
   }
 
   /**
-   * Chooses the subnet that most fresh nodes and nodes with this attempt's claim share, and returns it with those
-   * nodes.
+   * Chooses the public network for the new cluster, and returns it together with the nodes in it. The choice is the
+   * subnet with the most nodes that are fresh or have accepted this attempt's claim.
    */
   #reachable(cluster: ClusterId, attempt: Attempt): NetworkChoice | undefined {
     const { clock, neighbours, interfaces } = this.#context;

@@ -26,7 +26,10 @@ export class FreshRole implements Role {
     return window().open && record.joining === null && clock.now() >= this.#backoffUntil;
   }
 
-  /** Updates the quiet period. This is also called while the node is claimed or is creating a cluster. */
+  /**
+   * Tracks for how long the set of visible fresh nodes has been stable. This method is also called while this node is
+   * claimed or is creating a cluster.
+   */
   listen(): void {
     const { clock, self, neighbours } = this.#context;
     const now = clock.now();
@@ -41,8 +44,8 @@ export class FreshRole implements Role {
     if (election.verdict === "wait") return election.wakeAt;
     const { settings } = this.#context;
     const names = election.nodes.length;
-    // Store the key before the first claim is sent. After a crash, the founder can then continue, or knows which claims
-    // to deny.
+    // Store the new cluster's key before the first claim is sent. After a crash, this node can then continue the
+    // attempt, or tell the claimed nodes that the attempt has ended.
     this.#context.become(
       { state: "founding", key: generateClusterKey(), name: settings.clusterName },
       `this node creates the cluster, because it has the lowest ID (PeerId) of the ${names + 1} fresh nodes on ${election.network}`,

@@ -4,8 +4,9 @@ import { type Handle, handle } from "../../ids/ids.ts";
 const maxLabel = 63;
 
 /**
- * Chooses a new member's handle: its host name as an RFC 1123 label. It gets the prefix `node-` if Ceph would reject or
- * misread it, and a suffix (-2, -3, …) if the cluster has ever assigned that handle.
+ * Chooses a new member's handle, which is normally the host name converted to an RFC 1123 label. The handle gets the
+ * prefix `node-` if Ceph would reject or misread the label. It gets a suffix (-2, -3, …) if the cluster has ever
+ * assigned the same handle.
  */
 export function chooseHandle(name: string, taken: ReadonlySet<string>): Handle {
   const own = label(name.split(".")[0] ?? "", maxLabel) || "node";

@@ -40,7 +40,7 @@ export function helloReplyOf(
   if (state.state !== "member" || cluster === null) return hello;
   return {
     ...hello,
-    // Only founders use this list, and the certificate needs the space in the frame.
+    // Shorten the list of visible nodes to make space in the frame for the certificate. Only founders use that list.
     sees: hello.sees.slice(0, maxSeenByMember),
     cluster: { id: cluster.id, name: cluster.name },
     certificate: { ...state.certificate },

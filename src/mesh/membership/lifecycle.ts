@@ -16,7 +16,10 @@ export type HeldClaim =
       readonly clusterKey: string;
       readonly name: string;
       readonly founder: PeerId;
-      /** A confirmed claim never times out. Only the cluster or an operator can release it. */
+      /**
+       * True once this node has confirmed the claim in the founder's second round. A confirmed claim never times out.
+       * Only the cluster or an operator can release the node from it.
+       */
       readonly confirmed: boolean;
     }
   | {
@@ -25,7 +28,7 @@ export type HeldClaim =
       readonly clusterKey: string;
       readonly name: string;
       readonly claimer: PeerId;
-      /** The reservation in the cluster's journal and the number of its opening record. */
+      /** The ID of the `member.admit` decision for this node, and the number with which that decision was opened. */
       readonly entry: EntryId;
       readonly number: DecisionNumber;
     };
@@ -45,16 +48,19 @@ export interface Founding {
   readonly key: ClusterKey;
   readonly name: string;
 }
-/** The node has committed, so the cluster exists. The key is stored here until the journal holds it. */
+/**
+ * This node has committed to creating the cluster, so the cluster exists. The cluster's key is stored here until it has
+ * been written to etcd.
+ */
 export interface Founded {
   readonly state: "founded";
   readonly key: ClusterKey;
   readonly name: string;
-  /** The nodes that have confirmed, excluding the founder. */
+  /** The nodes that have confirmed the founder's claim. The founder itself is not listed. */
   readonly acceptors: readonly PeerId[];
-  /** CIDR. */
+  /** The cluster's public network in CIDR notation. */
   readonly publicNetwork: string;
-  /** RFC 3339. */
+  /** When the cluster was created, in RFC 3339. */
   readonly at: string;
 }
 export interface Member {

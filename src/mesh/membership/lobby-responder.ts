@@ -156,7 +156,8 @@ export class LobbyResponder {
     if (claim.by === "member") return this.#accepted();
     if (claim.founder !== from.peer) return refused("no-claim");
     this.#events.claimerHeard();
-    // The reply includes this node's view, and the founder relies on it, so the node must have listened long enough.
+    // The reply lists the nodes that this node sees, and the founder computes its majority from that list. So refuse
+    // until this node has had time to discover other nodes.
     if (clock.now() - startedAt < settings.quietMs) return refused("listening");
     if (!claim.confirmed) {
       this.#context.become({ state: "claimed", claim: { ...claim, confirmed: true } }, "confirmed");
@@ -173,7 +174,7 @@ export class LobbyResponder {
       const expected = { cluster: claim.cluster, peer: from.peer, at: this.#context.clock.now() };
       const proof = verifyCertificate(request.certificate, expected);
       if (proof === undefined) return refused("bad-proof");
-      // A late release of an earlier reservation must not undo a later claim.
+      // A delayed release message for an earlier admission attempt must not cancel a newer claim.
       const spared =
         claim.by === "member" &&
         (request.upTo === null ||
@@ -193,8 +194,8 @@ export class LobbyResponder {
     const certificate = verifyCertificate(request.certificate, { peer: self });
     if (certificate === undefined) return refused("bad-proof");
     if (state.state === "member" && state.certificate.cluster === certificate.cluster) return done();
-    // A node accepts a certificate only from the cluster whose claim it holds, so it cannot be admitted without its
-    // consent.
+    // A node accepts a certificate only from the cluster whose claim it has accepted. No cluster can therefore admit
+    // the node without the node's consent.
     if (state.state !== "claimed" || state.claim.cluster !== certificate.cluster) return refused("no-claim");
     this.#context.become(
       { state: "member", certificate, clusterName: request.clusterName, contacts: request.contacts },

@@ -11,8 +11,8 @@ const introduceIntervalMs = 30_000;
 const maxConcurrentIntroductions = 4;
 
 /**
- * The role of a member. It presents its certificate to members that it has no mesh connection to. Their replies also
- * tell it if it has been removed.
+ * The behaviour of a node that is a member. The node presents its certificate in the lobby of each visible member that
+ * it has no mesh connection to. If this node has been removed from the cluster, it learns that from the replies.
  */
 export class MemberRole implements Role {
   readonly #context: Context;
@@ -32,7 +32,8 @@ export class MemberRole implements Role {
     for (const one of this.#context.neighbours()) {
       if (one.certificate?.cluster !== state.certificate.cluster || !isSeen(one, now)) continue;
       if (view.connected(one.peer)) {
-        // If the connection ends, send the next introduction immediately, because this node may have been removed.
+        // Forget when this node last presented its certificate to the peer. If the connection ends, this node then
+        // presents the certificate again immediately, and finds out whether it was removed from the cluster.
         this.#introducedAt.delete(one.peer);
         continue;
       }
@@ -67,7 +68,8 @@ export class MemberRole implements Role {
         const { cluster } = state.certificate;
         if ("tombstone" in reply) {
           const tombstone = verifyTombstone(reply.tombstone, { cluster, peer: self });
-          // A removed voter can sign a tombstone for any node, so accept a tombstone only from a current member.
+          // A removed voter still knows the cluster's first key, and can forge a tombstone for any node. So accept a
+          // tombstone only from a current member.
           const isFromMember = this.#context.memberView()?.isMember(peer) === true;
           if (isFromMember && tombstone !== undefined && isLater(tombstone, state.certificate))
             this.#becomeRemoved(tombstone);

@@ -241,7 +241,8 @@ export class Membership {
   }
 
   /**
-   * Makes this node a member with a certificate that did not arrive through the lobby, as the founder's own does not.
+   * Makes this node a member, given a certificate that did not arrive through the lobby. The founder gets its own
+   * certificate in this way.
    */
   admitted(admission: Admission): void {
     this.#operator.admitted(admission);
@@ -262,7 +263,7 @@ export class Membership {
     this.#operator.removed(tombstone);
   }
 
-  /** Delivers the claim for a reservation to one of this member's neighbours. */
+  /** Sends a claim to one of this member's neighbours, whose admission the leader has reserved. */
   deliverClaim(...args: Parameters<Deliveries["claim"]>): Promise<ClaimOutcome> {
     return this.#deliveries.claim(...args);
   }
@@ -321,7 +322,7 @@ export class Membership {
   }
 
   #step(): number | null {
-    // Keep tracking the quiet period while the node is claimed or is creating a cluster.
+    // Keep tracking changes in the set of fresh nodes while this node is not fresh, in case it becomes fresh again.
     if (this.#record.current.state !== "fresh") this.#fresh.listen();
     return this.#role()?.step() ?? null;
   }
@@ -348,14 +349,18 @@ export class Membership {
     });
   }
 
-  /** This node is accepting a claim from a cluster or from a founder with a lower PeerId, so its own attempt ends. */
+  /**
+   * Called when this node accepts a claim from an existing cluster or from a founder with a lower PeerId. If this node
+   * was creating a cluster itself, it releases the nodes that it had claimed.
+   */
   #overtaken(): void {
     const state = this.#record.current;
     if (state.state === "founding") this.#founder.releaseAll(state.key.id);
   }
 
   /**
-   * After a failed attempt, waits longer each time, so that other nodes try first. After yielding, waits only briefly.
+   * Delays this node's next attempt to create a cluster. The delay grows with each failed attempt, so that other nodes
+   * try first. The delay is short if the attempt only gave way to another cluster or founder.
    */
   #backOff(failed: boolean): void {
     this.#failedAttempts = failed ? this.#failedAttempts + 1 : 0;
@@ -383,8 +388,8 @@ export class Membership {
   }
 
   /**
-   * Members of this cluster are polled rarely, because the mesh tracks them. Other nodes are polled well within
-   * `seenMs`.
+   * The interval between hellos to a neighbour. Members of this cluster are polled rarely, because the mesh tracks
+   * them. Any other node is polled often enough that it does not count as gone (`seenMs`) between two hellos.
    */
   #pollIntervalMs(neighbour: Neighbour, tracked: number): number {
     const own = clusterOf(this.#record.current);

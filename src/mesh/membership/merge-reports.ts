@@ -8,8 +8,8 @@ export interface SeenNode {
   /** The most recent report about the node. */
   readonly report: NeighbourReport;
   /**
-   * The member that delivers messages to the node: the leader if it sees the node, or else the member that heard from
-   * it last.
+   * The member that delivers messages to the node. This is the leader if the leader sees the node, and otherwise the
+   * member that heard from the node most recently.
    */
   readonly via: PeerId;
   readonly seenBy: readonly PeerId[];
@@ -18,7 +18,7 @@ export interface SeenNode {
   readonly heardAt: number;
 }
 
-/** A report is ignored if the node's last answer is older than this. */
+/** A member's report about a node is ignored if the node last answered that member longer ago than this. */
 const staleMs = 45_000;
 
 /**

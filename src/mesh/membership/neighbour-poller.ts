@@ -47,8 +47,8 @@ export interface NeighbourPollerDeps {
 /** The maximum number of tracked lobbies, and of neighbours. Additional ones are counted and ignored. */
 export const maxTracked = 256;
 /**
- * The maximum number of lobbies that are known only from their own hellos, so that they cannot displace those found by
- * mDNS.
+ * The maximum number of lobbies that are tracked only because their node sent a hello to this node. The limit keeps
+ * such lobbies from displacing the lobbies that mDNS has found.
  */
 const maxCallers = 64;
 const maxConcurrentHellos = 8;
@@ -115,8 +115,9 @@ export class NeighbourPoller {
   }
 
   /**
-   * Since when this node has been able to discover others. This is the time at which the first lobby was found by mDNS
-   * or sent a hello, or the start time if that happened within one probe interval. Null until then.
+   * The time since which this node's discovery is known to work. That is when the first lobby was found by mDNS or sent
+   * a hello. If that happened within `probeMs` of the start, the start time is used instead. Null until a lobby is
+   * found.
    */
   get discoveringSince(): number | null {
     return this.#discoveringSince;

@@ -41,8 +41,8 @@ export const maxReportedNeighbours = 128;
 export const neighbourReportsSchema = z.array(neighbourReportSchema).max(maxReportedNeighbours);
 
 /**
- * Builds the report of this node's neighbours: nodes without a cluster first, and then in order of discovery. Members
- * of this node's cluster are omitted, because presence tracks them.
+ * Builds the list of discovered nodes that this member reports to the leader. Nodes without a cluster come first, and
+ * each group is in order of discovery. Members of this node's own cluster are omitted, because presence tracks them.
  */
 export function reportNeighbours(
   neighbours: readonly Neighbour[],

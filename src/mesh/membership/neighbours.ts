@@ -11,7 +11,7 @@ export interface Neighbour {
   readonly address: string;
   readonly port: number;
   readonly hello: HelloReply;
-  /** The node's certificate, if it is valid and names this node. */
+  /** The neighbour's certificate. Null unless the certificate is valid and was issued to this neighbour. */
   readonly certificate: MemberCertificate | null;
   /** Epoch milliseconds. */
   readonly firstSeen: number;
@@ -35,7 +35,10 @@ export function isEligible({ hello }: Neighbour): boolean {
   return hello.state === "fresh" && hello.window.open && hello.joining === null;
 }
 
-/** Whether a node has no cluster yet, and so could count towards some founder's majority. */
+/**
+ * Whether a node belongs to no existing cluster, and could take part in creating one. A founder needs the support of a
+ * majority of these nodes.
+ */
 function isClusterless({ hello }: Neighbour): boolean {
   if (hello.state === "fresh") return hello.window.open;
   return hello.state === "claimed" && (hello.founding !== null || hello.claim?.founder != null);
@@ -48,17 +51,19 @@ export interface ProvenCluster {
   /** The cluster's raw Ed25519 public key in base64. */
   readonly publicKey: string;
   /**
-   * The members whose certificates have not expired. If there are none, the cluster cannot claim nodes, and may have
-   * been switched off for a long time.
+   * The visible members whose certificates have not expired. If the list is empty, the cluster cannot claim nodes. It
+   * may have been switched off for a long time.
    */
   readonly members: readonly PeerId[];
   readonly lastProof: number;
 }
 
 /**
- * The clusters for which a member has presented a certificate in the last 30 s, sorted by ID. An expired certificate
- * authorises nothing, but still shows that a cluster exists. Such a cluster renews its certificates once its voters are
- * running, and no second cluster may be created in the meantime.
+ * The clusters that are known to exist, because one of their members has presented a certificate in the last 30 s. The
+ * list is sorted by ID.
+ *
+ * An expired certificate counts too. It authorises nothing, but still shows that the cluster exists. That cluster
+ * renews its certificates once its voters are running, and no second cluster may be created in the meantime.
  */
 export function provenClusters(neighbours: Iterable<Neighbour>, now: number): ProvenCluster[] {
   const found = new Map<ClusterId, ProvenCluster>();
@@ -109,8 +114,8 @@ export function seenFoundings(
     if (hello.state !== "claimed") continue;
     // A claim by a member means that the cluster exists, even if this node sees none of its members.
     const firm = hello.founded || hello.claim?.founder === null || hello.claim?.confirmed === true;
-    // Remember a cluster that may exist for as long as a proven one, because its nodes may merely have lost power
-    // together.
+    // If the attempt may already have created a cluster, remember it for `proofMs` after the neighbour's last answer.
+    // The cluster's nodes may only be silent because they all lost power.
     const remembered = firm && now - neighbour.answeredAt <= protocolTimes.proofMs;
     if (!remembered && !isSeen(neighbour, now)) continue;
     if (hello.founding !== null) add(hello.founding, peer, firm);
@@ -121,7 +126,10 @@ export function seenFoundings(
   );
 }
 
-/** Builds the view that this node reports to others. The lists are truncated, but `seesCount` is exact. */
+/**
+ * Builds this node's lobby view: the nodes, clusters and attempts that it sees, as it reports them to other nodes. The
+ * lists may be truncated, but `seesCount` is exact.
+ */
 export function lobbyViewOf(
   neighbours: readonly Neighbour[],
   now: number,

@@ -10,7 +10,10 @@ export interface TokenPresentation {
   readonly lobbies: readonly { readonly address: string; readonly port: number }[];
   readonly cluster: ClusterId;
   readonly secret: string;
-  /** Members can verify a proof for this token, so the secret itself is never sent. */
+  /**
+   * True if the members can verify a signature made with this token. The node then sends a signature instead of the
+   * token's secret.
+   */
   readonly proved: boolean;
   /** The current time in epoch milliseconds. A member's certificate must be unexpired at this time. */
   readonly at: number;
@@ -20,12 +23,13 @@ export interface TokenPresentation {
 export type TokenOutcome = "honoured" | "refused" | "closed" | "silent";
 
 /**
- * Presents a join token to the members of its cluster, one lobby after the other. The token goes only to a peer that
- * has presented a certificate for its own PeerId. A removed member has such a certificate too, but cannot reuse a
- * proof. Only a token from the previous release requires sending the secret.
+ * Presents a join token to the members of the token's cluster, trying one lobby after the other. The token is presented
+ * only to a peer that has shown its own certificate of that cluster. A removed member still has such a certificate, but
+ * cannot use the proof that it receives, because the proof names both nodes. The secret itself is sent only for a token
+ * that the previous release created.
  *
- * Returns `silent` if no member that understands the request answered, and `closed` if a member reported that admission
- * is closed and none accepted the token.
+ * Returns `silent` if no member that understands the request answered. Returns `closed` if no member accepted the token
+ * and a member reported that admission is closed.
  */
 export async function presentToken(
   lobby: LobbyClient,

@@ -16,7 +16,9 @@ import {
 export interface ReachedNode {
   readonly peer: PeerId;
   readonly address: string;
-  /** The subnets (CIDR) that the node reported. If the list is empty, only the address is used. */
+  /**
+   * The subnets (CIDR) that the node reported. If the list is empty, only `address` shows which subnet the node is in.
+   */
   readonly networks: readonly string[];
 }
 
@@ -53,10 +55,10 @@ function interfaceTowards(address: string, interfaces: readonly InterfaceFact[])
 }
 
 /**
- * Chooses the public network of a new cluster: the subnet in which the founder sees the most other nodes. Ties prefer
- * the subnet of the default route, then subnets that are not host-only, and then the lowest address. If hosts on one
- * link have different prefix lengths, the result is the narrowest subnet that contains them all. Returns undefined if
- * no subnet contains any of the nodes.
+ * Chooses the public network of a new cluster: the subnet in which the founder sees the most other nodes. In a tie, the
+ * subnet of the default route wins, then a subnet that leads to other hosts, and then the subnet with the lowest
+ * address. If hosts on one LAN have different prefix lengths, the result is the narrowest subnet that contains all
+ * these hosts. Returns undefined if no subnet contains any of the nodes.
  */
 export function choosePublicNetwork(
   interfaces: readonly InterfaceFact[],
@@ -76,19 +78,26 @@ export function choosePublicNetwork(
   return { network: best.subnet.text, nodes: best.nodes.map(({ peer }) => peer) };
 }
 
-/** Whether a node reports this subnet, or was reached at an address in it and reports nothing that contradicts it. */
+/**
+ * Whether a node is in the subnet. That is the case if the node reports the subnet. It is also the case if the node was
+ * reached at an address in the subnet, and its reported subnets do not contradict that.
+ */
 function isOn({ address, networks }: ReachedNode, subnet: Subnet): boolean {
   if (networks.includes(subnet.text)) return true;
   if (!subnetContains(subnet, address)) return false;
   const enclosing = networks
     .flatMap((text) => subnetOf(text) ?? [])
     .filter((one) => subnetContains(one, address));
-  // A list of the maximum length may have been truncated.
+  // The node reports no subnet that contains its address. That is no contradiction if its list is empty, or is so long
+  // that it may have been truncated.
   if (enclosing.length === 0) return networks.length === 0 || networks.length >= maxListedNetworks;
   return enclosing.some((wider) => subnetCovers(wider, subnet));
 }
 
-/** The subnets that other nodes report, if they lie inside a local subnet and contain this node's address. */
+/**
+ * Returns additional candidates from the subnets that other nodes report. A reported subnet qualifies if it lies inside
+ * one of this node's subnets and contains this node's address.
+ */
 function narrowerCandidates(own: readonly Candidate[], nodes: readonly ReachedNode[]): Candidate[] {
   const known = new Set(own.map(({ subnet }) => subnet.text));
   const reported = new Set(nodes.flatMap(({ networks }) => networks).filter((text) => !known.has(text)));
@@ -106,7 +115,8 @@ function candidates(interfaces: readonly InterfaceFact[]): Candidate[] {
   const found = new Map<string, Candidate>();
   for (const fact of interfaces) {
     const { cidr, name, address, defaultRoute, expiring = false } = fact;
-    // A cluster uses an address on the loopback interface only if the operator specifies its network.
+    // Treat an address on the loopback interface as host-only. A cluster uses such an address only if the operator
+    // explicitly specifies the address's network.
     const hostOnly = fact.hostOnly === true || fact.loopback === true;
     const subnet = subnetOf(cidr);
     if (subnet === undefined || !canCarryCluster(subnet)) continue;
@@ -135,9 +145,10 @@ function compareCandidates(a: Candidate, b: Candidate): number {
 }
 
 /**
- * Chooses the public network of a single-node cluster. Throws NO_PUBLIC_NETWORK if there is no candidate, and USAGE if
- * several interfaces qualify and none has the default route. `--defer-ceph` refuses `--public-network`, so the error
- * then suggests another option.
+ * Chooses the public network of a single-node cluster. Throws NO_PUBLIC_NETWORK if there is no usable subnet. Throws
+ * USAGE if several interfaces qualify and none of them has the default route. That error normally suggests
+ * `--public-network`. If `defersCeph` is true, it suggests another option, because `--defer-ceph` cannot be combined
+ * with `--public-network`.
  */
 export function networkAlone(interfaces: readonly InterfaceFact[], defersCeph = false): string {
   const [best, ...others] = candidates(interfaces).sort(compareCandidates);
@@ -162,7 +173,10 @@ export function networkAlone(interfaces: readonly InterfaceFact[], defersCeph = 
   );
 }
 
-/** The usable local subnets, as reported to other nodes. Single addresses and host-only subnets come last. */
+/**
+ * This node's usable subnets, as it reports them to other nodes. Subnets with a single address (/32 or /128), and
+ * subnets that lead only to this host's containers or virtual machines, come last.
+ */
 export function ownNetworks(interfaces: readonly InterfaceFact[]): string[] {
   return candidates(interfaces)
     .sort(
@@ -175,8 +189,9 @@ export function ownNetworks(interfaces: readonly InterfaceFact[]): string[] {
 }
 
 /**
- * Parses subnets (CIDR) of one family. Like Ceph, it accepts host bits, as in 192.0.2.11/24. The text is kept, because
- * scripts search ceph.conf for it. Throws USAGE.
+ * Parses a comma-separated list of subnets (CIDR), which must be all IPv4 or all IPv6. Like Ceph, it accepts host bits,
+ * as in 192.0.2.11/24. Each subnet is returned as it was written, because scripts search ceph.conf for that text.
+ * Throws USAGE.
  */
 export function parseNetworks(list: string): string[] {
   const parts = list.split(",").map((part) => part.trim());
@@ -195,9 +210,9 @@ export function parseNetworks(list: string): string[] {
 }
 
 /**
- * Throws USAGE unless one of the listed networks covers a subnet of this node. That network may be wider than the
- * subnet, for example if each host has a /32 address. The list may also include the subnets of members in other
- * networks.
+ * Throws USAGE unless at least one network in `list` contains one of this node's subnets (`own`). A listed network may
+ * be wider than the node's subnet, for example if each host has a /32 address. The list may also contain networks that
+ * only other members are in.
  */
 export function checkNetworks(list: string, own: readonly string[]): void {
   const parts = parseNetworks(list);

@@ -3,11 +3,11 @@ export interface MembershipSettings {
   /** The number of fresh nodes, including the founder, that form a cluster automatically. At least 2. */
   readonly expect: number;
   /**
-   * The time without a new fresh node before the lowest PeerId creates a cluster. It lets all nodes be discovered
+   * A cluster is created only after no new fresh node has appeared for this long, so that all nodes are discovered
    * first.
    */
   readonly quietMs: number;
-  /** Hours after start or `mesh join` in which a fresh node can be claimed. */
+  /** The length of the join window in hours. The window opens when the host boots, and again at each `mesh join`. */
   readonly windowHours: number;
   /** Keeps the join window closed until `mesh join` opens it. */
   readonly windowShut: boolean;
@@ -25,7 +25,10 @@ export const defaultMembershipSettings: MembershipSettings = {
 
 /** The protocol's timings in milliseconds. They must be the same on every node, so they are not configurable. */
 export const protocolTimes = {
-  /** After a member has presented its certificate, its cluster prevents the creation of another for this long. */
+  /**
+   * After a member has presented its certificate to a fresh node, the fresh node creates no cluster of its own for this
+   * long.
+   */
   proofMs: 30_000,
   /** A neighbour that has not answered for this long counts as gone. */
   seenMs: 15_000,
@@ -33,20 +36,30 @@ export const protocolTimes = {
   founderSilenceMs: 30_000,
   /** A founder gives up its attempt after this long. */
   foundingMs: 30_000,
-  /** How long a founder waits for the remaining replies of a round, if it already has enough support without them. */
+  /**
+   * How long a founder waits for outstanding replies to its claims or confirmation requests, once enough other nodes
+   * have agreed.
+   */
   roundMs: 2_000,
   /** The delay before a founder repeats a request to the same node. */
   retryMs: 1_000,
-  /** A node waits this long for each node with a lower PeerId before it creates the cluster itself. */
+  /**
+   * The fresh node with the lowest PeerId should create the cluster. In case it does not, every other node waits this
+   * long for each node with a lower PeerId, and then creates the cluster itself.
+   */
   fallbackMs: 10_000,
-  /** A node that returns within this time does not restart the quiet period. */
+  /**
+   * A fresh node that disappears and returns within this time does not count as new, and so does not restart the wait
+   * of `quietMs`.
+   */
   flapMs: 60_000,
   /** The interval between the mDNS probes that a node sends at startup (RFC 6762 section 8.1). */
   probeMs: 250,
   /**
-   * A fresh node accepts no member's claim until it has listened for this long. By then it has sent an mDNS query and
-   * three probes, and a responder that may repeat a record only once a second (RFC 6762 section 6) has answered. Wi-Fi
-   * delays multicast by some hundred milliseconds, so a shorter time could hide a second cluster.
+   * A fresh node accepts no claim from an existing cluster until its discovery has run for this long. By then the node
+   * has sent an mDNS query and three probes. Every responder has had time to answer, although it may repeat a record
+   * only once a second (RFC 6762 section 6). Wi-Fi delays multicast by some hundred milliseconds, so with a shorter
+   * time the node could miss a second cluster.
    */
   minDiscoveryMs: 1_000,
   /** The timeout of one lobby request. */

@@ -37,7 +37,10 @@ export interface ShownNeighbour {
   readonly lastSeen: string;
 }
 
-/** A node that is creating a cluster is no longer available to others, so it is reported as claimed. */
+/**
+ * Maps a lifecycle state to the state that other nodes and the operator see. A node that is creating a cluster is shown
+ * as `claimed`, because it is no longer available to other founders.
+ */
 export function shownState(state: Lifecycle["state"]): ShownState {
   switch (state) {
     case "fresh":
@@ -90,8 +93,8 @@ export function shownNeighbours(neighbours: readonly Neighbour[], now: number): 
 }
 
 /**
- * Reports the visible clusters that conflict with this node's state: several for a fresh node, or any other for a
- * member.
+ * Reports unexpected clusters on the network. For a fresh node, it is a conflict to see more than one cluster. For a
+ * member, every visible cluster other than its own is a conflict.
  */
 export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenCluster[]): Conflict[] {
   const list = clusters.map(({ id, name }) => `${name} (${id})`).join(", ");

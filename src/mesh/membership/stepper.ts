@@ -6,7 +6,10 @@ import { protocolTimes } from "./settings.ts";
 export interface StepperDeps {
   readonly clock: Clock;
   readonly log: Logger;
-  /** Acts on the current facts. Returns the time at which to run again if no event occurs, or null for no timer. */
+  /**
+   * Does whatever the node's current situation requires. Returns the time at which to call `step` again if no event
+   * occurs before then, or null if only an event should trigger the next call.
+   */
   readonly step: () => number | null;
 }
 

@@ -22,9 +22,10 @@ export interface OverlayFacts {
 const voterSalt = "voter";
 
 /**
- * Determines which members have direct links. Every member computes it from the same facts, and so knows the links of
- * all others. In a small cluster, every pair is linked. In a large cluster, hashed PeerIds order the members into
- * rings, and each member is linked to its predecessor and successor in each ring.
+ * Determines which members have direct links. Every member computes the overlay from the same inputs, and so knows the
+ * links of all other members. In a small cluster, every pair of members is linked. In a large cluster, the members are
+ * sorted into several rings by hashes of their PeerIds, and each member is linked to its predecessor and successor in
+ * each ring.
  *
  * One ring already connects all members. Several rings form a random regular graph, which has short paths, and in which
  * adding or removing a member changes only a few links.
@@ -51,8 +52,9 @@ export class Overlay {
   }
 
   /**
-   * The members that monitor this member and are monitored by it. These are its ring neighbours, the next live member
-   * beyond a neighbour that is down, and, for a voter, the other voters. The relation is symmetric.
+   * The members that monitor whether `member` is alive. These are the member's neighbours in each ring. If a neighbour
+   * is down, the next live member in that ring is included too. A voter is also monitored by all other voters. The
+   * relation is symmetric, so `member` monitors the same members.
    */
   watchers(member: PeerId): ReadonlySet<PeerId> {
     const known = this.#watchers.get(member);
@@ -63,8 +65,9 @@ export class Overlay {
   }
 
   /**
-   * The members to which this member has a direct link: its watchers and its home voter. The relation is symmetric, so
-   * a voter's set includes all members that it is the home voter of.
+   * The members that `member` has a direct link to. These are the members that monitor it (`watchers`), and for a
+   * non-voter its assigned voter (`homeVoterOf`). The relation is symmetric, so a voter is also linked to all members
+   * that are assigned to it.
    */
   linked(member: PeerId): ReadonlySet<PeerId> {
     const known = this.#linked.get(member);
@@ -74,16 +77,19 @@ export class Overlay {
     return found;
   }
 
-  /** Whether two members have a direct link. This avoids computing all links of a voter. */
+  /**
+   * Whether two members have a direct link. This is cheaper than `linked`, which visits every member to list a voter's
+   * links.
+   */
   areLinked(a: PeerId, b: PeerId): boolean {
     if (a === b) return false;
     return this.watchers(a).has(b) || this.homeVoterOf(a) === b || this.homeVoterOf(b) === a;
   }
 
   /**
-   * The one voter to which a non-voter has a link. More links would add hundreds of connections on each voter, and the
-   * member's neighbours usually reach other voters. While that voter is down, the next in the member's hash order is
-   * used.
+   * The voter that a non-voter is assigned to and keeps a link to (its "home voter"). Each member gets only one such
+   * link, because links to all voters would give each voter hundreds of connections. The member can usually reach the
+   * other voters through its neighbours. While a voter is down, its members are assigned to other voters by hash.
    */
   homeVoterOf(member: PeerId): PeerId | undefined {
     if (this.full || this.voters.has(member) || !this.members.has(member)) return undefined;
@@ -105,8 +111,8 @@ export class Overlay {
         const next = ring.from(member, direction);
         if (next === undefined) continue;
         found.add(next);
-        // The members on both sides of a failed member link to each other, which closes the ring. They keep their links
-        // to the failed member, so no link is missing when it returns.
+        // If the neighbour is down, also link to the next live member beyond it, which closes the ring. Keep the link
+        // to the neighbour too, so that no link is missing when the neighbour returns.
         if (up(member) && !up(next)) {
           const beyond = ring.from(member, direction, up);
           if (beyond !== undefined) found.add(beyond);

@@ -16,10 +16,10 @@ export interface RouteFacts {
 }
 
 /**
- * The routes to a member without a direct link, best first. Each route lists its relays in order. Routes with one relay
- * come first. A route with two relays goes through a neighbour of this node, and then through the target's home voter
- * or one of its neighbours. Each pair of members orders equal routes differently, which spreads the load over the
- * relays.
+ * The routes to a member that this node has no direct link to, best first. Each route lists its relays in order. Routes
+ * with one relay come first. In a route with two relays, the first relay is a neighbour of this node, and the second
+ * relay is a neighbour of the target or the target's assigned voter. Equally good routes are ordered by a hash of both
+ * end points, which spreads the load over the relays.
  */
 export function routesTo(facts: RouteFacts, limit: number): PeerId[][] {
   const { overlay, self, target, isUp } = facts;
@@ -50,8 +50,8 @@ export function routesTo(facts: RouteFacts, limit: number): PeerId[][] {
 }
 
 /**
- * The candidates for the last relay: the target's watchers and its home voter. For a voter, this omits the hundreds of
- * members that it is the home voter of.
+ * The members that can be the last relay on a route to `target`: the members that monitor the target, and the target's
+ * assigned voter. If the target is a voter, the hundreds of members that are assigned to it are not considered.
  */
 function lastRelays(overlay: Overlay, target: PeerId): Set<PeerId> {
   const relays = new Set(overlay.watchers(target));

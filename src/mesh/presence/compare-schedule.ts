@@ -1,12 +1,16 @@
-/** The number of ping intervals between two comparisons while no gossip is being lost. */
+/** Normally, a member compares its presence view with a neighbour's view once in this many ping intervals. */
 const calmIntervals = 10;
-/** After a comparison has changed a member's state, this many comparisons follow, one per ping interval. */
+/**
+ * If a comparison of presence views reveals that gossip was lost, the next comparisons happen once per ping interval.
+ * This is the number of those faster comparisons.
+ */
 const quickComparisons = 30;
 
 /**
- * Schedules when a member of a large cluster compares its view with a neighbour's. If a comparison changes a state,
- * gossip was lost. The member then compares more often, or an outdated verdict would spread for a minute before its
- * refutation.
+ * In a large cluster, each member periodically compares its presence view with a neighbour's view. This class schedules
+ * these comparisons. If a comparison changes a member's presence, gossip must have been lost, and comparisons become
+ * more frequent. At the normal rate, a false report of a failure could circulate for a minute before its refutation
+ * arrived.
  */
 export class CompareSchedule {
   readonly #intervalMs: number;
@@ -17,7 +21,9 @@ export class CompareSchedule {
     this.#intervalMs = intervalMs;
   }
 
-  /** Returns whether a comparison is due, and if so records it as done. */
+  /**
+   * Returns whether it is time to compare presence views with a neighbour. If so, the comparison is recorded as done.
+   */
   take(now: number): boolean {
     const intervals = this.#quickLeft > 0 ? 1 : calmIntervals;
     if (Math.abs(now - this.#comparedAt) < intervals * this.#intervalMs) return false;
@@ -26,7 +32,7 @@ export class CompareSchedule {
     return true;
   }
 
-  /** Call when a comparison has changed the state of a member. */
+  /** Call this when comparing views with a neighbour has changed the presence of any member. */
   broughtNews(): void {
     this.#quickLeft = quickComparisons;
   }

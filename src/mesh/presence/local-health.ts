@@ -8,17 +8,18 @@ export interface HealthRound {
 
 const maxLagScore = 8;
 /**
- * This limit is low enough that a node still declares a powered-off member failed after 10 s, regardless of packet
- * loss.
+ * The maximum score for silent members and unanswered witness requests. The limit is low enough that a node still
+ * declares a powered-off member failed within 10 s, regardless of packet loss.
  */
 const maxMissedScore = 3;
 const factorPerPoint = 0.25;
 const abstainFromScore = 2;
 
 /**
- * Scores how likely this node is to be at fault itself (Lifeguard's local health, https://arxiv.org/abs/1707.00788).
- * The score rises when its own timer is late, when most members fall silent together, and when no witness answers. A
- * higher score lengthens this node's timeouts, and makes it abstain as a witness.
+ * Scores how likely it is that this node, and not another member, is the cause of missing replies (Lifeguard's local
+ * health, https://arxiv.org/abs/1707.00788). The score rises when this node's timer is late, when most members fall
+ * silent together, and when no witness answers. With a higher score, this node uses longer timeouts and abstains as a
+ * witness.
  */
 export class LocalHealth {
   #lag = 0;
@@ -39,11 +40,12 @@ export class LocalHealth {
     else this.#witnessesSilent += 1;
   }
 
-  /** Call once per ping interval of the waking clock. */
+  /** Updates the score. Call this once per ping interval, as measured on the waking clock. */
   round({ watched, quiet }: HealthRound): void {
     if (!this.#lateSinceRound) this.#lag = Math.max(0, this.#lag - 1);
     this.#lateSinceRound = false;
-    // One silent member, or up to half of them, is explained by their own failure or by a network partition.
+    // Suspect this node's own health only if at least two members, and more than half of all monitored members, are
+    // silent. Fewer silent members are more likely to have failed, or to be behind a network partition.
     const mostAreQuiet = quiet >= 2 && 2 * quiet > watched;
     const noWitness = this.#witnessesSilent >= 2 && this.#witnessesHeard === 0;
     this.#witnessesHeard = 0;
@@ -53,15 +55,16 @@ export class LocalHealth {
   }
 
   /**
-   * The factor on the timeout for declaring a member failed: 1 when healthy, 1.75 when this node hears no member, and
-   * at most 3.75.
+   * The multiplier for the timeout after which a member is declared failed. It is 1 on a healthy node, and 1.75 on a
+   * node that hears no other member. Late timers raise it further, up to 3.75.
    */
   get timeoutFactor(): number {
     return 1 + factorPerPoint * (this.#lag + this.#missed);
   }
 
   /**
-   * The factor on the timeout for suspecting a member. A suspicion does no harm, so only this node's own lag delays it.
+   * The multiplier for the timeout after which a member becomes `suspect`. Only late timers on this node raise the
+   * multiplier. Other signs of poor local health do not, because a false suspicion does no harm.
    */
   get suspicionTimeoutFactor(): number {
     return 1 + factorPerPoint * this.#lag;

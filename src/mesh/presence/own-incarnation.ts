@@ -3,7 +3,10 @@ import type { Rumour, RumourKind } from "./rumour.ts";
 
 export interface PresenceSelf {
   readonly peer: PeerId;
-  /** Should be higher than in earlier runs, as the start time is. If it is not, the first accusation raises it. */
+  /**
+   * The initial incarnation number. It should be higher than in any earlier run of the daemon, so the start time is a
+   * good choice. If the number is too low, it is raised as soon as a member reports this node as down.
+   */
   readonly incarnation: number;
 }
 
@@ -13,10 +16,13 @@ export class OwnIncarnation {
   readonly #announceMs: number;
   #incarnation: number;
   #leaving = false;
-  /** On the waking clock. */
+  /** When this node last announced that it is alive, on the waking clock. */
   #announcedAt = Number.NEGATIVE_INFINITY;
 
-  /** `announceMs` is the minimum interval between repeated `alive` rumours for members that missed the previous one. */
+  /**
+   * `announceMs` is the minimum interval at which this node repeats its `alive` rumour for members that missed the
+   * rumour.
+   */
   constructor(self: PresenceSelf, announceMs: number) {
     this.peer = self.peer;
     this.#incarnation = self.incarnation;
@@ -28,8 +34,10 @@ export class OwnIncarnation {
   }
 
   /**
-   * Handles a report that this node is down in the given incarnation, or is unknown (0). Returns the rumour to spread,
-   * if any: a higher incarnation, or the current one again for members that missed it.
+   * Handles a report that this node is down in the given incarnation. The incarnation 0 means that the reporter knows
+   * nothing about this node. Returns the `alive` rumour to spread, or undefined if no rumour is due. If the report
+   * concerns the current incarnation or a higher one, the rumour has a new incarnation. Otherwise the current rumour is
+   * repeated.
    */
   refute(incarnation: number, awake: number): Rumour | undefined {
     if (this.#leaving) return undefined;

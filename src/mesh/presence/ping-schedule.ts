@@ -1,7 +1,8 @@
 import type { PeerId } from "../../ids/ids.ts";
 
 /**
- * These times are in ping intervals. A ping is due an eighth of an interval early, because timer ticks are not exact.
+ * These times are multiples of the ping interval. A ping is due slightly before a full interval has passed, because
+ * timer ticks are not exact.
  */
 const dueAfter = 0.875;
 const heartbeatLateAfter = 1.15;
@@ -16,9 +17,9 @@ interface Contact {
 }
 
 /**
- * Schedules the pings to each member. A heartbeat is an equally good sign of life, and costs one byte instead of a
- * request. A steady link is therefore pinged rarely, only to learn the member's incarnation. A new link, or one with a
- * late heartbeat, is pinged every interval.
+ * Schedules the pings to each member. A link's heartbeats also show that the member is alive, and a heartbeat costs
+ * only one byte. A member whose heartbeats arrive on time is therefore pinged rarely, only to learn its incarnation. A
+ * member with a new link or a late heartbeat is pinged at every interval.
  */
 export class PingSchedule {
   readonly #intervalMs: number;
@@ -42,8 +43,8 @@ export class PingSchedule {
   }
 
   /**
-   * Returns whether a ping is due, and if so records it as sent. `accused` means that the member has a rumour to
-   * refute.
+   * Returns whether a ping to the peer is due, and if so records the ping as sent. `accused` means that the peer is
+   * rumoured to be down. Such a peer is pinged at every interval, so that it learns of the rumour and can refute it.
    */
   take(peer: PeerId, now: number, accused: boolean): boolean {
     const contact = this.#contacts.get(peer);
@@ -64,7 +65,10 @@ export class PingSchedule {
     for (const peer of this.#contacts.keys()) if (!isMember(peer)) this.#contacts.delete(peer);
   }
 
-  /** The elapsed time in ping intervals. A clock that was set back counts as if it had advanced by the same amount. */
+  /**
+   * The time between `then` and `now`, in ping intervals. The absolute value is used, so that setting the clock back
+   * does not suspend the pings.
+   */
   #since(then: number, now: number): number {
     return Math.abs(now - then) / this.#intervalMs;
   }

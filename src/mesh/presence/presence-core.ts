@@ -18,12 +18,13 @@ export { type PresenceTimings, timingsFor } from "./presence-timings.ts";
 const maxWitnessesAsked = 3;
 
 /**
- * The failure detector, as a state machine without timers or network. Silence is measured on a waking clock, which
- * pauses while this node is stopped and slows down while it is overloaded, so that local delays are not blamed on
- * others.
+ * The failure detector, as a state machine without timers or network. A member's silence is measured on the waking
+ * clock, which pauses while this node is stopped and slows down while this node is overloaded. Local delays are
+ * therefore not blamed on other members.
  *
- * In a small cluster, this node monitors every member, and uses other members only as witnesses. In a large cluster
- * (see `watch`), it monitors a few members, and for the rest it accepts the conclusions of their watchers.
+ * In a small cluster, this node monitors every member itself, and asks other members only to confirm a failure. In a
+ * large cluster (see `watch`), this node monitors only a few members, and learns the presence of all other members from
+ * rumours.
  */
 export class PresenceCore {
   readonly #timings: PresenceTimings;
@@ -31,11 +32,11 @@ export class PresenceCore {
   readonly #members = new Map<PeerId, PresenceMember>();
   readonly #health: LocalHealth;
   readonly #clock: WakingClock;
-  /** The members that this node monitors: all of them, or only a few in a large cluster. */
+  /** The members that this node monitors itself: all members in a small cluster, and only a few in a large cluster. */
   #watched: ReadonlyMap<PeerId, PresenceMember> = this.#members;
   #watch: Watch | undefined;
   readonly #rumours: RumourTable;
-  /** The members that others report as failed, but that still have time to refute it. */
+  /** The members that are rumoured to have failed, but that still have time to refute the rumour. */
   readonly #mayRefute = new Set<PeerId>();
   #roundAt = 0;
 
@@ -80,7 +81,8 @@ export class PresenceCore {
         member.wasSeen = false;
         member.votes.clear();
       }
-      // This node no longer monitors the member, so it adopts the latest rumour, as all other non-watchers do.
+      // If this node stops monitoring the member, it has only rumours to go by, so apply the latest rumour about the
+      // member.
       const { latestRumour } = member;
       if (before && !after && latestRumour !== undefined && latestRumour.incarnation >= member.incarnation) {
         changes.push(...this.#applyRumour(peer, member, latestRumour, now));
@@ -109,8 +111,8 @@ export class PresenceCore {
   }
 
   /**
-   * The members that are silent here for long enough to have failed, but that a witness reaches. Only the link is
-   * broken.
+   * The members whose link to this node is broken. Such a member has been silent for long enough to count as failed,
+   * but a witness still reaches it.
    */
   unreached(): PeerId[] {
     const { failedMs } = this.#timings;
@@ -122,8 +124,8 @@ export class PresenceCore {
   }
 
   /**
-   * Records a ping or a reply from the peer. One from an incarnation that has announced its shutdown is ignored as
-   * delayed.
+   * Records a ping or a ping reply from the peer. If the peer has already announced its shutdown in this incarnation,
+   * the message was merely delayed and is ignored.
    */
   seen(peer: PeerId, incarnation: number, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
@@ -132,15 +134,18 @@ export class PresenceCore {
     if (latestRumour?.kind === "left" && incarnation <= latestRumour.incarnation) return [];
     member.incarnation = Math.max(member.incarnation, incarnation);
     member.lastPingIncarnation = incarnation;
-    // In a large cluster, only gossip sets the rumour. The member announces itself once it learns that others do not
-    // know it.
+    // In a small cluster, a ping counts as an `alive` rumour. In a large cluster, `latestRumour` must reflect only what
+    // was gossiped. The peer gossips that it is alive once it learns that a member has no rumour about it.
     if (this.#watch === undefined && (latestRumour === undefined || latestRumour.incarnation < incarnation)) {
       member.latestRumour = { kind: "alive", peer, incarnation, witnesses: [] };
     }
     return this.#alive(peer, member, now);
   }
 
-  /** Records a heartbeat. A heartbeat has no incarnation number, so it cannot revive a member that has left. */
+  /**
+   * Records a heartbeat from the peer. A heartbeat carries no incarnation number, so it is ignored if the peer has
+   * announced its shutdown.
+   */
   heard(peer: PeerId, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
     if (member === undefined || member.state === "left" || !this.isWatched(peer)) return [];
@@ -180,17 +185,19 @@ export class PresenceCore {
   }
 
   /**
-   * Records that a witness did not answer in time. That counts against this node's own health, and not against any
-   * suspect.
+   * Records that a witness did not answer in time. The timeout worsens this node's local health, and is no evidence
+   * against the member that the witness was asked about.
    */
   witnessSilent(): void {
     this.#health.witness(false);
   }
 
   /**
-   * The value of `accused` for pings to the peer, or undefined if it has nothing to refute. The value is the
-   * incarnation in which the peer is rumoured to be down, or its highest known incarnation if it now uses a lower one.
-   * In a large cluster, 0 means that no rumour about the peer is known, and asks it to announce itself.
+   * Returns the value of the field `accused` in a ping to the peer, which asks the peer to refute a rumour.
+   * - If the peer's pings use a lower incarnation than it once had, the value is its highest known incarnation.
+   * - If the peer is rumoured to be down, the value is the incarnation in that rumour.
+   * - In a large cluster, 0 means that this node has no rumour about the peer, and asks the peer to announce itself.
+   * - Undefined means that the peer has nothing to refute.
    */
   accusation(peer: PeerId): number | undefined {
     const member = this.#members.get(peer);
@@ -208,8 +215,8 @@ export class PresenceCore {
   }
 
   /**
-   * Handles a rumour that the member `by` has created or forwarded. `isPulled` means that it came from a comparison
-   * instead of gossip.
+   * Handles a rumour that the member `by` has created or forwarded. `isPulled` means that the rumour did not arrive by
+   * gossip, but was fetched when this node compared its presence view with a neighbour.
    */
   receiveRumour(rumour: Rumour, by: PeerId, now: number, isPulled = false): PresenceChange[] {
     if (rumour.peer === this.#own.peer) {
@@ -241,14 +248,16 @@ export class PresenceCore {
   }
 
   /**
-   * The digests of all members' states, including this node's, for comparison with another member. There is one per
-   * partition.
+   * Digests of the presence of all members, including this node, for comparing views with a neighbour. The members are
+   * hashed into groups, and each group has one digest.
    */
   digests(): number[] {
     return this.#rumours.digests();
   }
 
-  /** The latest rumours about the members in these partitions. */
+  /**
+   * The latest rumour about each member in the given hash groups. `parts` holds indexes into the result of `digests`.
+   */
   records(parts: ReadonlySet<number>): Rumour[] {
     return this.#rumours.records(parts);
   }
@@ -269,9 +278,11 @@ export class PresenceCore {
       if (member?.latestRumour === undefined || this.#observesDirectly(peer, member)) continue;
       changes.push(...this.#applyRumour(peer, member, member.latestRumour, now));
     }
-    // This loop runs after all silent members have become suspect, so that none of them is chosen as a witness.
+    // This loop must run after all silent members have been marked `suspect`, so that no silent member is chosen as a
+    // witness.
     for (const [peer, member] of this.#watched) {
-      // Recheck offline members only in a small cluster. In a large one, a live member hears the rumour and refutes it.
+      // In a small cluster, keep asking witnesses about offline members, in case only the link to this node is broken.
+      // A large cluster does not need that, because a live member hears the rumour of its failure and refutes it.
       if (this.#watch === undefined && (member.state === "failed" || member.state === "left")) {
         const facts = { awake: this.#clock.now, now, members: this.#members, timings: this.#timings };
         changes.push(...this.#revertIfReached(peer, member, now));
@@ -319,8 +330,8 @@ export class PresenceCore {
   }
 
   /**
-   * Whether this node decides the member's state from its own observations. It relies on rumours until it has seen the
-   * member, or has waited `aloneMs` for their link.
+   * Whether this node determines the member's presence itself, instead of relying on rumours. That is the case for a
+   * monitored member, once this node has heard from the member or has waited `aloneMs` to hear from it.
    */
   #observesDirectly(peer: PeerId, member: PresenceMember): boolean {
     return this.isWatched(peer) && (member.wasSeen || this.#silence(member) >= this.#timings.aloneMs);
@@ -353,8 +364,9 @@ export class PresenceCore {
   }
 
   /**
-   * Makes an offline member suspect again if a witness keeps reaching it. One report is not enough, because a witness
-   * that was paused reports for `reachedMs` that it reaches a member that died during the pause.
+   * Changes an offline member back to `suspect` if a witness has been reaching the member for longer than `reachedMs`.
+   * A single report is not enough. If a witness was paused and the member died during the pause, the witness wrongly
+   * reports the member as reachable for up to `reachedMs`.
    */
   #revertIfReached(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];
@@ -368,7 +380,10 @@ export class PresenceCore {
     return [{ about, witnesses: member.nextWitnesses(possible, maxWitnessesAsked) }];
   }
 
-  /** Gossips a suspicion once one witness confirms it. A node with poor local health spreads no suspicions. */
+  /**
+   * In a large cluster, gossips that a member is `suspect` once a witness has also failed to reach the member. A node
+   * with poor local health does not gossip its suspicions.
+   */
   #spreadSuspicion(peer: PeerId, member: PresenceMember, possible: number): void {
     if (this.#watch === undefined || this.#health.shouldAbstain) return;
     const accusers = member.accusers(this.#clock.now, this.#timings.voteMs);
@@ -379,8 +394,9 @@ export class PresenceCore {
   }
 
   /**
-   * Applies a rumour about a member that this node does not observe directly. A `failed` rumour without an earlier
-   * suspicion usually comes from a partition that has just healed, so the member gets time to refute it.
+   * Applies a rumour about a member that this node does not monitor itself. If a `failed` rumour was not preceded by a
+   * `suspect` rumour, it usually comes from the other side of a partition that has just healed. The member then counts
+   * only as `suspect` until it has had time to refute the rumour.
    */
   #applyRumour(peer: PeerId, member: PresenceMember, latestRumour: Rumour, now: number): PresenceChange[] {
     const { refuteMs, slowRefuteMs } = this.#timings;
@@ -406,8 +422,8 @@ export class PresenceCore {
         return this.#enter(peer, member, "left", now, "the member announced its shutdown");
       case "suspect":
       case "failed":
-        // Ignore the rumour. This node observes the member itself, so its own measure of silence decides at the next
-        // tick.
+        // Ignore the rumour, because this node monitors the member itself. The next tick decides from how long the
+        // member has been silent.
         return [];
     }
   }

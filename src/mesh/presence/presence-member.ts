@@ -18,7 +18,7 @@ export function isOffline(state: PresenceState | undefined): boolean {
 
 interface Vote {
   readonly reached: boolean;
-  /** On the waking clock. */
+  /** When the witness last answered, on the waking clock. */
   readonly at: number;
   /** Since when the witness has given the same answer without a gap. */
   readonly since: number;
@@ -40,15 +40,18 @@ export class PresenceMember {
   /** The member's highest known incarnation, from pings or rumours. */
   incarnation = 0;
   /**
-   * The incarnation in the member's last ping. It is lower than `incarnation` if the member's clock was set back before
-   * a restart.
+   * The incarnation in the member's last ping. Incarnations start at the daemon's start time, so this value is lower
+   * than `incarnation` if the member restarted after its clock was set back.
    */
   lastPingIncarnation: number | undefined;
   /** The latest rumour about the member that has not been superseded. */
   latestRumour: Rumour | undefined;
-  /** When the rumour last changed from `alive` to a worse state. */
+  /** When `latestRumour` last changed from `alive`, or from no rumour, to `suspect`, `failed` or `left`. */
   accusedAt = Number.NEGATIVE_INFINITY;
-  /** When a comparison replaced an earlier rumour, unless gossip has confirmed the failure since. */
+  /**
+   * When `latestRumour` was last replaced by a rumour that came from comparing views with a neighbour, and not from
+   * gossip. The time is cleared when gossip also reports that the member has failed.
+   */
   pulledAt = Number.NEGATIVE_INFINITY;
   askedAt = Number.NEGATIVE_INFINITY;
   /** The position in the rotation of witnesses. */
@@ -68,8 +71,9 @@ export class PresenceMember {
   }
 
   /**
-   * Whether a witness has recently reached the member, long after it fell silent here. An earlier testimony proves nothing:
-   * the witness may only have received a dead member's last heartbeat later than this node.
+   * Whether the member is alive and only its link to this node is broken. That is the case if a witness has recently
+   * reached the member, long after this node last heard from the member. A report from soon after that moment proves
+   * nothing, because the witness may just have received a dead member's last heartbeat later than this node did.
    */
   isBehindBrokenLink(awake: number, { failedMs, askMs, voteMs }: PresenceTimings): boolean {
     const earliest = Math.max(this.quietSince + failedMs - askMs, awake - voteMs);
@@ -90,8 +94,8 @@ export class PresenceMember {
   }
 
   /**
-   * Picks up to `limit` witnesses in rotation. A witness that has reached the member comes first, because it may be the
-   * only one.
+   * Picks up to `limit` witnesses to ask about this member, rotating through `possible`. A witness that reached the
+   * member last time is always asked first, because no other witness may be able to reach the member.
    */
   nextWitnesses(possible: readonly PeerId[], limit: number): PeerId[] {
     const start = this.round % possible.length;

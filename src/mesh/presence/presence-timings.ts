@@ -1,6 +1,7 @@
 /**
- * The timings of failure detection, in milliseconds on the waking clock, before poor local health lengthens them.
- * `voteMs` is shorter than `failedMs`, so a witness's answer from before the last sign of life never counts.
+ * The timings of failure detection, in milliseconds on the waking clock. Poor local health lengthens some of them.
+ * `voteMs` must be shorter than `failedMs`, so that a witness's answer from before a member's last sign of life has
+ * expired by the time the member can be declared failed.
  */
 export interface PresenceTimings {
   /** The interval between pings to a member. */
@@ -10,13 +11,14 @@ export interface PresenceTimings {
   /** The silence after which a member is suspect: a little more than two pings. */
   readonly suspectMs: number;
   /**
-   * The silence after which a member may be declared failed. It allows for two rounds of witnesses and a quick restart.
+   * How long a member must be silent before it may be declared failed. The time is long enough to ask the witnesses
+   * twice, and for the member's daemon to restart quickly.
    */
   readonly failedMs: number;
   /**
-   * The minimum silence before a member is declared failed if no witness is available, or if the member has not been
-   * seen since this node started (all nodes may be booting). Poor local health does not lengthen it, because it already
-   * includes a margin.
+   * A longer replacement for `failedMs` in two cases: no witness is available, or this node has not heard from the
+   * member since this node started (all nodes may be booting). Poor local health does not lengthen this time, because
+   * it already includes a margin.
    */
   readonly aloneMs: number;
   /** How long a witness's answer counts. */
@@ -24,8 +26,8 @@ export interface PresenceTimings {
   /** The interval between two rounds of requests to witnesses. */
   readonly askMs: number;
   /**
-   * The interval between rounds for an offline member. A witness that has just returned is asked at every `askMs` for
-   * this long.
+   * The interval at which witnesses are asked again about an offline member. A witness that has itself just come back
+   * online is asked more often (every `askMs`), until it has been back for this long.
    */
   readonly recheckMs: number;
   /**
@@ -40,13 +42,13 @@ export interface PresenceTimings {
   /** The time that a member gets to refute a `failed` rumour before this node accepts the rumour. */
   readonly refuteMs: number;
   /**
-   * Like `refuteMs`, for a rumour that came only from a comparison. Gossip may be down, so the refutation also has to
-   * come that way.
+   * Replaces `refuteMs` for a rumour that this node learned only by comparing views with a neighbour. Gossip may be
+   * broken in that case, so the refutation may also have to spread by these slower comparisons.
    */
   readonly slowRefuteMs: number;
   /**
-   * The number of witnesses that must also fail to reach a member before it is declared failed. If fewer exist, all of
-   * them.
+   * The number of witnesses that must also fail to reach a member before the member is declared failed. If fewer
+   * witnesses are available, all available witnesses must fail to reach the member.
    */
   readonly witnessesNeeded: number;
 }

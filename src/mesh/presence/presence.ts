@@ -28,7 +28,10 @@ const methods = {
 
 const incarnation = z.int().min(0);
 const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
-/** A ping or its reply. `accused` is the incarnation in which the sender believes the receiver to be down. */
+/**
+ * A ping or its reply. `accused` is set if the sender believes that the receiver is down, and names the incarnation
+ * that the receiver must refute.
+ */
 const pingSchema = z.looseObject({ incarnation, accused: incarnation.optional() });
 const witnessSchema = z.looseObject({ peer });
 const testimonySchema = z.looseObject({ reached: z.boolean().nullable() });
@@ -74,7 +77,7 @@ export class Presence {
   readonly #work = new Set<Promise<unknown>>();
   readonly #stopped = new AbortController();
   #overlay: Overlay | undefined;
-  /** The members that were unreached at the last tick, joined into a string for comparison. */
+  /** The result of `unreached()` at the last tick, joined into one string so that a change is easy to detect. */
   #unreached = "";
   #ticker: NodeJS.Timeout | undefined;
   #unlisten: (() => void) | undefined;
@@ -84,7 +87,8 @@ export class Presence {
     this.#deps = deps;
     this.#pings = new PingSchedule(this.#intervalMs);
     this.#comparisons = new CompareSchedule(this.#intervalMs);
-    // The start time makes each run's incarnation higher. If the clock was set back, the first accusation raises it.
+    // Use the start time as the incarnation, so that each run of the daemon has a higher incarnation than the last. If
+    // the clock was set back, the incarnation is raised as soon as a member reports this node as down.
     const self = { peer: deps.mesh.self, incarnation: Math.max(0, Math.floor(deps.now())) };
     this.#core = new PresenceCore(timingsFor(this.#intervalMs), self);
   }
@@ -276,7 +280,10 @@ export class Presence {
     }
   }
 
-  /** In a large cluster, periodically compares views with a random neighbour, to catch up on lost rumours. */
+  /**
+   * In a large cluster, periodically compares this node's presence view with that of a random neighbour, to fetch
+   * rumours that gossip failed to deliver.
+   */
   #compare(now: number): void {
     if (this.#overlay === undefined || this.#overlay.full) return;
     if (!this.#comparisons.take(now)) return;

@@ -3,7 +3,7 @@ import type { PresenceMember } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
 
 export interface RecheckFacts {
-  /** The time on the waking clock. */
+  /** The current time on the waking clock, in milliseconds. */
   readonly awake: number;
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -12,10 +12,10 @@ export interface RecheckFacts {
 }
 
 /**
- * Picks the witnesses to ask about an offline member, since only its link to this node may be broken. Every
- * `recheckMs`, any witness may be asked. In between, only witnesses that have just returned or that reach the member
- * are asked. None is asked during the first `failedMs` of silence, when witnesses may still report the member's last
- * heartbeats.
+ * Picks the witnesses to ask about an offline member, in case the member is alive and only its link to this node is
+ * broken. Once per `recheckMs`, all witnesses qualify. In between, a witness qualifies only if it has just come back
+ * online or has reached the member. No witness is asked during the member's first `failedMs` of silence, because the
+ * answer could still be based on the member's last heartbeats.
  */
 export function witnessesForOffline(
   member: PresenceMember,

@@ -24,7 +24,10 @@ export class RumourTable {
     return this.#rumours.splice(0);
   }
 
-  /** Stores the latest rumour about a member, and records the time if it is a new accusation. */
+  /**
+   * Stores the latest rumour about a member. If this is the first rumour that the member is not alive, its time is
+   * stored too.
+   */
   note(member: PresenceMember, latestRumour: Rumour, awake: number): void {
     const isNew = member.latestRumour === undefined || member.latestRumour.kind === "alive";
     if (isNew && latestRumour.kind !== "alive") member.accusedAt = awake;
@@ -39,15 +42,17 @@ export class RumourTable {
   }
 
   /**
-   * The digests of all members' states, including this node's, for comparison with another member. There is one per
-   * partition.
+   * Digests of the presence of all members, including this node, for comparing views with a neighbour. The members are
+   * hashed into groups, and each group has one digest.
    */
   digests(): number[] {
     const states = [...this.#members].map(([peer, { latestRumour }]) => [peer, latestRumour?.kind] as const);
     return digestsOf([...states, [this.#own.peer, this.#own.record().kind]]);
   }
 
-  /** The latest rumours about the members in these partitions. */
+  /**
+   * The latest rumour about each member in the given hash groups. `parts` holds indexes into the result of `digests`.
+   */
   records(parts: ReadonlySet<number>): Rumour[] {
     const latestRumour = [...this.#members.values()].flatMap((member) => member.latestRumour ?? []);
     return [this.#own.record(), ...latestRumour].filter(({ peer }) => parts.has(partOf(peer)));

@@ -7,14 +7,18 @@ export interface Rumour {
   readonly kind: RumourKind;
   readonly peer: PeerId;
   /**
-   * The incarnation of the peer that the rumour is about. A higher one is newer, and only the peer itself raises it.
+   * The incarnation of `peer` that the rumour refers to. A rumour with a higher incarnation is newer. Only `peer`
+   * itself raises its incarnation.
    */
   readonly incarnation: number;
   /** The witnesses that confirmed a suspicion or failure, excluding the member that created the rumour. */
   readonly witnesses: readonly PeerId[];
 }
 
-/** Within one incarnation, the rumour with the higher rank wins. Only a higher incarnation refutes it. */
+/**
+ * Of two rumours about the same incarnation of a member, the rumour with the higher rank wins. An `alive` rumour can
+ * therefore refute another rumour only with a higher incarnation.
+ */
 const rank: Readonly<Record<RumourKind, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
 
 export function supersedes(rumour: Rumour, known: Rumour | undefined): boolean {

@@ -5,7 +5,7 @@ import type { PresenceTimings } from "./presence-timings.ts";
 import type { Rumour } from "./rumour.ts";
 
 export interface VerdictFacts {
-  /** The time on the waking clock. */
+  /** The current time on the waking clock, in milliseconds. */
   readonly awake: number;
   /** The factor by which poor local health lengthens this node's timeouts. */
   readonly timeoutFactor: number;
@@ -33,7 +33,8 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
       };
     }
   }
-  // This node's own timeout expired long ago, so without this check one late heartbeat at the witness would decide.
+  // Do not declare a member failed if a witness has reached it recently. Behind a broken link, this node's own timeout
+  // expired long ago. Without this check, a single late heartbeat at the witness would make the member `failed`.
   if (member.isBehindBrokenLink(facts.awake, facts.timings)) return undefined;
   const accusers = member.accusers(facts.awake, voteMs);
   if (accusers === undefined || accusers.length < Math.min(witnessesNeeded, facts.witnesses))

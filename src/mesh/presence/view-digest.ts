@@ -3,7 +3,8 @@ import { hash32 } from "../overlay/hash32.ts";
 import type { RumourKind } from "./rumour.ts";
 
 /**
- * Views are compared in this many partitions of the members, so that only the partitions that differ are transferred.
+ * To compare their presence views, two nodes hash the members into this many groups, and compare one digest per group.
+ * Only the groups whose digests differ are transferred.
  */
 export const digestParts = 32;
 
@@ -12,8 +13,8 @@ export function partOf(peer: PeerId): number {
 }
 
 /**
- * One digest per partition, which depends on the members and their states but not on their order. Incarnations are not
- * included: they are compared only when states differ.
+ * Computes one digest for each hash group of members. A digest depends on the group's members and their presence, but
+ * not on their order. Incarnations are not included, so a different incarnation alone does not cause a transfer.
  */
 export function digestsOf(states: Iterable<readonly [PeerId, RumourKind | undefined]>): number[] {
   const digests = new Array<number>(digestParts).fill(0);
@@ -24,7 +25,7 @@ export function digestsOf(states: Iterable<readonly [PeerId, RumourKind | undefi
   return digests;
 }
 
-/** Combines the digests of all partitions into one. */
+/** Combines the digests of all groups of members into one digest of the whole presence view. */
 export function digestOf(digests: readonly number[]): number {
   return hash32("view", digests.join(" "));
 }
