@@ -89,6 +89,7 @@ export class EtcdProcess {
   #version: EtcdVersion | null = null;
   #child: ChildProcess | null = null;
   #exited: Promise<void> = Promise.resolve();
+  #spawning: Promise<void> = Promise.resolve();
   #final: ExitReport | null = null;
   #stopping = true;
   #restartTimer: NodeJS.Timeout | null = null;
@@ -180,6 +181,8 @@ export class EtcdProcess {
     this.#stopping = true;
     if (this.#restartTimer) clearTimeout(this.#restartTimer);
     if (this.#checkTimer) clearInterval(this.#checkTimer);
+    // A process that is being started is not in `#child` yet.
+    await this.#spawning.catch(() => undefined);
     const child = this.#child;
     if (!child) return;
     child.kill("SIGTERM");
@@ -195,7 +198,12 @@ export class EtcdProcess {
     await this.#directory.setDataAside(`lost-${now.toISOString().replaceAll(":", "")}`);
   }
 
-  async #spawn(): Promise<void> {
+  #spawn(): Promise<void> {
+    this.#spawning = this.#startProcess();
+    return this.#spawning;
+  }
+
+  async #startProcess(): Promise<void> {
     const { dir, name } = this.#options;
     const version = this.#version;
     if (!version) throw new Error("the version of etcd is not known yet");
@@ -205,7 +213,7 @@ export class EtcdProcess {
       await unlink(path).catch(() => undefined);
     }
     const logStart = await this.#file.size();
-    // `stop` may have been called during the awaits above. A process that was started now would then never be stopped.
+    // `stop` may have been called during the awaits above.
     if (this.#stopping) return;
     const startedAt = performance.now();
     const child = await this.#file.withDescriptor((descriptor) =>

@@ -17,6 +17,7 @@ import type { Duplex } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { isMicrocephError, MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { handle } from "../../../../src/ids/ids.ts";
+import { BoundedLog } from "../../../../src/state/etcd/bounded-log.ts";
 import { WatchCompacted, type WatchEvent } from "../../../../src/state/etcd/etcd-api.ts";
 import { parseVersion } from "../../../../src/state/etcd/etcd-arguments.ts";
 import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
@@ -338,6 +339,27 @@ describe("EtcdProcess", () => {
     await addLearner(alone.client, other.host(2).handle, { deadlineMs: 10_000 });
     await removeOthers(alone.client, alone.handle, { deadlineMs: 10_000 });
     expect((await alone.client.memberList()).map(({ name }) => name)).toEqual([alone.handle]);
+    await other.stop();
+  });
+
+  test("a stop at the moment when the process is started leaves no etcd running", async () => {
+    const other = new EtcdCluster();
+    const alone = other.host(1);
+    await alone.start("new", []);
+    await alone.process.stop();
+    const { withDescriptor } = BoundedLog.prototype;
+    const stopped = Promise.withResolvers<ChildProcess>();
+    vi.spyOn(BoundedLog.prototype, "withDescriptor").mockImplementationOnce(function (this: BoundedLog, use) {
+      const stopping = alone.process.stop();
+      const child = withDescriptor.call(this, use);
+      stopped.resolve(stopping.then(() => child as Promise<ChildProcess>));
+      return child;
+    });
+    const starting = codeOf(alone.process.start());
+    const child = await stopped.promise;
+    expect(child.exitCode ?? child.signalCode).not.toBeNull();
+    await starting;
+    vi.restoreAllMocks();
     await other.stop();
   });
 
