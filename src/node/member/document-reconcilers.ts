@@ -1,6 +1,6 @@
 import { versionedDocumentFormat } from "../../state/document/initial-change.ts";
-import { formatInForce } from "../../state/journal/format.ts";
 import type { MemberContext } from "./member-context.ts";
+import { formatOf } from "./member-format.ts";
 import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";
 
 /** A history with this many changes takes about 100 MB, which only a restart of the process releases. */
@@ -25,8 +25,8 @@ function convertDocument(member: MemberContext): Reconciler {
     triggers: ["journal", "document"],
     failureMessage: "could not convert the cluster's shared configuration to the new format yet",
     run: async (signal) => {
-      const { document, documentSync, journal, quorum, self } = member;
-      if (document.replica.hasVersions || formatInForce(journal.entries()) < versionedDocumentFormat) return;
+      const { document, documentSync, quorum, self } = member;
+      if (document.replica.hasVersions || formatOf(member) < versionedDocumentFormat) return;
       const leads = member.options.founded !== null || quorum.report().holder === self;
       if (leads && !document.refetching && documentSync.isSettled()) await document.replica.convert(signal);
     },

@@ -26,10 +26,10 @@ export const syncDefaults = {
 
 const laterEpoch = "the member has not followed a compaction";
 /**
- * The maximum number of document heads in a gossip message, which has a size limit. A subset of the heads is enough to
- * show other members that there is a change.
+ * The maximum number of document heads in a gossip message, which holds 16 KiB. Each head takes 67 bytes. A subset of
+ * the heads is enough to show other members that there is a change.
  */
-const maxHeadsInHint = 512;
+const maxHeadsInHint = 200;
 /**
  * A member may hear of a change from a sender that it has no link to. The member then asks its sync peers for the
  * change one by one, after these delays (in multiples of `spreadMs`). Several tries are needed, because the first peer
