@@ -11,7 +11,7 @@ const startedSchema = z.object({ id: z.string() });
 const jobSchema = z.object({
   state: z.string(),
   step: z.string().default(""),
-  error: z.object({ message: z.string() }).loose().nullable().default(null),
+  error: z.object({ message: z.string(), code: z.string().optional() }).loose().nullable().default(null),
   result: z.json().optional(),
 });
 const envelope = z.object({
@@ -72,7 +72,9 @@ export async function runJobOn(
     );
     if (job.state === "success") return job.result ?? null;
     if (job.state === "failure") {
-      throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed");
+      throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed", {
+        data: { jobCode: job.error?.code },
+      });
     }
     onStep?.(job.step);
     if (performance.now() > end) {

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { rekeyedFor, revokePrefix } from "../../../control/monitors/rekey.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { NodeWork } from "../../../node/define-job.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
@@ -119,9 +119,9 @@ async function rotateEncryptionKeys({ daemon, report, signal }: NodeWork): Promi
         await runJobOn(cluster, id, `/1.0/disks/${osd}/rotate-key`, { deadlineMs: memberMs, signal });
       } catch (error) {
         signal.throwIfAborted();
-        const reason = messageOf(error);
-        if (/is not encrypted/.test(reason)) continue;
-        problems.push(`the encryption key of osd.${osd} on ${name}, if it has one: ${reason}`);
+        // An older member fails the job instead of refusing the request.
+        if (isMicrocephError(error) && (error.data.jobCode ?? error.code) === "NOT_ENCRYPTED") continue;
+        problems.push(`the encryption key of osd.${osd} on ${name}, if it has one: ${messageOf(error)}`);
       }
     }
   }

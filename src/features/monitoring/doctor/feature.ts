@@ -35,7 +35,7 @@ const nodeWaits = defineCondition<string>({
   code: "NODE_WAITS",
   severity: "warning",
   problem: (waitingFor) => say`${waitingFor}`,
-  advice: say`the node continues by itself as soon as it can`,
+  advice: say`the node continues by itself once that is resolved`,
 });
 
 const memberSilent = defineCondition<string>({

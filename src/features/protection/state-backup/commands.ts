@@ -81,7 +81,7 @@ function blankOf(passphrase: string): string | null {
 }
 
 function withBlankNamed(error: unknown, passphrase: string): unknown {
-  if (!isMicrocephError(error, "BACKUP_REFUSED") || !error.message.includes("passphrase")) return error;
+  if (!isMicrocephError(error, "BACKUP_REFUSED") || error.data.cause !== "passphrase") return error;
   const blank = blankOf(passphrase);
   const hint =
     blank === null

@@ -77,7 +77,9 @@ export async function unseal(file: Buffer, passphrase: string): Promise<Buffer> 
       decipher.final(),
     ]);
   } catch {
-    throw refuse("the passphrase is wrong, or the backup was modified");
+    throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong, or the backup was modified", {
+      data: { cause: "passphrase" },
+    });
   }
 }
 

@@ -44,7 +44,7 @@ it("names a space at the end of the passphrase when it seals, and when the backu
   expect((await type("backup")).stderr).toContain("the passphrase ends with a space");
   expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase: `${passphrase} ` });
   vi.spyOn(api.operations, "restore").mockRejectedValue(
-    new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong"),
+    new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong", { data: { cause: "passphrase" } }),
   );
   expect((await type("restore")).stderr).toContain("the passphrase ends with a space");
   writeFileSync(file, `${passphrase}\n`);
