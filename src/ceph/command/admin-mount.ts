@@ -32,7 +32,8 @@ export async function runOnAdminMount(
     env,
     ...(signal && { signal }),
   });
-  // If Python cannot import the module, it reports the error and runs `ceph --version`, which succeeds.
+  // The exit code does not show whether the module ran. If Python cannot import the module, Python prints the error and
+  // then runs `ceph --version`, which succeeds.
   const result = /^result: (.*)$/m.exec(stdout)?.[1];
   if (result === undefined) throw new MicrocephError("PROGRAM_FAILED", `${failure}: ${stderr.trim()}`);
   return result;

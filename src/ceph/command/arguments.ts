@@ -1,7 +1,10 @@
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 
-/** The flags that are passed on to the monitors as arguments. `ceph` would read any other flag as its own option. */
+/**
+ * The flags that a command may contain. `ceph` passes these flags on to the monitors, whereas it would interpret any
+ * other flag itself.
+ */
 const flags = new Set([
   "--yes-i-really-mean-it",
   "--yes-i-really-really-mean-it",
@@ -15,7 +18,10 @@ const flags = new Set([
 ]);
 const withValue = /^--(?:(?:pg_num_min|uid|gid|mode)=[0-9]+|fs=[\w.-]+)$/;
 
-/** Whether a command needs its own process, because `ceph` cannot run it from its standard input. */
+/**
+ * Whether a command needs its own `ceph` process, because the long-lived process cannot read that command from its
+ * standard input.
+ */
 export function needsOwnProcess(command: readonly string[]): boolean {
   return (
     command[0] === "tell" || command[0] === "injectargs" || command[0] === "daemon" || command[0] === "ping"

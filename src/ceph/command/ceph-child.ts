@@ -29,8 +29,8 @@ export interface ChildCallOptions {
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
   /**
-   * True for a query, which always prints JSON when it succeeds. A query needs no sentinel command, so it is
-   * twice as fast.
+   * True for a query, which always prints JSON when it succeeds. Any other command must be followed by `sentinel` to
+   * mark the end of its output, so a query is twice as fast.
    */
   readonly answers?: boolean;
 }
@@ -51,9 +51,10 @@ interface Outcome {
 }
 
 /**
- * How long a child may take to start and connect, and to answer a query. A call with a shorter deadline leaves
- * the child running, because on a slow machine no child would otherwise ever connect. A command that changes
- * something kills the child at its deadline, so that it cannot take effect later.
+ * How long the `ceph` child process may take to start and connect, and how long it may take to answer a query. If a
+ * call times out sooner, the child keeps running. Otherwise, on a slow machine, every child would be killed before it
+ * had connected. The exception is a command that changes the cluster: when it times out, the child is killed, so that
+ * the command cannot take effect later.
  */
 const connectMs = 60_000;
 const answerMs = 8_000;
@@ -62,18 +63,19 @@ const answerMs = 8_000;
 export const maxReplyBytes = 64 * 1024 * 1024;
 
 /**
- * This command follows every command that may print nothing. Its reply has a known shape, and so marks the end
- * of the previous output.
+ * The command that is sent after every command that may print nothing. The sentinel's reply has a known shape, and so
+ * marks the end of the previous command's output.
  */
 const sentinel = "osd stat";
 
 /**
- * One long-lived `ceph -f json` process that receives commands on its standard input, one at a time. A command
- * then takes about 30 ms instead of 160 ms and a Python start. Commands that change something overtake queued
+ * One long-lived `ceph -f json` child process that receives commands on its standard input, one at a time. A command
+ * then takes about 30 ms, instead of 160 ms plus the start of Python. Commands that change the cluster overtake queued
  * queries.
  *
- * The child starts on first use. It is killed and restarted when a change passes its deadline or a query stays
- * unanswered for long, because nothing else interrupts a command that waits for a quorum.
+ * The child starts on first use. Only killing the child interrupts a command that waits for a quorum. The child is
+ * therefore killed and restarted when a changing command passes its deadline, or when a query stays unanswered for
+ * long.
  */
 export class CephChild {
   readonly #options: CephChildOptions;
@@ -152,7 +154,8 @@ export class CephChild {
       clearTimeout(timer);
       call.signal?.removeEventListener("abort", giveUp);
     };
-    // A change goes before all queued queries, because it executes a decision and must finish by its deadline.
+    // A command that changes the cluster is queued before all queries, because such a command executes a decision and
+    // must finish by its deadline.
     const first = call.answers ? -1 : this.#queue.findIndex(({ answers }) => answers);
     this.#queue.splice(first < 0 ? this.#queue.length : first, 0, call);
     if (call.signal?.aborted) giveUp();
@@ -170,8 +173,8 @@ export class CephChild {
         return;
       }
       call.leaveQueue();
-      // Identical queries that are already queued share this reply, because the reply will be newer than their
-      // requests.
+      // Identical queries that are already queued share this call's reply. The reply is not stale for them, because the
+      // command is sent only after they were queued.
       const line = quoteArguments(call.words);
       const twins = call.answers
         ? this.#queue.filter(({ answers, words }) => answers && quoteArguments(words) === line)
@@ -204,8 +207,8 @@ export class CephChild {
     const fresh = this.#process === undefined || this.#process.ended !== null;
     let outcome = await this.#exchange(call);
     if (outcome.refusal?.message === "invalid command" && !fresh) {
-      // The child loaded the list of commands when it connected. A manager that started later has added
-      // commands, so a new child is needed.
+      // The child loaded the list of valid commands when it connected. A manager that started later may have added this
+      // command, so retry with a new child.
       this.#process?.kill();
       outcome = await this.#exchange(call);
     }
@@ -229,14 +232,17 @@ export class CephChild {
     const text = await this.#until(process, call, true, () =>
       isSentinelAnswer(process.lines.at(-1)) ? process.lines.slice(0, -1).join("\n") : undefined,
     );
-    // Standard error was written before the last line, but arrives through another pipe. Yield so that both
-    // pipes are read.
+    // The child wrote any error message before the sentinel's reply, but the message arrives through another pipe.
+    // Yield to the event loop, so that both pipes are read.
     await nextTurn();
     await nextTurn();
     return { text, refusal: refusalIn(process.stderr) };
   }
 
-  /** Returns the child once it has printed all pending output. A failure here means that the command was not run. */
+  /**
+   * Returns the child process once it is ready for a command, which is when it has printed all pending output. If this
+   * method throws, the call's command was not run.
+   */
   async #ready(call: Call): Promise<CephProcess> {
     const process = this.#process?.ended === null ? this.#process : this.#start();
     if (this.#pendingOutput === null) return process;
@@ -280,8 +286,8 @@ export class CephChild {
   }
 
   /**
-   * Returns the error for a call that ends without a reply. It also kills the child, unless the child still has
-   * time for its pending output.
+   * Returns the error for a call that ends without a reply. Also kills the child, unless the deadline for the child's
+   * pending output has not passed yet.
    */
   #abandon(process: CephProcess, call: Call, begun: boolean, end: WaitEnd): MicrocephError {
     const { ended } = process;

@@ -165,8 +165,8 @@ export class CephClient implements CephCommands {
   }
 
   /**
-   * Only the reply's content counts. With JSON output, the command succeeds even for an OSD that holds data
-   * (seen with Ceph 16; with text output it fails with EBUSY).
+   * The result is taken from the reply's JSON, not from the command's success. With JSON output, the command succeeds
+   * even for an OSD that holds data. With text output, it fails with EBUSY. (Both were seen with Ceph 16.)
    */
   async safeToDestroy(osd: OsdId, options?: CallOptions): Promise<boolean | null> {
     const reply = await orUnknown(this.#ceph.read(["osd", "safe-to-destroy", String(osd)], options));
@@ -175,8 +175,9 @@ export class CephClient implements CephCommands {
   }
 
   /**
-   * A positive answer is verified against the OSD map. Ceph relies on OSD reports that are a few seconds old,
-   * and Ceph 20.2 skips the groups whose last acting OSD is not the OSD that stops.
+   * If Ceph answers that the OSDs can stop, that answer is verified against the OSD map, for two reasons. Ceph relies
+   * on OSD reports that are a few seconds old. And Ceph 20.2 does not check a placement group unless the last OSD of
+   * its acting set is the OSD that stops.
    */
   async okToStop(osds: readonly OsdId[], options?: CallOptions): Promise<boolean | null> {
     const reply = await orUnknown(this.#ceph.read(["osd", "ok-to-stop", ...osds.map(String)], options));
@@ -249,8 +250,8 @@ export class CephClient implements CephCommands {
       await edit(before, after, async (...args) => {
         await this.#runProgram("crushtool", args, { deadlineMs: options?.deadlineMs ?? processDeadlineMs });
       });
-      // The version makes Ceph refuse the map if it was changed in the meantime, so that no other change is
-      // overwritten.
+      // `version` is the version of the CRUSH map that was read. Ceph refuses the edited map if the cluster's map has
+      // changed since, so that no concurrent change is overwritten.
       await this.#ceph.once(["osd", "setcrushmap", String(version)], options, { args: ["-i", after] });
     } finally {
       await rm(directory, { recursive: true, force: true });
@@ -365,7 +366,8 @@ export class CephClient implements CephCommands {
 
   async secret(key: string, options?: CallOptions): Promise<string | undefined> {
     try {
-      // This uses a separate process, because the long-lived child's output stays in memory for a while.
+      // The secret is read by a separate `ceph` process, because the output of the long-lived process stays in memory
+      // for a while.
       const value = await this.#ceph.once(["config-key", "get", key], options);
       return typeof value === "string" ? value : undefined;
     } catch (error) {
@@ -384,8 +386,8 @@ export class CephClient implements CephCommands {
 }
 
 /**
- * Handles a query that Ceph may refuse instead of answering no. Returns false for EBUSY, and null for any other
- * refusal.
+ * Converts Ceph's refusal of a yes-or-no query into an answer. Returns false ("no") for EBUSY, and null ("unknown") for
+ * any other refusal.
  */
 async function orUnknown(reply: Promise<Json>): Promise<Json> {
   try {

@@ -32,7 +32,7 @@ export class CephProcess {
     this.#process = spawn(program, args, {
       cwd: "/",
       stdio: "pipe",
-      // This lets Python find our sitecustomize.py, which makes each command ten times cheaper.
+      // This environment lets Python find our sitecustomize.py, which makes each command ten times cheaper.
       env: {
         ...programEnvironment(),
         PATH: pathWithRuntime(programEnvironment().PATH ?? "", activeRuntime()),

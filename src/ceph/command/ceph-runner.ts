@@ -106,8 +106,8 @@ export class CephRunner {
     checkArguments(command);
     try {
       const args = [...this.#arguments, ...(how.args ?? []), ...command];
-      // A process that reads input must die with this daemon. It would otherwise take truncated input for the
-      // whole input.
+      // A `ceph` process that reads input must die when microcephd dies. Otherwise it would see the input end early,
+      // and would treat the truncated input as complete.
       const [program, all] =
         how.input === undefined
           ? (["ceph", args] as const)
@@ -150,7 +150,10 @@ function cephArguments({ paths, connectTimeoutSeconds = 5 }: CephClientOptions):
   ];
 }
 
-/** setpriv: the child must not outlive a killed daemon while it waits for a quorum. */
+/**
+ * `setpriv --pdeathsig` kills `ceph` when microcephd dies. Otherwise a `ceph` process that waits for a quorum would
+ * outlive microcephd.
+ */
 function childArgv(args: readonly string[]): readonly [string, ...string[]] {
   return ["setpriv", "--pdeathsig", "KILL", "ceph", ...args];
 }

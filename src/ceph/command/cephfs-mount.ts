@@ -14,8 +14,8 @@ export interface CephFsDirectory {
 }
 
 /**
- * Each kind of access has a Ceph user of its own. Only the last one can create and remove snapshots, and the flag `f`
- * allows that in a full cluster too.
+ * The capabilities for each kind of access. Each kind has its own Ceph user. Only the `snapshot` user can create and
+ * remove snapshots, and the flag `f` lets it do so even in a full cluster.
  */
 const capabilities = {
   read: { mon: "allow r", mds: "allow r", osd: "allow r tag cephfs data=*" },
@@ -24,14 +24,20 @@ const capabilities = {
 } as const;
 export type MountAccess = keyof typeof capabilities;
 
-/** Ceph refuses a request for an existing user with other capabilities, so changed capabilities need a new name. */
+/**
+ * The Ceph user for each kind of access. Changing a user's capabilities requires a new user name, because Ceph refuses
+ * `auth get-or-create` if the user exists with other capabilities.
+ */
 export const mountUsers: Readonly<Record<MountAccess, string>> = {
   read: "microceph-files-read",
   write: "microceph-files-write",
   snapshot: "microceph-files-snapshot2",
 };
 
-/** Includes the users of earlier versions. No member stores these keys: each mount asks the monitors for its key. */
+/**
+ * Whether an entity is one of the Ceph users for these mounts, including the users that earlier versions created. No
+ * member stores their keys: each mount asks the monitors for its key.
+ */
 export const isMountKey = (entity: string): boolean => entity.startsWith("client.microceph-files-");
 
 export interface MountingNode {
@@ -82,7 +88,10 @@ export async function mountedCommand(
   };
 }
 
-/** Turns the error of a mounted command into CEPHFS_MOUNT_FAILED if the mount was the cause. Returns any other as it is. */
+/**
+ * Turns the error of a command from `mountedCommand` into CEPHFS_MOUNT_FAILED if mounting failed. Returns any other
+ * error unchanged.
+ */
 export function mountFailure(error: unknown): unknown {
   if (!isMicrocephError(error, "PROGRAM_FAILED")) return error;
   const { exitCode, stderr } = error.data;

@@ -19,7 +19,10 @@ const ciphersSchema = z.object({
   auth_service_cipher: cipher,
 });
 
-/** Returns null if the monitors support only the older type (before Ceph 19.2.6 and 20.2.4). */
+/**
+ * Reads the monitors' settings for key types. Returns null if the monitors support only the older key type, `aes`
+ * (before Ceph 19.2.6 and 20.2.4).
+ */
 export async function ciphersOf(ceph: CephCommands, call: CallOptions): Promise<Ciphers | null> {
   return readCiphers(await ceph.run(["mon", "dump"], call));
 }

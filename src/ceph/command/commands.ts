@@ -9,7 +9,10 @@ export interface CallOptions {
   /** The timeout in milliseconds; default 10 s. */
   readonly deadlineMs?: number;
   readonly signal?: AbortSignal;
-  /** Keeps a monitor command from queuing behind a query that only a failed host could answer (see `UrgentChild`). */
+  /**
+   * True to keep this monitor command from waiting in the queue behind a query that hangs because a host has failed
+   * (see `UrgentChild`).
+   */
   readonly urgent?: boolean;
 }
 
@@ -47,7 +50,7 @@ export interface MonStatus {
   readonly rank: number;
   readonly state: MonitorState;
   readonly electionEpoch: number;
-  /** Whether the lowest rank wins an election, as it does unless another strategy is set. */
+  /** Whether the monitor with the lowest rank wins an election. This is Ceph's default election strategy. */
   readonly electsByRank: boolean;
   /** The names of the monitors in quorum, as this monitor sees it; empty if there is no quorum. */
   readonly quorum: readonly string[];
@@ -139,7 +142,10 @@ export interface OsdNode {
   /** The name of the OSD's host bucket; null if the OSD is not in the CRUSH tree. */
   readonly host: string | null;
   readonly rack: string | null;
-  /** Set if the OSD's host is parked below a separate CRUSH root until it gets a zone, so no rule chooses the OSD. */
+  /**
+   * Set if the OSD's host is waiting for a zone. Until then, the host is below a separate CRUSH root, so no rule
+   * chooses the OSD.
+   */
   readonly awaitsZone?: true;
 }
 
@@ -195,7 +201,10 @@ export interface OsdDump {
 export interface CrushRule {
   readonly id: number;
   readonly name: string;
-  /** Bucket type of the `chooseleaf`/`choose` step (`osd`, `host`, `rack`); null when it has none. */
+  /**
+   * The bucket type (`osd`, `host` or `rack`) of the rule's `chooseleaf` or `choose` step; null if the rule has no such
+   * step.
+   */
   readonly failureDomain: string | null;
   /** Absent if the rule uses all classes. */
   readonly deviceClass?: string;
@@ -224,8 +233,8 @@ export interface NewPool {
   /** The number of placement groups; Ceph's default if absent. */
   readonly pgNum?: number;
   /**
-   * True to turn the autoscaler off. Otherwise it adjusts the number of groups to the pool's data, but never
-   * below `pgNum`.
+   * True to turn the autoscaler off. Otherwise the autoscaler adjusts the number of placement groups to the pool's
+   * data, but never below `pgNum`.
    */
   readonly fixed?: boolean;
   readonly rule?: string;
@@ -244,7 +253,10 @@ export interface MdsStat {
   /** The names of the metadata servers that hold a rank. `standby` lists the others. */
   readonly active: readonly string[];
   readonly standby: readonly string[];
-  /** The active servers that are waiting for their predecessor's clients (`up:reconnect`, `up:clientreplay`). */
+  /**
+   * The metadata servers in `active` that have taken over a rank and are waiting for clients to reconnect or to replay
+   * their requests (`up:reconnect`, `up:clientreplay`).
+   */
   readonly waiting: readonly string[];
   /** The active servers that are still taking over their rank, including those in `waiting`. */
   readonly takingOver: readonly string[];
@@ -303,7 +315,10 @@ export interface CephCommands {
    * replica.
    */
   chooseTries(options?: CallOptions): Promise<number>;
-  /** Sets that tunable. Ceph refuses the change if somebody else changes the CRUSH map at the same time. */
+  /**
+   * Sets the tunable `choose_total_tries`. Ceph refuses the change if somebody else changes the CRUSH map at the same
+   * time.
+   */
   setChooseTries(tries: number, options?: CallOptions): Promise<void>;
   /** Creates a replicated rule below the root `default`, unless a rule of that name exists. Returns the rule's ID. */
   createReplicatedRule(name: string, failureDomain: string, options?: CallOptions): Promise<number>;

@@ -5,9 +5,9 @@ import type { CallOptions, CephCommands } from "./commands.ts";
 const flag = "--yes-i-really-mean-it";
 
 /**
- * Runs a command that the caller wants regardless of Ceph's warnings. Newer releases may demand a confirmation
- * flag that older releases reject (Ceph 19: `mds fail` and `fs fail` while a metadata server is unhealthy). The
- * flag is therefore added only if Ceph asks for it.
+ * Runs a command that the caller wants regardless of Ceph's warnings. Newer releases may demand a confirmation flag
+ * that older releases reject (Ceph 19: `mds fail` and `fs fail` while a metadata server is unhealthy). The command is
+ * therefore first sent without the flag, and is repeated with the flag only if Ceph asks for it.
  */
 export async function runConfirmed(
   ceph: Pick<CephCommands, "run">,

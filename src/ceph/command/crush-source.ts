@@ -2,8 +2,9 @@
 const weightUnits = 0x10000;
 
 /**
- * The output of `crushtool -d` rounds weights to five decimal places, and `crushtool -c` then rounds them down, which
- * would change the placement of existing data. Five places identify a weight, so each weight gets its exact value back.
+ * Restores the exact weights in the output of `crushtool -d`. That output rounds weights to five decimal places, and
+ * `crushtool -c` would then round them down, which would change the placement of existing data. Five decimal places are
+ * enough to determine the original fixed-point weight.
  */
 export function withExactWeights(source: string): string {
   return source.replace(/(?<=(?:\bweight|\[|\d\.\d{5}) +)\d+\.\d{5}(?=\s)/g, (rounded) =>

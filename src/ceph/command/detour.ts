@@ -10,7 +10,10 @@ export async function electByConnectivity(ceph: Ceph, call: CallOptions): Promis
 }
 
 const names = z.string().default("");
-/** Older releases print the key of disallowed leaders with a colon. */
+/**
+ * The election settings in `mon dump`. Older releases name the field `disallowed_leaders` with a trailing colon and
+ * space.
+ */
 const electionsSchema = z.object({
   election_strategy: z.int(),
   stretch_mode: z.boolean().default(false),
@@ -19,8 +22,9 @@ const electionsSchema = z.object({
 });
 
 /**
- * Reverts `electByConnectivity`, unless an operator has chosen another strategy or relies on this one, with
- * stretch mode or disallowed leaders. Not every release refuses the change in those cases. Idempotent.
+ * Reverts `electByConnectivity`. Does nothing if an operator has chosen another strategy. Also does nothing if the
+ * operator uses stretch mode or disallowed leaders, which depend on the current strategy. This check is needed because
+ * not every Ceph release refuses the change in those cases. Idempotent.
  * @returns whether the strategy was reverted
  */
 export async function electByRank(ceph: Ceph, call: CallOptions): Promise<boolean> {

@@ -9,8 +9,8 @@ import { parseAnswer } from "./schemas.ts";
 export const olderKeyChecks = /^AUTH_INSECURE_(?:.*KEY_TYPE|KEYS_ALLOWED|KEYS_CREATABLE|SERVICE_TICKETS)$/;
 
 /**
- * Ceph does not record who set a mute. Our mutes are marked by their expiry, which lies in this year. The mark is set
- * atomically with the mute, and it disappears when an operator replaces the mute.
+ * The year in which the health mutes that microcephd sets expire. Ceph does not record who set a mute, so this year
+ * identifies our mutes. The expiry is set atomically with the mute, and it changes when an operator replaces the mute.
  */
 const markYear = 2099;
 
@@ -64,7 +64,7 @@ export async function changeMute(
     await ceph.run(["health", "unmute", code], call);
     return;
   }
-  // The expiry is in the middle of the year, so that it stays in that year even if a clock is wrong.
+  // The mute expires in the middle of `markYear`, so that its expiry falls in that year even if a clock is wrong.
   const ttl = `${Math.floor((Date.UTC(markYear, 6) - Date.now()) / 1000)}s`;
   const command = ["health", "mute", code, ttl, ...(mute === "sticky" ? ["--sticky"] : [])];
   // ENOENT: the check has cleared in the meantime.

@@ -16,7 +16,7 @@ async function readConfig(ceph: ConfigReader, call: CallOptions): Promise<Config
   );
 }
 
-/** The mode that the monitors give to daemons and clients when these start. */
+/** The network encryption mode that is configured in the monitors. Daemons and clients fetch it when they start. */
 export async function readEncryption(
   ceph: ConfigReader,
   call: CallOptions,

@@ -10,9 +10,9 @@ export interface OsdRegistry {
 }
 
 /**
- * Gives a new OSD the lowest free ID, starting at 1. Ceph would start at 0, which MicroCeph never uses and its
- * charm reads as "no OSD". Hosts need no lock, because the monitors refuse an ID that is taken (EINVAL) and a
- * second ID for one UUID (EEXIST). See `OSDMonitor::validate_osd_create`.
+ * Gives a new OSD the lowest free ID, starting at 1. Ceph would start at 0, but MicroCeph never uses that ID, and
+ * MicroCeph's Juju charm reads 0 as "no OSD". Hosts need no lock, because the monitors refuse an ID that is taken
+ * (EINVAL) and a second ID for one UUID (EEXIST). See `OSDMonitor::validate_osd_create`.
  */
 export class OsdIds {
   /** The IDs that this process is currently registering, so that concurrent disks do not all try the same ID. */
@@ -31,7 +31,8 @@ export class OsdIds {
       } catch (error) {
         if (!isRefusal(error, "EINVAL") && !isRefusal(error, "EEXIST")) throw error;
         osds = await registry.list();
-        // Retry only after a lost race. Every retry then follows a new entry in the map, so the loop ends.
+        // Retry only if a concurrent registration has taken this ID or UUID. Each retry thus requires a new OSD in the
+        // map, so the loop ends.
         if (!osds.some((osd) => osd.id === id || osd.uuid === uuid)) throw error;
       } finally {
         this.#pending.delete(id);

@@ -177,8 +177,8 @@ export const placementGroupsSchema = z
   .object({ pg_stats: z.array(placementGroup).max(most * 10) })
   .transform(({ pg_stats }) => pg_stats);
 /**
- * `pg ls-by-osd` omits the list for an empty OSD. That reply is accepted only with `pg_ready`, which means that
- * the manager has all reports.
+ * The reply of `pg ls-by-osd`, which omits the list of placement groups if the OSD has none. A reply without the list
+ * is accepted only if `pg_ready` is true, which means that the manager has received all reports.
  */
 export const groupsOfOsdSchema = placementGroupsSchema.or(
   z.strictObject({ pg_ready: z.literal(true) }).transform((): PlacementGroup[] => []),
@@ -238,8 +238,8 @@ export const tunablesSchema = z.object({ choose_total_tries: z.int().nonnegative
 export const crushVersionSchema = z.object({ crush_version: z.int().nonnegative() });
 
 /**
- * The autoscaler's default minimum of placement groups in a pool, and the factor by which a pool must be off
- * before it is changed (pg_autoscaler).
+ * Two constants of Ceph's pg_autoscaler. `usualFewest` is its default minimum of placement groups in a pool. It changes
+ * a pool only if the ideal number of groups differs from the actual number by more than the factor `threshold`.
  */
 const usualFewest = 32;
 const threshold = 3;

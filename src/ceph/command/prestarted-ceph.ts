@@ -1,9 +1,9 @@
 import { CephProcess } from "./ceph-process.ts";
 
 /**
- * A `ceph` process that is started before it is needed. It loads its Python modules, which takes a quarter of a
- * second of CPU time, and then waits for one line of input (sitecustomize.py). The process is killed if it is
- * not taken in time.
+ * A `ceph` process that is started before it is needed. It loads its Python modules, which takes a quarter of a second
+ * of CPU time, and then waits for one line of input (sitecustomize.py). The process is killed unless a caller claims it
+ * with `take` in time.
  */
 export class PrestartedCeph {
   #waiting: { readonly process: CephProcess; readonly line: string; readonly timer: NodeJS.Timeout } | null =

@@ -8,12 +8,15 @@ type Ceph = Pick<CephCommands, "run">;
 /** Ceph stores a primary affinity as a whole number of steps. This many steps are an affinity of 1. */
 const fullSteps = 65_536;
 /**
- * The temporary affinities, in steps. They act like 0 and 1, but nobody sets them by hand, so the OSD map itself shows
- * which affinities must be restored.
+ * The primary affinities that we set temporarily, in steps of 1/65536. They have the same effect as 0 and 1. No
+ * operator sets these exact values, so the OSD map itself shows which affinities are ours and must be restored.
  */
 const temporarySteps = { avoided: 1, preferred: fullSteps - 1 };
 
-/** `configured` is the operator's own affinity, or Ceph's default of 1. */
+/**
+ * Whether an OSD is avoided or preferred as a primary. With `configured`, the OSD has the primary affinity that the
+ * operator set, or else Ceph's default of 1.
+ */
 export type PrimaryRole = keyof typeof temporarySteps | "configured";
 
 /** The operator's affinities are stored in the monitors, so they follow a disk that moves to another host. */
@@ -26,9 +29,9 @@ const savedSchema = z.record(z.string(), z.string());
 const savedAffinity = z.coerce.number().min(0).max(1).catch(1);
 
 /**
- * Sets whether these OSDs are chosen as primaries. Only a primary talks to clients and to the other replicas, so all
- * replicas are written even if two of their hosts cannot reach each other. An affinity that the operator set is saved
- * before it is changed, so the call can be interrupted and repeated at any step.
+ * Sets whether these OSDs are chosen as primaries. This works around a broken link between two hosts: replicas talk
+ * only to their primary, so a primary on a third host can still write all replicas. An affinity that the operator set
+ * is saved before it is changed, so the call can be interrupted and repeated at any step.
  *
  * @returns the OSDs whose affinity was changed
  */
@@ -50,7 +53,8 @@ export async function setPrimaryRole(
     const savedSteps = inSteps(savedAffinity.parse(saved[key] ?? 1));
     const configured = isTemporaryAffinity(affinity) ? savedSteps : inSteps(affinity);
     const target = stepsFor(role, configured);
-    // The stored value must be right before the map shows a temporary affinity. It is not needed after that ends.
+    // The operator's affinity must be saved before the OSD gets a temporary affinity. The saved value may be deleted
+    // only after the operator's affinity has been restored.
     const toSave = target === configured ? fullSteps : configured;
     if (toSave !== fullSteps && toSave !== savedSteps) {
       await ceph.run(["config-key", "set", key, String(toSave / fullSteps)], call);
@@ -71,7 +75,10 @@ export function isTemporaryAffinity(affinity: number): boolean {
   return Object.values(temporarySteps).includes(inSteps(affinity));
 }
 
-/** An affinity that already has the desired effect is not changed. */
+/**
+ * The affinity for a role, in steps. If the operator's affinity (`configured`) already has the role's effect, it is
+ * returned unchanged.
+ */
 function stepsFor(role: PrimaryRole, configured: number): number {
   if (role === "avoided") return Math.min(configured, temporarySteps.avoided);
   return role === "preferred" ? Math.max(configured, temporarySteps.preferred) : configured;

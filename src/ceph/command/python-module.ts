@@ -1,8 +1,9 @@
 import { pythonFinds } from "../../process/program-environment.ts";
 
 /**
- * The command that runs the function `main` of one of our Python modules. Only the `ceph` program is sure to have a
- * Python in every kind of installation, so its `sitecustomize.py` runs the module instead of the program.
+ * The command that runs the function `main` of one of our Python modules. The command starts `ceph`, because that is
+ * the only way to find a Python interpreter in every kind of installation. Our `sitecustomize.py` then runs the module
+ * instead of `ceph`'s own code.
  */
 export function pythonModuleCommand(
   directory: string,

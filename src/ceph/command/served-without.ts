@@ -4,9 +4,9 @@ import { isCephsOwn } from "../plan/pool-profile.ts";
 import type { CallOptions, CephCommands, PlacementGroup } from "./commands.ts";
 
 /**
- * Whether other OSDs have all data of an OSD that is down, so that the OSD can be given up. Data that only this
- * OSD has shows as a down or incomplete group, or as unfound objects. Returns null while groups are still
- * peering, or have not reported since the OSD went down.
+ * Whether other OSDs have all data of an OSD that is down, so that the OSD can be removed without loss. If only this
+ * OSD has some data, Ceph reports a placement group as `down` or `incomplete`, or reports unfound objects. Returns null
+ * while groups are still peering, or have not reported since the OSD went down.
  */
 export async function isCompleteWithout(
   osd: OsdId,
@@ -21,9 +21,9 @@ export async function isCompleteWithout(
   if ((await ceph.status(call)).pgs.unfound > 0) return false;
   const inactive = groups.filter(({ state }) => !/^active\b/.test(state));
   if (inactive.length === 0) return true;
-  // A peered group has a complete replica, but fewer replicas than `min_size`. Ceph's own pool can stay in that
-  // state permanently while user pools with fewer replicas are served. That is accepted, because no client
-  // waits for that pool.
+  // A `peered` placement group has a complete replica, but fewer replicas than `min_size`. The manager's pool (`.mgr`)
+  // can stay in that state permanently, while user pools with a smaller size are active. Peered groups are accepted in
+  // the manager's pool only, because no client waits for that pool.
   const own = (await ceph.pools(call)).filter(({ name, applications }) => isCephsOwn(name, applications));
   return inactive.every(({ pool, state }) => /\bpeered\b/.test(state) && own.some(({ id }) => id === pool));
 }

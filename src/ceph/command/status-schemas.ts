@@ -181,7 +181,7 @@ export const configDumpSchema = z
   )
   .max(10_000);
 
-/** The target of an option in the form that `ceph config set` takes, such as `osd/class:ssd`. */
+/** Whom an option applies to, in the form that `ceph config set` takes, such as `osd/class:ssd`. */
 export function configuredFor({ section, mask }: { section: string; mask: string }): string {
   return mask === "" ? section : `${section}/${mask}`;
 }

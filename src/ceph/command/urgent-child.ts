@@ -2,13 +2,16 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
 
-/** The spare child gets this head start, which is enough for it to answer if it is already connected. */
+/**
+ * The spare `ceph` process is probed this much earlier than the regular process. That is long enough for the spare
+ * process to answer if it is already connected.
+ */
 const headStartMs = 100;
 
 /**
- * Runs commands that blocked clients are waiting for. The regular child may be stuck on a query that only a
- * failed host could answer, and a new process for each command takes seconds on a busy host. A spare child
- * therefore runs beside the regular child for as long as urgent commands keep coming.
+ * Runs urgent commands, which are those that blocked clients are waiting for. The regular `ceph` child process may be
+ * stuck on a query that only a failed host could answer. Starting a new process for each command would take seconds on
+ * a busy host. A spare child therefore runs beside the regular child for as long as urgent commands keep coming.
  */
 export class UrgentChild {
   readonly #usual: CephChild;

@@ -39,9 +39,9 @@ type Section = readonly [name: string, options: readonly Option[]];
 export const joiningProbeSeconds = "0.1";
 
 /**
- * By default each reconnect delay is twice the previous delay, so `ceph` could take twice as long as the first
- * monitor's start to notice that monitor. The short delays are temporary, because a monitor without a quorum
- * logs every attempt.
+ * Short reconnect delays for `ceph` while this node's monitor starts for the first time. By default the delay doubles
+ * after each attempt, so `ceph` might connect only after twice the time that the monitor needs to start. The short
+ * delays are temporary, because a monitor without a quorum logs every attempt.
  */
 const eagerClient: Section = [
   "client.admin",
@@ -52,16 +52,17 @@ const eagerClient: Section = [
 ];
 
 /**
- * Ceph's default keyring paths. They stay in the list, because a client may have a copy of this file without our
- * directories.
+ * Ceph's default keyring paths. They remain in the option `keyring`, because ceph.conf may be copied to a client
+ * machine that does not have our directories.
  */
 const defaultKeyrings = ["$cluster.$name.keyring", "$cluster.keyring", "keyring", "keyring.bin"].map(
   (name) => `/etc/ceph/${name}`,
 );
 
 /**
- * Renders a node's `ceph.conf`. The networks and the clients' options are written with underscores, because scripts for
- * MicroCeph search for them in that form. The same input gives the same text, whatever the order of the monitors.
+ * Renders a node's `ceph.conf`. The names of the network options and of the clients' options contain underscores
+ * instead of spaces, because scripts for MicroCeph search for that spelling. The same input gives the same text,
+ * whatever the order of the monitors.
  */
 export function renderCephConf(input: CephConfInput): string {
   const { paths, handle } = input;
@@ -72,14 +73,15 @@ export function renderCephConf(input: CephConfInput): string {
   const hasIpv4 = networks.some((network) => !isIPv6(network.split("/")[0] ?? ""));
   const publicAddr =
     input.address === null ? [] : [["public addr", checkedAddress("address", input.address)] as const];
-  // By default an OSD replicates over the first address in the network. That can be the address of a Wi-Fi interface,
-  // an IPv6 privacy address, or the virtual IP.
+  // With a single network, `cluster addr` is set explicitly. By default an OSD would replicate over the host's first
+  // address in the network, which can be the address of a Wi-Fi interface, an IPv6 privacy address, or the virtual IP.
   const extra = input.extra?.trim() ?? "";
   const isOneNetwork =
     (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork &&
     !/^\s*cluster[ _-](?:network|addr)/m.test(extra);
   const clusterAddr = isOneNetwork ? publicAddr.map(([, address]) => ["cluster addr", address] as const) : [];
-  // These paths are set only for our daemons, because a client may have a copy of this file without the directories.
+  // These paths are set only in the sections of our daemons, because ceph.conf may be copied to a client machine that
+  // does not have these directories.
   const files = (socket: string, ...more: readonly Option[]): Option[] =>
     unlessGlobal(extra, [
       ["run dir", paths.run],
@@ -109,8 +111,8 @@ export function renderCephConf(input: CephConfInput): string {
         ["auth allow insecure global id reclaim", "false"],
         // Ceph tracker 70390: elastic shared blobs can corrupt data. Unknown to older releases, which ignore it.
         ["bluestore elastic shared blobs", "false"],
-        // This is the only one of our paths that clients read, and it lets them work with `CEPH_CONF` alone.
-        // Ceph skips missing keyrings.
+        // `keyring` is the only option that points clients to our directories. With it, a client needs only `CEPH_CONF`
+        // to find its key. Ceph skips the keyrings in this list that do not exist.
         ["keyring", [`${paths.conf}/$cluster.$name.keyring`, ...defaultKeyrings].join(",")],
       ],
     ],
@@ -120,11 +122,11 @@ export function renderCephConf(input: CephConfInput): string {
         ...files("$name", ["mon cluster log file", `${paths.logs}/$cluster.$channel.log`]),
         ["mon data", `${paths.data}/mon/$cluster-$id`],
         ["keyring", `${paths.data}/mon/$cluster-$id/keyring`],
-        // `restful` is omitted, because Ceph has dropped it. `ceph orch`, `ceph nfs` and the dashboard reach microcephd
-        // through the last two modules.
+        // The module `restful` is omitted, because Ceph has dropped it. `ceph orch`, `ceph nfs` and the dashboard reach
+        // microcephd through the modules `microceph` and `nfs`.
         ["mgr initial modules", "iostat microceph nfs"],
-        // A joining monitor is added at once, but learns of that only at its next probe, by default after 2 s. In that
-        // time, a second monitor would cost the first one its quorum.
+        // A joining monitor is added to the map at once, but learns of that only at its next probe, by default after
+        // 2 s. If the cluster had only one monitor before, it has no quorum until that probe.
         ...(input.joining ? [["mon probe timeout", joiningProbeSeconds] as const] : []),
       ],
     ],
@@ -153,9 +155,9 @@ export function renderCephConf(input: CephConfInput): string {
         ["osd data", `${paths.data}/osd/$cluster-$id`],
         ["keyring", "$osd_data/keyring"],
         ["crush location", `root=default host=${handle}`],
-        // While a store is created, started or stopped, it closes its device up to sixteen times, and each close waits
-        // for one poll interval, by default 250 ms. With the shorter interval, a hundred OSDs use a few percent of one
-        // core.
+        // While an OSD's store is created, opened or closed, BlueStore closes the device up to sixteen times. Each
+        // close waits for one poll interval, by default 250 ms. The shorter interval is cheap: with it, a hundred OSDs
+        // use a few percent of one core.
         ["bdev aio poll ms", "25"],
         ...publicAddr,
         ...clusterAddr,
@@ -173,8 +175,8 @@ export function renderCephConf(input: CephConfInput): string {
 }
 
 /**
- * The options that every `ceph.conf` sets, or that belong to a single daemon. Setting them centrally would have no
- * effect.
+ * The options that every `ceph.conf` sets, or that belong to a single daemon. Setting them with `ceph config set` would
+ * have no effect.
  */
 export const optionsOfCephConf: ReadonlySet<string> = new Set([
   ...[
@@ -219,8 +221,8 @@ export const optionsOfCephConf: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Omits the options that the extra file sets in `[global]`, because our value in a daemon's section would
- * override them.
+ * Omits the options that the operator's configuration text (`extra`) sets in `[global]`. Otherwise our value in a
+ * daemon's section would override the operator's value.
  */
 function unlessGlobal(extra: string, options: readonly Option[]): Option[] {
   const global = extra.split(/^\s*\[/m).filter((section) => /^\s*global\s*\]/.test(section));

@@ -54,8 +54,8 @@ export function cephPaths(state: string): CephPaths {
 export const socketPathLimit = 107;
 
 /**
- * Throws PATH_TOO_LONG if one of this node's socket paths would be too long. The longest paths are those of clients,
- * whose names include the pid, and those of daemons with a long handle.
+ * Throws PATH_TOO_LONG if one of this node's socket paths would be too long. Only the longest paths are checked: a
+ * client's socket name contains a PID, and a daemon's socket name contains the handle or the OSD's ID.
  */
 export function checkSocketPaths(paths: CephPaths, handle: string): void {
   checkSocketLengths([

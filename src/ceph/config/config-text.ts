@@ -9,9 +9,9 @@ const kinds: Readonly<Record<Kind, (text: unknown) => boolean>> = {
 };
 
 /**
- * Validates an address before it is written to a configuration file or a command line. Addresses from other
- * nodes were validated on arrival. This second check ensures that no other path lets unchecked text into a file
- * that root's programs read. Throws USAGE.
+ * Validates an address before it is written to a configuration file or a command line. Addresses from other nodes were
+ * already validated on arrival. This second check guards against any other way in which unchecked text could reach a
+ * file that programs read as root. Throws USAGE.
  */
 export function checkedAddress(kind: Kind, text: string): string {
   if (kinds[kind](text)) return text;

@@ -9,7 +9,10 @@ export function kernelEntity(use: KernelUse, handle: string): string {
   return `client.kernel-${use}-${handle}`;
 }
 
-/** Our `ceph.conf` names this path for every entity. packaging/deb/ceph-tool depends on it, too. */
+/**
+ * The path of the keyring that this node's kernel client uses. The option `keyring` in our `ceph.conf` and the script
+ * packaging/deb/ceph-tool both depend on this naming scheme.
+ */
 export function kernelKeyring(paths: Pick<CephPaths, "conf">, use: KernelUse, handle: string): string {
   return join(paths.conf, `ceph.${kernelEntity(use, handle)}.keyring`);
 }

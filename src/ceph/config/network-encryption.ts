@@ -24,8 +24,9 @@ export type ConfigChange = Omit<ConfigEntry, "value"> & { readonly value: string
 const global = (key: string, value: string): ConfigEntry => ({ section: "global", key, value });
 
 /**
- * The side that connects chooses among the modes that both sides accept, and Ceph's libraries fetch these options from
- * the monitors. Every list includes `secure`, as Ceph's defaults do, so daemons can connect throughout any change.
+ * The Ceph options of each encryption mode. Ceph's libraries fetch these options from the monitors. The side that
+ * connects chooses among the connection modes that both sides accept. Every value includes `secure`, as Ceph's defaults
+ * do, so daemons can still connect to each other while the options change.
  */
 const entriesOf: Readonly<Record<EncryptionMode, readonly ConfigEntry[]>> = {
   off: [],
@@ -56,7 +57,10 @@ function modeChanges(present: readonly ConfigEntry[], mode: EncryptionMode): Con
     .map(({ entry, value }) => ({ ...entry, value }));
 }
 
-/** Adds `ms_mode=secure` to the map options of every section, unless the operator has chosen a mode there. */
+/**
+ * Adds `ms_mode=secure` to `rbd_default_map_options` in every section, unless the operator has set `ms_mode` in that
+ * section.
+ */
 function addSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
   const extended = present
     .filter(({ key, value }) => key === mapOptions.key && !value.includes("ms_mode="))
@@ -71,8 +75,9 @@ function removeSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
 }
 
 /**
- * The changes that put a cluster into a mode. The `rbd map` options that the operator has set are kept. Our
- * option is added last and removed first, so `ms_mode=secure` outside strict mode is always the operator's.
+ * The option changes that switch a cluster to an encryption mode. The `rbd map` options that the operator has set are
+ * kept. We add the map option `ms_mode=secure` as the last step into strict mode, and remove it as the first step out.
+ * So if that map option exists outside strict mode, the operator has set it.
  */
 export function encryptionChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
   const changes = modeChanges(present, mode);
@@ -81,7 +86,9 @@ export function encryptionChanges(present: readonly ConfigEntry[], mode: Encrypt
   return wasStrict ? [...removeSecureMapping(present), ...changes] : changes;
 }
 
-/** The mode that these options amount to, or `custom` if the operator has set any of them differently. */
+/**
+ * The encryption mode that matches these options; `custom` if the operator has changed them so that no mode matches.
+ */
 export function encryptionOf(present: readonly ConfigEntry[]): EncryptionMode | "custom" {
   const isOverridden = present.some(({ section, key }) => section !== "global" && /^ms_\w+_mode$/.test(key));
   if (isOverridden) return "custom";

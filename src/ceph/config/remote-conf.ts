@@ -39,7 +39,8 @@ export async function writeRemoteConf(
     `mon host = ${site.monHost}`,
     `keyring = ${keyring},/etc/ceph/${name}.keyring`,
   ];
-  // The configuration is written first and removed last, because its first line also marks the keyring as ours.
+  // The configuration file is written before the keyring and removed after it, because the configuration's first line
+  // is what marks both files as ours.
   await writeIfChanged(conf, configText([head, "[global]", ...options]), 0o644);
   await writeIfChanged(keyring, renderKeyring(site.keys), 0o600);
   return true;

@@ -24,14 +24,19 @@ interface Daemon extends Partial<Omit<Account, "user" | "home">> {
 
 /** The account of a daemon whose admin socket is in `paths.run`. */
 export function daemonAccount(paths: CephPaths, { args = [], ...daemon }: Daemon): Account {
-  // The directory has the sticky bit, because microcephd keeps temporary directories there.
+  // The run directory has the sticky bit, so that daemons cannot replace the temporary directories that microcephd
+  // keeps there.
   const run = { path: paths.run, owner: `root:${daemonUser}`, mode: "1775" };
-  // Root writes the PID file. The daemon could not write it if only root's reserved blocks are free, and a stale file of
-  // another user would stop Ceph's tools and earlier versions, which run as root (fs.protected_regular).
+  // The daemon's own PID file is disabled, and root writes the file instead, for two reasons. The daemon could not
+  // write it on a disk where only root's reserved blocks are free. And a stale file that another user owns would make
+  // Ceph's tools and earlier versions fail, although they run as root (fs.protected_regular).
   return account(paths, daemonUser, run, { ...daemon, args: ["--pid-file=", ...args] });
 }
 
-/** The account of a gateway. Its sockets and PID files belong in `paths.gatewayRun`, the only directory that it owns. */
+/**
+ * The account of a gateway. A gateway must put its sockets and PID files into `paths.gatewayRun`, the only directory
+ * that the gateway's user owns.
+ */
 export function gatewayAccount(paths: CephPaths, { capabilities = [], ...gateway }: Daemon): Account {
   const run = { path: paths.gatewayRun, owner: `${gatewayUser}:${gatewayUser}`, mode: "750" };
   return account(paths, gatewayUser, run, {

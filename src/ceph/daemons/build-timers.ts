@@ -12,13 +12,14 @@ import { type WaitOptions, waitUntil } from "./wait-until.ts";
 type DaemonType = "mon" | "mgr" | "osd";
 
 /**
- * Short timers for the time while a cluster is being set up, when each step waits for a map change. By default,
- * Ceph batches changes for a second, ticks every five seconds, and waits five seconds in an election for a
- * monitor that does not know yet that it was added. A starting OSD closes its devices about ten times, and each
- * close waits for the next I/O poll. The OSD must also retry when electing monitors, or a manager that does not
- * know it yet, refuse it.
+ * Short timers that apply while a cluster is being set up, when each step waits for a map change. By default:
+ * - The monitors batch changes for a second, and tick every five seconds.
+ * - An election waits five seconds for a new monitor that does not know yet that it was added.
+ * - A starting OSD closes its devices about ten times, and each close waits for the next I/O poll.
+ * - An OSD waits before it reconnects. Monitors refuse it during an election, and a manager refuses it until the
+ *   manager has learned of the OSD.
  *
- * The timers are set through a daemon's admin socket, which stores nothing, so a restart of the daemon resets
+ * The timers are set through a daemon's admin socket, which stores nothing. A restart of the daemon therefore resets
  * them too (Ceph doc: ceph daemon config set).
  */
 const buildTimers: Readonly<Record<DaemonType, Readonly<Record<string, string>>>> = {
@@ -38,9 +39,9 @@ const buildTimers: Readonly<Record<DaemonType, Readonly<Record<string, string>>>
 };
 
 /**
- * The reconnect delay of a joining monitor. Monitors that knew an earlier monitor at the same address keep
- * their last connection to it. They refuse new connections until the new monitor has made as many attempts as
- * the earlier one ever made (Ceph pull request 63413). With the default exponential back-off, that takes
+ * The reconnect delay of a joining monitor. If an earlier monitor had the same address, the other monitors remember
+ * their last connection to that address. They refuse the new monitor until it has made as many connection attempts as
+ * the earlier monitor ever made (Ceph pull request 63413). With the default exponential back-off, those attempts take
  * minutes or hours. With these timers, Ceph 20 was measured to make 500 attempts a second.
  */
 const joiningTimers: Timers = { ms_initial_backoff: "0.002", ms_max_backoff: "0.002" };
@@ -81,12 +82,13 @@ export function useBuildTimersOnceUp(
 }
 
 /**
- * Shortens a monitor's timers after a boot. OSDs and metadata servers then need ten maps before they serve, and
- * a monitor that starts a moment late costs the others a whole election.
+ * Shortens a monitor's timers after a boot. After a boot, OSDs and metadata servers need ten map changes before they
+ * serve, and a monitor that starts a moment late delays the others by a whole election.
  *
- * Only rank 0 keeps the short election timeout, because a peon's timer must not fire before its leader's timer.
- * Another monitor that would lead gets the short timeout for one election. Ceph reads the option whenever it
- * arms the timer (Elector::reset_timer), so a lower rank that starts a moment later gets the usual time.
+ * Only the monitor of rank 0 keeps the short election timeout, because a peon's timer must not fire before its leader's
+ * timer. If another monitor would win the election, it gets the short timeout for that one election only. Ceph reads
+ * the option whenever it arms the timer (Elector::reset_timer), so the next election waits the usual time for a monitor
+ * of lower rank that starts a moment later.
  */
 export function useBootTimers(
   paths: AdminSockets,
@@ -139,15 +141,16 @@ async function onceUp(what: string, applied: () => Promise<boolean>, options: Wa
  */
 export async function restoreTimers(paths: AdminSockets, type: DaemonType, id: string): Promise<boolean> {
   const socket = paths.adminSocket(type, id);
-  // A monitor still has the joining timers if microcephd was killed while it waited for that monitor to join.
+  // `joiningTimers` are unset too. A monitor still has them if microcephd was killed while it waited for that monitor
+  // to join.
   const applied = await unset(socket, { ...buildTimers[type], ...(type === "mon" ? joiningTimers : {}) });
   if (applied && type === "mon") await probeAsUsual(socket);
   return applied;
 }
 
 /**
- * A joining monitor read its short probe timeout from ceph.conf, so the option cannot be unset and the default
- * must be set explicitly.
+ * Restores the default probe timeout of a monitor that has joined. The monitor read its short timeout from ceph.conf,
+ * so `config unset` would not remove it, and the default must be set explicitly.
  */
 async function probeAsUsual(socket: string): Promise<void> {
   const name = "mon_probe_timeout";
@@ -197,8 +200,9 @@ export interface BuildPhaseDeps {
 }
 
 /**
- * Detects that the cluster's setup has finished, which is when no decision was made for a while. It also runs
- * after every start of microcephd, and so restores the timers that a killed run left shortened.
+ * Restores the daemons' default timers when the cluster's setup has finished, which is when no decision has been made
+ * for `quietMs`. This also happens after every start of microcephd, in case the previous process was killed while the
+ * timers were short.
  */
 export class BuildPhase {
   readonly #deps: BuildPhaseDeps;

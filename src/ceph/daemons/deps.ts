@@ -34,7 +34,8 @@ export function daemonEnvironment(): Readonly<Record<string, string>> {
 }
 
 /**
- * Makes an OSD skip its disk benchmark for mClock. It only changes the default, so an operator's setting still applies.
+ * The argument that makes an OSD skip its disk benchmark for mClock. The argument changes only the option's default, so
+ * an operator's setting still applies.
  */
 export const skipBenchmark = "--default-osd-mclock-skip-benchmark=true";
 
@@ -48,8 +49,8 @@ export function daemonSpec(
 ): UnitSpec {
   return {
     argv: [`ceph-${type}`, "-f", "-i", String(id), "-c", paths.cephConf, ...extra],
-    // An OSD whose benchmark result was outside mClock's thresholds repeats the benchmark at each start, which
-    // writes 400 MiB.
+    // A start after a crash or a reboot skips the benchmark, which writes 400 MiB. An OSD would otherwise repeat the
+    // benchmark at each start if its result was outside mClock's thresholds.
     ...(type === "osd" ? { afterOutage: [skipBenchmark] } : {}),
     env: { ...daemonEnvironment(), ...env },
     cwd: "/",
@@ -75,7 +76,7 @@ export async function ensureCephDirectories(
 export interface DaemonOptions {
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** What this daemon's unprivileged user needs beyond the usual. */
+  /** What this daemon's unprivileged user needs in addition to the defaults of `daemonAccount`. */
   readonly needs?: Partial<Pick<Account, "store" | "logs" | "capabilities" | "env">>;
 }
 
@@ -89,7 +90,8 @@ export async function startDaemon(
   const { paths } = deps;
   const unit = unitName(type, id);
   const staleFiles = [paths.adminSocket(type, id)];
-  // A manager is tied to the active runtime, because its arguments name that runtime's Python modules.
+  // A manager's spec records the active runtime (the Ceph installation in use), because the manager's arguments refer
+  // to that runtime's Python modules.
   const spec = {
     ...daemonSpec(paths, type, id, args, env),
     account: daemonAccount(paths, { home: paths.dataDir(type, id), entity: unit, staleFiles, ...needs }),

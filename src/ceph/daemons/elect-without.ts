@@ -8,8 +8,8 @@ import { answersAt, type Listens, sendsBanner } from "./listens.ts";
 import type { PaxosInterval } from "./paxos-interval.ts";
 
 /**
- * The option for how long an election waits for a missing monitor, by default five seconds. It is also one of
- * the build timers, so the next run of microcephd restores it after a crash.
+ * The option for how long an election waits for a missing monitor, by default five seconds. If microcephd crashes while
+ * the option is changed, its next run restores the default, because the option is also in `buildTimers`.
  */
 const electionTimeout = "mon_election_timeout";
 
@@ -22,8 +22,8 @@ export interface ElectDeps {
   /** Probes whether a daemon answers at an address. The default opens a real connection. */
   readonly listens?: Listens;
   /**
-   * Whether other members reach the unresponsive host, which means that only the link to it is broken. Default:
-   * false.
+   * Whether other members can reach the unresponsive host, which means that only this node's link to that host is
+   * broken. Default: false.
    */
   readonly isReached?: () => Promise<boolean>;
   /** How long the short timers stay in effect, in milliseconds. */
@@ -32,10 +32,10 @@ export interface ElectDeps {
 }
 
 /**
- * Makes this node's monitor call an election when the host of another monitor stops answering. On their own,
- * the monitors take ten seconds to notice that and five seconds to elect. Until then no map changes, so no
- * other daemon of that host is replaced. Does nothing if the other monitor answers or has left the quorum.
- * Returns true if a quorum formed without that monitor.
+ * Makes this node's monitor call an election when the host of the monitor `failed` stops answering. On their own, the
+ * monitors take ten seconds to notice the failure and five seconds to elect. No map can change in that time, so Ceph
+ * cannot fail over the host's other daemons. Does nothing if the monitor `failed` answers or has already left the
+ * quorum. Returns true if a quorum formed without that monitor.
  */
 export async function electWithout(failed: string, deps: ElectDeps): Promise<boolean> {
   const { ask, signal, listens = sendsBanner, takeOverMs = 20_000 } = deps;
@@ -45,17 +45,18 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   if (other === undefined || isWithout(before, failed)) return false;
   const [answers, leads] = await Promise.all([lives(other, listens), wouldLead(before, listens, failed)]);
   if (answers) return false;
-  // The other monitor is alive and would beat this monitor. If both shortened their timers, they would keep
-  // restarting each other's elections.
+  // Do nothing if the other monitor is alive and could win an election against this monitor. If both monitors shortened
+  // their timers, they would keep restarting each other's elections.
   if ((!before.electsByRank || other.rank < before.rank) && (await deps.isReached?.())) return false;
   const elect = async (): Promise<boolean> => {
     const now = await status();
-    // An election that began before the timer was shortened is called again.
+    // An election that is already running still has the long timeout, so the future leader restarts it.
     if (now.quorum.includes(failed) || (leads && now.state === "electing")) await callElection(ask);
     await pause(takeOverMs, undefined, { signal, ref: false }).catch(() => undefined);
     return isWithout(await status(), failed);
   };
-  // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
+  // Only the future leader shortens its timer. A peon with a shorter timer than its leader would abandon each election
+  // before the leader has completed it.
   if (!leads) return elect();
   try {
     await ask({ prefix: "config set", var: electionTimeout, val: ["1"] });
@@ -88,8 +89,8 @@ export async function wouldLead(status: MonStatus, listens: Listens, failed?: st
 }
 
 /**
- * Whether this monitor and a monitor that it cannot reach would keep restarting each other's elections. That
- * happens if one of the two would lead.
+ * Whether this monitor and the monitor `missed`, which it cannot reach, would keep restarting each other's elections.
+ * That happens if no third monitor with a lower rank than both is running.
  */
 export async function electionsConflict(
   status: MonStatus,

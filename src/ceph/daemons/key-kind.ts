@@ -3,8 +3,8 @@ import { type CephKeyKind, cephKeyKind, makeCephKey } from "../config/keyring.ts
 import type { DaemonDeps } from "./deps.ts";
 
 /**
- * The key type that the installed Ceph accepts in a new cluster. Releases that support both types accept only
- * the newer type.
+ * The key type that the installed Ceph accepts in a new cluster. Releases that support both `aes` and `aes256k` accept
+ * only `aes256k` there.
  */
 export async function installedKeyKind({ run }: Pick<DaemonDeps, "run">): Promise<CephKeyKind> {
   const { stdout, stderr } = await run("monmaptool", ["--help"], { deadlineMs: 10_000, okCodes: [0, 1] });
@@ -12,8 +12,9 @@ export async function installedKeyKind({ run }: Pick<DaemonDeps, "run">): Promis
 }
 
 /**
- * The `monmaptool` options that make the monitors accept keys of this key's type. By default, a new map allows
- * only the newer type. These options give the same settings as in a cluster that was upgraded.
+ * The `monmaptool` options that make the monitors accept keys of the same type as `key`. By default, a new monitor map
+ * allows only `aes256k`. For an `aes` key, the options give the settings that a cluster has after an upgrade from a
+ * release without `aes256k`.
  */
 export async function cipherOptions(deps: Pick<DaemonDeps, "run">, key: string): Promise<string[]> {
   if (cephKeyKind(key) !== "aes" || (await installedKeyKind(deps)) === "aes") return [];

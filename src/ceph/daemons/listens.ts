@@ -26,7 +26,8 @@ function gets(event: "connect" | "data", endpoint: NetConnectOpts): Promise<bool
   };
   socket.once("connect", () => socket.setTimeout(bannerMs));
   socket.once(event, end(true)).once("end", end(true)).once("error", end(false));
-  // Wait for one more I/O poll before giving up, because the delay may have been in this process.
+  // Wait for one more turn of the event loop before giving up. This process may have been blocked while the answer
+  // arrived.
   socket.once("timeout", () => setImmediate(end(false)));
   return promise;
 }

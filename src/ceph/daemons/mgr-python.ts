@@ -17,14 +17,17 @@ const modules = {
   "mgr_util.py": "mgr-util.py",
 } as const;
 
-/** While this file exists, `mgr-util.py` keeps the dashboard and Prometheus on the public network. */
+/**
+ * The path of a marker file. While the file exists, `mgr-util.py` makes the dashboard and the Prometheus module listen
+ * only on the public network.
+ */
 export function publicOnlyMarker(paths: Pick<CephPaths, "conf">): string {
   return join(paths.conf, "public-network-only");
 }
 
 /**
- * Installs our modules so that the manager's Python finds them first, and the directory `common` last.
- * Idempotent.
+ * Installs our Python modules for the manager. In the manager's search path, our modules come first and the directory
+ * `common` comes last. Idempotent.
  * @returns the manager's environment variables
  */
 export async function prepareMgrPython(

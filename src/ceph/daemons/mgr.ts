@@ -24,8 +24,8 @@ export function prepareMgr(
 }
 
 /**
- * Starts the manager, or adopts the running manager. Its start takes a second of CPU time while the cluster
- * waits for monitors and OSDs, so it gets a lower priority until `restoreMgrPriority`.
+ * Starts the manager, or adopts the running manager. The manager gets a lower CPU priority until `restoreMgrPriority`,
+ * because its start takes a second of CPU time that the starting monitors and OSDs need more urgently.
  */
 export async function startMgr(deps: DaemonDeps, handle: Handle): Promise<void> {
   await startKeyedDaemon(deps, "mgr", handle);
@@ -51,8 +51,8 @@ export async function lowerMgrPriority(deps: DaemonDeps, handle: Handle): Promis
 /** Restores the manager's CPU priority once the cluster's setup has finished. Idempotent. */
 export async function restoreMgrPriority(deps: DaemonDeps, handle: Handle): Promise<void> {
   const status = await deps.runner.status(unitName("mgr", handle));
-  // If the manager is not running, the supervisor's priority is restored, because the next run inherits it
-  // through the session.
+  // If the manager is not running, its supervisor's priority is restored instead. The next manager process runs in the
+  // supervisor's session, and inherits that session's priority.
   const pid = status?.pid ?? status?.supervisorPid ?? null;
   if (pid !== null) await restorePriority(pid);
 }

@@ -86,8 +86,8 @@ export interface RebuiltMon {
   /** The addresses of the rebuilt monitor, which is the only monitor in the new map. */
   readonly addresses: readonly MonitorAddress[];
   /**
-   * Identifies this rebuild. It is stored with the monitor, so that callers can skip a rebuild that is already
-   * done (see `rebuiltFor`).
+   * The ID of this rebuild. The ID is stored in the monitor's data directory, so that callers can skip a rebuild that
+   * is already done (see `rebuiltFor`).
    */
   readonly mark: string;
   readonly signal?: AbortSignal;
@@ -112,8 +112,8 @@ export async function rebuildMon(deps: DaemonDeps, mon: RebuiltMon): Promise<() 
   try {
     const keyring = join(inputs, "keyring");
     const conf = join(inputs, "ceph.conf");
-    // The key of `mon.` is omitted. In the database it would override the store's keyring file, even after that
-    // key is replaced.
+    // The keys in this keyring are imported into the monitor's auth database, so the key of `mon.` is omitted. A `mon.`
+    // key in the database would override the monitor's keyring file, even after the key in that file is replaced.
     await writeFile(
       keyring,
       renderKeyring([{ entity: "client.admin", key: adminKey, capabilities: adminCapabilities }]),

@@ -11,8 +11,8 @@ import { runBound } from "./run-bound.ts";
 const toolTimeoutMs = 120_000;
 
 /**
- * Reads what the stopped monitor of this node has committed. `ceph-mon --extract-monmap` would not do: it prefers a
- * newer map that the monitor has only heard of. Throws PROGRAM_FAILED.
+ * Reads the committed state from the store of this node's stopped monitor. `ceph-mon --extract-monmap` is not used,
+ * because it prefers a newer map that the monitor has received but not committed. Throws PROGRAM_FAILED.
  */
 export async function readMonStore(
   deps: DaemonDeps,

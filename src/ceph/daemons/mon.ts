@@ -67,8 +67,8 @@ export interface PrepareMon {
 export async function prepareMon(deps: DaemonDeps, mon: PrepareMon): Promise<"made" | "present"> {
   const keyring = await readFileIfPresent(join(deps.paths.dataDir("mon", mon.handle), "keyring"));
   const isFormer = keyring !== undefined && keyOf(keyring, "mon.") !== mon.monKey;
-  // The other monitors got a new key or were rebuilt while this monitor was offline, so it could never join
-  // them with its old store.
+  // A different `mon.` key means that the other monitors got a new key, or were rebuilt, while this monitor was
+  // offline. This monitor could never join them with its old store, so the store is set aside.
   if (isFormer && (await storeFsid(deps, mon.handle)) === mon.fsid) await setMonAside(deps, mon.handle);
   return makeStore(deps, mon, async (directory) => {
     await makeMap(deps, mon, mon.monitors, directory);
@@ -174,8 +174,8 @@ async function makeWholeStore(
 }
 
 /**
- * Replaces the list of monitors in the map of a stopped monitor. The rest of the map is kept, and Ceph gives it
- * the next epoch. A repeated call produces the same map in a later epoch.
+ * Replaces the list of monitors in the map of a stopped monitor. The rest of the map is kept, and Ceph gives the new
+ * map the next epoch. A repeated call produces the same map in a later epoch.
  */
 export async function injectMonMap(
   deps: DaemonDeps,
@@ -335,16 +335,16 @@ const listenMs = { deadlineMs: 5_000, intervalMs: 20 };
 
 export interface JoinOptions extends WaitOptions {
   /**
-   * True if the monitor was just started. A monitor that was already running is not restarted, because it would
-   * lose its progress.
+   * True if the monitor was just started. Only such a monitor is restarted when it is stuck. A monitor that was already
+   * running would lose its progress.
    */
   readonly started: boolean;
 }
 
 /**
- * Waits until a monitor is in quorum, and shortens its reconnect delay meanwhile. A newly started monitor that
- * is stuck probing is restarted once, because with Ceph 16 its first connection to another monitor sometimes
- * never starts. Throws DEADLINE_EXCEEDED.
+ * Waits until a monitor is in quorum, and shortens its reconnect delay meanwhile. A newly started monitor that is stuck
+ * probing is restarted once, because with Ceph 16 a monitor's first connection to another monitor sometimes hangs.
+ * Throws DEADLINE_EXCEEDED.
  */
 export async function joinQuorum(
   deps: DaemonDeps,

@@ -33,7 +33,7 @@ export interface FoundPart {
   readonly header: string | null;
 }
 
-/** An OSD of this cluster whose devices are here and whose data directory is not. */
+/** An OSD of this cluster whose devices are attached to this node, but for which this node has no data directory. */
 export interface FoundOsd {
   readonly osd: OsdId;
   readonly uuid: string;
@@ -81,16 +81,16 @@ export async function findOsds(
     const partOf = (name: string): FoundPart | null =>
       parts.find(({ label }) => label.osdUuid === uuid && label.part === name) ?? null;
     const main = partOf("main");
-    // An OSD of another cluster can have any ID. An OSD of this cluster whose label has a different ID is
-    // inconsistent, and is skipped too.
+    // The fsid must match too, because an OSD of another cluster can have any ID. A device is also skipped if its label
+    // has a different OSD ID than the cluster has registered for this UUID.
     if (main === null || main.label.cephFsid !== fsid || main.label.osd !== id) return [];
     return [{ osd: osdId(id), uuid, main, wal: partOf("bluefs wal"), db: partOf("bluefs db") }];
   });
 }
 
 /**
- * The OSDs of this cluster according to the devices' labels alone. An OSD that two devices claim to be is
- * omitted.
+ * The OSDs of this cluster according to the devices' labels alone. An OSD is omitted if two devices have the label of
+ * its main device.
  */
 async function labelledOsds(devices: readonly BlockDevice[], fsid: Fsid): Promise<RegisteredOsd[]> {
   const found = new Map<string, RegisteredOsd | null>();
@@ -104,7 +104,10 @@ async function labelledOsds(devices: readonly BlockDevice[], fsid: Fsid): Promis
   return [...found.values()].filter((one) => one !== null);
 }
 
-/** The label inside an encrypted device; null if the key of none of these OSDs opens the device. */
+/**
+ * Reads the BlueStore label inside an encrypted device, by trying the key of each of these OSDs. Returns null if no key
+ * opens the device.
+ */
 async function labelWithin(
   deps: DaemonDeps,
   path: string,
@@ -140,7 +143,7 @@ export interface AdoptTools {
   readonly waitsForMonitors?: boolean;
 }
 
-/** The content of the stopped marker of an OSD that was adopted without monitors. */
+/** The content of `stoppedMarker` for an OSD that was adopted while no monitor answered. */
 const waitingMark = "adopted\n";
 
 /** The OSDs that were adopted without monitors, and that no operator has started or stopped since. */
@@ -154,8 +157,8 @@ export async function awaitingMonitors(deps: Pick<DaemonDeps, "paths">): Promise
 }
 
 /**
- * Recreates the data directory of an OSD from its devices, which are only read. The files are written to a
- * temporary directory, which one rename turns into `ceph-<id>`. An interrupted run starts over. Idempotent.
+ * Recreates the data directory of an OSD from its devices, which are only read. The files are written to a temporary
+ * directory, which is then atomically renamed to `ceph-<id>`. An interrupted run starts over. Idempotent.
  */
 export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTools): Promise<void> {
   const { osd, uuid, main, wal, db } = found;

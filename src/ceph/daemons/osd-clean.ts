@@ -14,10 +14,10 @@ import { learnHeaders } from "./osd-headers.ts";
 import { encryptedDevices, osdParts, ownStore } from "./osd-parts.ts";
 
 /**
- * Cleans up a purged OSD of this node: stops its process, erases its devices, and deletes its partitions and
- * its directory, including a loop file. A device that is missing or now holds something else is skipped,
- * whatever its path. Idempotent: the directory, which lists the devices, is deleted last. The caller must make
- * sure that exactly this OSD was purged.
+ * Cleans up a purged OSD of this node: stops its process, erases its devices, and deletes its partitions and its
+ * directory, including a loop file. A device is skipped if it is missing or no longer holds this OSD, even if it has
+ * the recorded path. Idempotent: the directory, which lists the devices, is deleted last. The caller must make sure
+ * that exactly this OSD was purged.
  */
 export async function cleanOsd(deps: DaemonDeps, local: LocalOsd): Promise<void> {
   const { osd, uuid, path, kind, wal, db } = local;
@@ -42,8 +42,8 @@ export async function cleanOsd(deps: DaemonDeps, local: LocalOsd): Promise<void>
 }
 
 /**
- * Closes the dm-crypt mappings of this node's stopped OSDs, without changing the disks. An open mapping would
- * keep the disk from being adopted, and would block its name for an OSD of another cluster.
+ * Closes the dm-crypt mappings of this node's stopped OSDs, without changing the disks. An open mapping would keep the
+ * disk from being adopted again. It would also occupy a mapping name that an OSD of another cluster may need.
  */
 export async function lockOsds(deps: DaemonDeps): Promise<void> {
   for (const { osd, uuid } of await listLocalOsds(deps)) {

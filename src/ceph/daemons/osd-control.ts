@@ -168,7 +168,8 @@ export async function controlOsd(
   const marker = join(deps.paths.dataDir("osd", osd), stoppedMarker);
   await setNotice(deps, osd, null);
   if (action === "stop") {
-    // The marker is written first, so that microcephd does not start the OSD again after a crash in between.
+    // The marker is written before the OSD is stopped, so that the OSD stays stopped even if microcephd crashes between
+    // the two steps.
     await writeFileAtomic(marker, "");
     await stopOsd(deps, osd);
     return;

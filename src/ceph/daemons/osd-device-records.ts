@@ -12,15 +12,18 @@ const mostRecords = 8;
 /** A physical disk below an OSD, as its node last saw it. */
 const deviceRecord = z.object({
   role: z.enum(["data", "db", "wal"]),
-  /** The kernel's name of the disk, or the path of an OSD that has none. */
+  /** The kernel's name of the disk. If the OSD has no such disk, this is the OSD's path. */
   name: label,
   model: label,
   serial: label,
-  /** The sysfs file that switches the LED of its slot. */
+  /** The sysfs file that switches the LED of the disk's slot. */
   led: z.string().max(1024).nullable(),
   /** The size of the OSD's device, which may be only a part of the disk. */
   bytes: z.number(),
-  /** `baseline` is the number of defects that SMART reported first. */
+  /**
+   * The signs of failure that SMART reports. `baseline` is the lowest defect count seen on this disk, from which new
+   * defects are counted.
+   */
   smart: z.object({ signs: sentences, baseline: z.number() }).optional(),
   ioErrors: z.object({ count: z.int(), lastAt: z.number() }).optional(),
   /** The current signs that the disk is failing. */

@@ -40,9 +40,9 @@ export interface EncryptedOsd {
 }
 
 /**
- * The path of an OSD's key in the monitors' key store. This is Ceph's own location: `osd purge` and
- * `osd destroy` remove the first key below `dm-crypt/osd/UUID/` (KVMonitor::do_osd_destroy). Without that key,
- * the data is unreadable.
+ * The path of an OSD's encryption key in the monitors' key store. Ceph uses the same location, so `osd purge` and
+ * `osd destroy` delete the key, which makes the data unreadable. (They delete only the first entry below
+ * `dm-crypt/osd/UUID/`; see KVMonitor::do_osd_destroy.)
  */
 export function keyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks`;
@@ -59,8 +59,8 @@ function previousKeyPath(uuid: string): string {
 }
 
 /**
- * The paths of the keys that an interrupted rotation leaves. These keys open the disk too, and Ceph does not
- * remove them with the OSD.
+ * The key store paths of the keys that an interrupted rotation leaves behind. These keys open the disk too, but Ceph
+ * does not delete them when it removes the OSD.
  */
 export function rotationKeyPaths(uuid: string): string[] {
   return [nextKeyPath(uuid), previousKeyPath(uuid)];
@@ -119,7 +119,7 @@ export async function unlock(deps: LuksDeps, store: KeyStore, target: EncryptedO
     // mapping.
     if (!(await isMapped(mappingName(role, target.osd))))
       await luksClose(deps, mappingName(role, target.osd));
-    // If no key fits, the first one produces the error.
+    // If no key opens the device, the first key is used anyway, so that `luksOpen` throws the error.
     const key = (await fitting(deps, path, keys)) ?? keys[0] ?? "";
     await luksOpen(deps, path, mappingName(role, target.osd), key);
   }
@@ -148,7 +148,10 @@ async function opensAllDevices(
   return true;
 }
 
-/** Stores a working key that the monitors have lost. The outdated key is kept, because it opens a snapshot of the disk. */
+/**
+ * Stores a working key that the monitors have lost. The outdated key that the monitors have is kept as the previous
+ * key, because it still opens an older snapshot of the disk.
+ */
 export async function restoreKey(store: KeyStore, uuid: string, key: string): Promise<void> {
   const outdated = await store.secret(keyPath(uuid));
   if (outdated !== undefined && isLuksKey(outdated)) await store.setSecret(previousKeyPath(uuid), outdated);
@@ -180,8 +183,8 @@ export async function rotateKey(
   if (begun === undefined) await store.setSecret(nextKeyPath(uuid), makeKey());
   const next = checked(begun ?? (await store.secret(nextKeyPath(uuid))) ?? "");
   const old = checked(current);
-  // If a resumed run had already replaced the stored key, `old` equals `next`, and only the removal of the old
-  // key's slots remains.
+  // After a crash, an earlier run may already have replaced the stored key. `old` then equals `next`, and the only
+  // remaining work is to remove the previous key from the devices' key slots.
   for (const { path } of devices) await luksAddKey(deps, path, old, next);
   if (old !== next) await store.setSecret(previousKeyPath(uuid), old);
   await store.setSecret(keyPath(uuid), next);
@@ -189,8 +192,8 @@ export async function rotateKey(
   if (previous !== undefined && previous !== next) {
     for (const { path } of devices) await luksRemoveKey(deps, path, checked(previous));
   }
-  // The order matters: after a crash in between, the next run finds the new key in use and no previous key, and
-  // changes nothing.
+  // The previous key is deleted first. After a crash between the two deletions, the next run then finds the new key in
+  // use and no previous key, and so leaves the devices unchanged.
   await store.removeSecret(previousKeyPath(uuid));
   await store.removeSecret(nextKeyPath(uuid));
 }

@@ -13,9 +13,10 @@ const links: Readonly<Record<LuksRole, string>> = {
 };
 
 /**
- * Records the UUIDs of an OSD's LUKS headers, which earlier versions chose at random. A UUID is recorded only
- * while the device is open and its mapping contains this OSD's store. The kernel then reports the mapping's
- * header, so the owner is certain. Idempotent.
+ * Records the UUIDs of an OSD's LUKS headers. This is needed for devices that earlier versions formatted, because those
+ * UUIDs are random. A UUID is recorded only while the device's dm-crypt mapping is open and contains this OSD's store.
+ * The kernel reports the header from which a mapping was opened, so that header certainly belongs to this OSD.
+ * Idempotent.
  */
 export async function learnHeaders(
   deps: Pick<DaemonDeps, "paths" | "run">,

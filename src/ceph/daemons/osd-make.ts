@@ -78,10 +78,10 @@ export interface PlannedDevice {
 }
 
 /**
- * Stores the plan of a new OSD before anything is created. From then on, `makeOsd` can complete the OSD however
- * often it is interrupted. The same UUID gives the same plan. `makeReady` is called once with all devices,
- * before the plan is stored, and no other request gets those devices until it returns. Throws DISK_TOO_SMALL,
- * DISK_FULL, DISK_IN_USE.
+ * Stores the plan of a new OSD before anything is created. From then on, `makeOsd` can complete the OSD however often
+ * it is interrupted. If a plan for this UUID exists, that plan is returned. `makeReady` is called once with all
+ * devices, before the plan is stored. No other request gets those devices until `makeReady` returns. Throws
+ * DISK_TOO_SMALL, DISK_FULL, DISK_IN_USE.
  */
 export function planOsd(
   deps: DaemonDeps,
@@ -171,9 +171,9 @@ export async function abandonOsdPlan(deps: Pick<DaemonDeps, "paths">, uuid: stri
 }
 
 /**
- * Executes a plan: registers, formats and starts the OSD, and waits until it is up. Idempotent: the next run
- * completes a run that was killed at any step. The files are written to the plan's directory, which one rename
- * turns into `ceph-<id>`. Throws NOT_FOUND if there is no plan, and the errors of `register`.
+ * Executes a plan: registers, formats and starts the OSD, and waits until it is up. Idempotent: the next run completes
+ * a run that was killed at any step. The files are written to the plan's directory, which is then atomically renamed to
+ * `ceph-<id>`. Throws NOT_FOUND if there is no plan, and the errors of `register`.
  */
 export async function makeOsd(deps: DaemonDeps, options: MakeOsdOptions): Promise<OsdId> {
   const { uuid, onStep = () => undefined } = options;
@@ -253,8 +253,8 @@ async function layOut(deps: DaemonDeps, plan: OsdPlan, { osd, key }: NewOsd): Pr
   const { uuid } = plan;
   const work = workDirectory(deps, uuid);
   await emptyDirectory(work);
-  // The devices are checked again, because a reboot since the plan was stored may have given their paths to
-  // other disks.
+  // The devices are checked again. If the host has rebooted since the plan was stored, the plan's paths may now refer
+  // to other disks.
   const plain = [
     plan.source.kind === "device" && !plan.encrypt ? plan.source.path : null,
     ...[plan.wal, plan.db].map((aux) => (aux && !aux.encrypted ? aux.path : null)),

@@ -10,11 +10,17 @@ import { stopOsd, stoppedMarker } from "./osd.ts";
 type Paths = Pick<DaemonDeps, "paths">;
 
 export const noticeFile = "notice";
-/** The content of the stopped marker if the node stopped the OSD by itself. An operator's marker is empty. */
+/**
+ * The content of `stoppedMarker` if microcephd stopped the OSD because the OSD kept failing. The file is empty if an
+ * operator stopped the OSD.
+ */
 const failingMark = "failing\n";
 const logTailBytes = 256 * 1024;
 
-/** What the node has to report about an OSD beyond the state of its process; null if there is nothing. */
+/**
+ * The notice that this node has stored about an OSD: a message that is reported in addition to the state of the OSD's
+ * process. Null if there is no notice.
+ */
 export async function readNotice({ paths }: Paths, osd: OsdId): Promise<string | null> {
   return (await readUntrustedFile(join(paths.dataDir("osd", osd), noticeFile))) ?? null;
 }

@@ -45,7 +45,10 @@ export const partsFile = "parts.json";
 
 const none: OsdParts = { v: 1, backingFile: null, wal: null, db: null };
 
-/** Creates the file for an OSD that has none. Otherwise the OSD could create it, and so choose which files root opens. */
+/**
+ * Creates `parts.json` in an OSD's data directory if the file is missing. Otherwise the unprivileged OSD process could
+ * create the file itself, and so choose which paths root opens.
+ */
 export async function reserveParts(home: string): Promise<void> {
   const path = join(home, partsFile);
   if (!(await exists(path))) await writeFileAtomic(path, `${JSON.stringify(none)}\n`);
@@ -63,7 +66,8 @@ export async function partsIn(home: string): Promise<OsdParts> {
   try {
     return partsSchema.parse(JSON.parse(text));
   } catch {
-    // The OSD is started without the unreadable record. If a device is then missing, the OSD reports that itself.
+    // An unreadable file is treated like a missing file, so that the OSD can still start. If the OSD then lacks a
+    // device, the OSD itself reports the error.
     return none;
   }
 }

@@ -6,8 +6,8 @@ import type { CephPaths } from "../config/ceph-paths.ts";
 /** The interval between two requests for a report. */
 const periodMs = 250;
 /**
- * The number of requests after a change of the OSD map. By then, the placement groups have settled or will take
- * much longer.
+ * How many times the OSDs are asked to report after a change of the OSD map. After that many requests, the placement
+ * groups have either settled or will take much longer.
  */
 const requests = 6;
 
@@ -19,9 +19,9 @@ export interface OsdReportsDeps {
 }
 
 /**
- * Prompts this node's OSDs to report their placement groups (flush_pg_stats) for a while after each change of
- * the OSD map. On their own they report at most once a second, and during a cluster's setup each step waits for
- * those reports to reach the manager.
+ * Prompts this node's OSDs to report their placement groups (flush_pg_stats) for a while after each change of the OSD
+ * map. On their own, OSDs report at most once a second. That would slow down a cluster's setup, in which each step
+ * waits for those reports to reach the manager.
  */
 export class OsdReports {
   readonly #deps: OsdReportsDeps;

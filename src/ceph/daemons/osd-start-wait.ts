@@ -14,17 +14,18 @@ export interface OsdStartOptions {
 
 const pollIntervalMs = 5_000;
 /**
- * The number of exits after which the OSD still counts as starting. A busy device or a late address can cause
- * one or two exits before a slow but successful start.
+ * An OSD still counts as starting until its process has exited more often than this. A busy device, or an IP address
+ * that is assigned late, can cause one or two exits before a slow but successful start.
  */
 const toleratedExits = 2;
 /** How long an OSD whose store is open may take to be marked up. It may have weeks of maps to read. */
 const bootTimeoutMs = 1_800_000;
 
 /**
- * Waits until an OSD that was just started is up. Opening the store has no deadline while the process lives: after a
- * power cut, BlueStore rebuilds its allocation map from all objects, and no limit fits every disk. Throws CANCELLED, and
- * DEADLINE_EXCEEDED if the process keeps exiting, was stopped, or is not accepted by the monitors.
+ * Waits until an OSD that was just started is up. There is no deadline while the OSD's process is opening its store.
+ * After a power cut, BlueStore rebuilds its allocation map from all objects, and no time limit would fit every disk.
+ * Throws CANCELLED. Throws DEADLINE_EXCEEDED if the process keeps exiting or was stopped, or if the monitors do not
+ * mark the OSD up.
  */
 export async function waitOsdStarted(
   deps: Pick<DaemonDeps, "paths" | "runner">,
@@ -39,7 +40,8 @@ export async function waitOsdStarted(
   let reported = "";
   for (;;) {
     try {
-      // After the first few seconds, a 50 ms poll interval is no longer worth its cost.
+      // Poll less often once the OSD has needed more than a few seconds. The default interval of 50 ms is then no
+      // longer worth its cost.
       return await waitOsdUp(deps, osd, reported === "" ? wait : { ...wait, intervalMs: 500 });
     } catch (error) {
       if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;

@@ -21,7 +21,10 @@ export const stoppedMarker = "stopped";
 /** Name of a loop OSD's file inside its data directory; the name is MicroCeph's. */
 export const backingFile = "osd-backing.img";
 
-/** This node decides by these files which devices it opens and erases. An OSD opens `fsid` for writing, to lock it. */
+/**
+ * The files in an OSD's directory that remain owned by root, because microcephd relies on them to decide which devices
+ * it opens and erases. `fsid` must be writable, because the OSD opens that file for writing in order to lock it.
+ */
 const storeFiles: StoreFiles = {
   rootFiles: [readyMarker, stoppedMarker, partsFile, deviceRecordsFile, "keyring", "type"],
   sharedFiles: ["fsid", backingFile],

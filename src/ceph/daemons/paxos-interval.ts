@@ -2,14 +2,17 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import type { AdminRequest } from "../command/admin-socket.ts";
 
-/** This option is also one of the build timers, so the next run of microcephd restores it after a crash. */
+/**
+ * If microcephd crashes while this option is changed, its next run restores the default, because the option is also in
+ * `buildTimers`.
+ */
 const option = "paxos_propose_interval";
 const shortSeconds = "0.1";
 
 /**
- * The time for which this node's monitor gathers changes before it commits a map, which is one second by default.
- * Peering and a metadata server's takeover need five maps, so the interval is shortened after a failure. Failures can
- * overlap, so the default returns only when no caller needs the short interval any more.
+ * Shortens the time for which this node's monitor gathers changes before it commits a map, which is one second by
+ * default. This speeds up a failover, because peering and a metadata server's takeover need five maps. Failures can
+ * overlap, so the default is restored only when the last caller has finished.
  */
 export class PaxosInterval {
   readonly #ask: (request: AdminRequest) => Promise<Json>;

@@ -39,8 +39,9 @@ async function setNice(pid: number, nice: number): Promise<void> {
 }
 
 /**
- * Outside of control groups, Linux first divides CPU time among sessions, and each supervisor has its own
- * session. The threads' nice values have no effect across sessions (sched(7), the autogroup feature).
+ * Sets the nice value of a process's session. Outside of control groups, Linux first divides CPU time among sessions,
+ * and each supervisor has its own session. The nice values of threads matter only within a session (sched(7), the
+ * autogroup feature).
  */
 async function setSessionNice(pid: number, nice: number): Promise<void> {
   const fileOf = (process: number | "self"): string => `/proc/${process}/autogroup`;

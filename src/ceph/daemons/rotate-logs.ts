@@ -16,18 +16,19 @@ export async function rotateUnitLogs(supervisors: string, mostBytes: number): Pr
 }
 
 /**
- * Empties a log that has grown past `mostBytes`, and stores its contents as NAME.old.gz, because the monitor's store and
- * etcd share its disk. Daemons append to their logs, so they need no signal. A line written during the copy can be lost.
+ * Truncates a log that has grown past `mostBytes`, and stores its contents as NAME.old.gz. Logs must stay small,
+ * because they share a disk with the monitor's store and etcd. Daemons open their logs in append mode, so they need no
+ * signal to reopen them. A line that is written during the copy can be lost.
  */
 async function rotateLog(path: string, mostBytes: number): Promise<void> {
-  // A unit may be created or removed at this moment.
+  // The log may not exist, because its unit may be in the middle of being created or removed.
   const file = await stat(path).catch(() => null);
   if (file === null || file.size <= mostBytes) return;
   const archive = `${path}.old.gz`;
   try {
     await pipeline(createReadStream(path), createGzip(), createWriteStream(archive, { mode: file.mode }));
   } catch (error) {
-    // On a full disk, the free space matters more than the log.
+    // If the disk is full, the log is truncated without an archive, because free space matters more than the log.
     if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
     await rm(archive, { force: true });
   }

@@ -19,10 +19,10 @@ const deadlineMs = 5_000;
 const retransmitting = /^\s*\d+\s+\d+\s+(\S+)\s+(\S+)\s+timer:\(on,[^,]*,(\d+)\)/;
 
 /**
- * Resets Ceph's connections to a host that is back online but for which TCP is still backing off. TCP would
- * retry only after up to two minutes (RFC 6298, section 5.5), and until then elections fail and writes block.
- * After a reset, Ceph reconnects and resends unacknowledged messages. A kernel without INET_DIAG_DESTROY
- * ignores the reset.
+ * Resets Ceph's connections to a host that is back online, if TCP is still backing off on those connections. TCP would
+ * retransmit only after up to two minutes (RFC 6298, section 5.5), and until then elections fail and writes block.
+ * After a reset, Ceph reconnects and resends unacknowledged messages. A kernel without INET_DIAG_DESTROY ignores the
+ * reset.
  * @returns the number of stuck connections
  */
 export async function resetStuckConnections(

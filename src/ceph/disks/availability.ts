@@ -16,8 +16,8 @@ export interface DeviceFindings {
 }
 
 /**
- * The reasons why a device cannot become an OSD in its current state; empty if it can. `wipeable` is true if
- * --wipe would make it usable. `leastBytes` is 0 for a WAL or DB device.
+ * The reasons why a device cannot become an OSD in its current state; empty if it can. `wipeable` is true if --wipe
+ * would make the device usable. `leastBytes` is the minimum size, which is 0 for a WAL or DB device.
  */
 export function unavailability(
   device: BlockDevice,

@@ -24,9 +24,9 @@ export type WriteGuard = Pick<
 const programDeadlineMs = 30_000;
 
 /**
- * Authorises every write to a block device. It finds all users of the device under any of its names: its
- * partitions, the devices above and below it, and running or stopped OSDs. It identifies OSDs both from this
- * node's records and from the labels on the disk.
+ * Authorises every write to a block device. The guard checks whether the device is in use under any of its names:
+ * through its partitions, through the devices stacked above or below it, or by a running or stopped OSD. The guard
+ * identifies OSDs both from this node's records and from the labels on the disk.
  */
 export class DeviceGuard {
   readonly #deps: GuardDeps;
@@ -61,8 +61,8 @@ export class DeviceGuard {
   }
 
   /**
-   * Authorises the use of a device for an OSD. The device must be empty, or hold only what an interrupted run
-   * left of the OSD `own`. Throws DISK_IN_USE with all reasons.
+   * Authorises the use of a device for an OSD. The device must be empty, or hold only data from an interrupted attempt
+   * to create the OSD `own`. Throws DISK_IN_USE with all reasons.
    */
   async toFill(path: string, own?: OwnStore): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
@@ -78,8 +78,9 @@ export class DeviceGuard {
   }
 
   /**
-   * Authorises erasing the device of a purged OSD. Returns null if the device holds anything else, because
-   * paths change and disks are swapped. Throws NOT_FOUND, and DISK_IN_USE if the device is in use.
+   * Authorises erasing the device of the purged OSD `own`. Returns null if the device at this path does not hold that
+   * OSD, which happens when paths change or disks are swapped. Throws NOT_FOUND, and DISK_IN_USE if the device is in
+   * use.
    */
   async toErase(path: string, own: OwnStore): Promise<WritableDevice | null> {
     const { device, around } = await this.#find(path);

@@ -26,7 +26,10 @@ export function namedOnlyReason({ name }: BlockDevice): string | null {
     : `is ${kind}, which is used only if you pass its path to \`microceph disk add\``;
 }
 
-/** The devices that may be searched for the store of an OSD. A device in use, such as one path of a multipath device, holds none. */
+/**
+ * The devices that may be searched for the store of an OSD. RBD images are excluded. So are devices that are in use,
+ * such as one path of a multipath device, because they cannot hold a store of their own.
+ */
 export function searchableDevices(devices: readonly BlockDevice[]): BlockDevice[] {
   return devices.filter((device) => device.usedBy.length === 0 && !isOnRbd(device, devices));
 }

@@ -82,8 +82,9 @@ export interface ReadDevice {
 }
 
 /**
- * The reasons why a device belongs to an OSD; empty if it does not. This uses both the records and the labels
- * of the device and its partitions, because paths change in a reboot and a stopped OSD keeps no device open.
+ * The reasons why a device belongs to an OSD; empty if it does not. The check uses this node's records of its OSDs, and
+ * also the labels on the device and its partitions. Both are needed, because paths change in a reboot, and a stopped
+ * OSD keeps no device open.
  */
 export function osdsOn(
   { device, store, content }: ReadDevice,
@@ -111,7 +112,8 @@ export function osdsOn(
   for (const part of partitions) {
     const owner = at(part.device) ?? marked(part.store);
     if (owner !== undefined) reasons.push(`${part.device.name} is ${owner.who} already`);
-    // The partition holds an OSD or a DB of another cluster. A user who names the whole disk may not know that.
+    // The partition holds an OSD or a DB of another cluster. A user who names the whole disk may not know about that
+    // partition.
     else if (part.store.label !== null)
       reasons.push(`${part.device.name} holds ${describeLabel(part.store.label)}`);
   }

@@ -6,17 +6,20 @@ import { deviceNumber } from "./inventory.ts";
 /** A large disk needs up to 30 s to spin up, and the kernel retries a failing command for as long again. */
 export const diskTimeoutMs = 120_000;
 
-/** The last read of each disk. It is module state because it protects Node's thread pool, which the process shares. */
+/**
+ * The pending read of each disk. The map is global, because it protects Node's thread pool, which the whole process
+ * shares.
+ */
 const lastReads = new Map<string, Promise<unknown>>();
 
 /** Disks may occupy half of Node's I/O threads. `bin/microcephd` raises their number from libuv's default of four. */
 const maxPendingReads = Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2);
 
 /**
- * Runs `read` when no other read of the same disk, or of one of its partitions, is pending. A read of a hung disk cannot
- * be cancelled and occupies one of the threads that do all file I/O of this process, so it must not be repeated, and
- * only `maxPendingReads` disks are read at once.
- * Rejects with the code ETIMEDOUT after `timeoutMs`; a read that has not begun by then never begins.
+ * Runs `read` when no other read of the same disk, or of one of its partitions, is pending. At most `maxPendingReads`
+ * disks are read at once. Both limits exist because a read of a hung disk cannot be cancelled, and blocks one of the
+ * threads that do all file I/O of this process. Rejects with the code ETIMEDOUT after `timeoutMs`. A read that has not
+ * begun by then never begins.
  */
 export async function readInTurn<T>(
   path: string,

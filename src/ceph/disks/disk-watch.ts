@@ -9,8 +9,9 @@ const directories = ["", "disk", "disk/by-id", "disk/by-path", "mapper"];
 const settleMs = 200;
 
 /**
- * Reports when a device node or a stable name appears or disappears. The kernel (devtmpfs) and udev create both
- * in /dev, which is watched with inotify. A report is only a hint, so the listener must scan the devices again.
+ * Reports when a device node or a stable name appears or disappears. The kernel (devtmpfs) and udev create both in
+ * /dev, which is watched with inotify. A report does not say what has changed, so the listener must scan the devices
+ * again.
  */
 export class DiskWatch {
   readonly #dev: string;

@@ -92,8 +92,8 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
   }
   await writeZeros(device, [startOfDevice]);
   if (device.partitions.length === 0) return;
-  // The kernel lists the partitions until it is notified, and the disk would still count as used. partx exits with 1 if
-  // udev has removed them first.
+  // The kernel keeps listing the erased partitions until partx removes them, and the disk would still count as used.
+  // partx exits with 1 if udev has already removed the partitions.
   await deps.run("partx", ["--delete", device.path], { deadlineMs: diskTimeoutMs, okCodes: [0, 1] });
 }
 

@@ -1,6 +1,7 @@
 /**
- * A mutex for each key. Of two requests for one disk, the second checks the disk only after the first has
- * recorded its use. Several keys are always acquired in sorted order, which prevents deadlocks.
+ * A mutex for each key, such as a disk's name. If two requests want the same disk, the second request checks the disk
+ * only after the first request has recorded that it uses the disk. Several keys are always acquired in sorted order,
+ * which prevents deadlocks.
  */
 export class Exclusive {
   readonly #last = new Map<string, Promise<void>>();

@@ -1,8 +1,8 @@
 import { readFile, stat } from "node:fs/promises";
 
 /**
- * The device class that a new OSD on this block device will give itself. For a file or a directory, the device of its
- * file system counts. Like BlueStore, it takes a device that it cannot identify for a hard disk.
+ * The device class that a new OSD on this block device will give itself. If `path` is a file or a directory, the device
+ * that holds its file system is examined. As in BlueStore, a device that cannot be identified counts as a hard disk.
  */
 export async function guessedClass(path: string, sys = "/sys"): Promise<"hdd" | "ssd"> {
   const status = await stat(path, { bigint: true });

@@ -50,7 +50,7 @@ export interface BlockDevice {
   readonly madeOf: readonly string[];
   /** The backing file of a loop device, as the kernel reports it; null for other devices. */
   readonly backingFile: string | null;
-  /** Why it is in use; empty when it is not. */
+  /** The reasons why the device is in use; empty if it is not in use. */
   readonly usedBy: readonly string[];
 }
 

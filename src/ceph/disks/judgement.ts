@@ -18,7 +18,10 @@ export interface Surroundings {
   /** All block devices of this node. */
   readonly devices: readonly BlockDevice[];
   readonly owners: readonly LocatedOwner[];
-  /** The OSD whose data may already be on the device, because an interrupted run left it there. */
+  /**
+   * An OSD whose data may be on the device without counting as an obstacle, for example after an interrupted attempt to
+   * create that OSD.
+   */
   readonly own?: OwnStore;
 }
 
@@ -85,8 +88,8 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   const { path, bytes } = device;
   const store = await readIdentity(path);
   const found = await contentOf(path, bytes);
-  // A disk whose first label was lost still holds its OSD, because `ceph-bluestore-tool repair` can write the
-  // label again.
+  // A disk that has only a backup copy of its label still counts as holding its OSD, because
+  // `ceph-bluestore-tool repair` can restore the label at the start of the disk.
   if (store.label !== null && store.isCopy && (found === undefined || /^data at/.test(found))) {
     const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
     return { device, store, content };

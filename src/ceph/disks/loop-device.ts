@@ -7,9 +7,9 @@ import { type DiskRoots, listBlockDevices } from "./inventory.ts";
 const programMs = 30_000;
 
 /**
- * Returns a loop device for this backing file, because loop devices do not survive a reboot. It uses the device
- * that is already attached, or else the device at `path` if that is free, or else any free device. Throws
- * PROGRAM_FAILED.
+ * Attaches a backing file to a loop device, which is needed after every reboot, and returns the device's path. If the
+ * file is already attached, that device is returned. Otherwise the device at `path` is used if it is free, or else any
+ * free device. Throws PROGRAM_FAILED.
  */
 export async function attachLoop(
   { path, file }: { readonly path: string; readonly file: string },

@@ -27,8 +27,8 @@ const keyText = /^[A-Za-z0-9+/]{128}$/;
 /** The exit code of cryptsetup(8) if the passphrase opens no key slot. */
 const wrongKey = 2;
 /**
- * The key is random and long enough for the cipher, so key stretching adds no security. argon2 would take
- * memory from the OSDs, for each device at each boot.
+ * The cheapest key derivation is used. The key is random and long enough for the cipher, so key stretching adds no
+ * security. The default, argon2, would take memory from the OSDs for each device at each boot.
  */
 const keyDerivation = ["--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1000"];
 
@@ -99,7 +99,10 @@ export function luksUuidOf(osdUuid: string, role: LuksRole): string {
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** The UUIDs that identify the devices of an OSD that this version creates, whichever of them are encrypted. */
+/**
+ * The UUIDs that identify the devices of a new OSD: the OSD's UUID, and the LUKS header UUID of every role, whether or
+ * not that role's device is encrypted.
+ */
 export function markOf(osdUuid: string): OwnStore {
   return { uuid: osdUuid, luks: luksRoles.map((role) => luksUuidOf(osdUuid, role)) };
 }

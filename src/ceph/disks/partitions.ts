@@ -139,8 +139,8 @@ export async function makePartition(
 }
 
 /**
- * Deletes one of our partitions, if it exists. Deleting the last partition also erases the table, which we
- * created too, so the disk is empty again.
+ * Deletes one of our partitions, if it exists. Deleting the last partition also erases the partition table, which we
+ * created too. The disk is then empty again.
  */
 export async function deletePartition(
   device: WritableDevice,

@@ -42,7 +42,8 @@ export async function identifyStore(path: string): Promise<StoreIdentity> {
   try {
     return await readInTurn(path, () => readIdentity(path));
   } catch (error) {
-    // Failing disks return many different error codes. An unidentified device is neither erased nor linked to an OSD.
+    // Any system error counts as an unreadable device, because failing disks return many different error codes. This is
+    // safe: an unidentified device is neither erased nor linked to an OSD.
     if ((error as NodeJS.ErrnoException).code !== undefined) return unidentified;
     throw error;
   }

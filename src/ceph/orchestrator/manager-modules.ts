@@ -11,8 +11,8 @@ export function cephsModules(): string {
 }
 
 /**
- * Our Python files, by package and by the file name that Python imports. A package without a module.py wraps
- * Ceph's package of the same name.
+ * Our Python files, by package. Each key within a package is the installed file name, and each value is our source
+ * file. A package without a module.py is a wrapper around Ceph's package of the same name.
  */
 const ours = {
   orchestrator: { "__init__.py": "orch-select.py" },
@@ -43,7 +43,8 @@ export async function prepareManagerModules(
 ): Promise<ManagerModules> {
   const names = await modulesIn(system);
   if (!names.includes("orchestrator")) return { args: [], env: {}, common: null };
-  // Each runtime has its own directory, because a running manager keeps importing from the one that it started with.
+  // Each runtime (Ceph installation) gets its own module directory, because a running manager keeps importing from the
+  // directory that it started with.
   const runtime = activeRuntime();
   const suffix = runtime === systemRuntime ? "" : `-${basename(runtime)}`;
   const directory = join(paths.dataDir("mgr", handle), `modules${suffix}`);
@@ -55,7 +56,8 @@ export async function prepareManagerModules(
   await Promise.all(links.map((name) => link(join(directory, name), join(system, name))));
   for (const [name, files] of Object.entries(ours)) {
     const wraps = !("module.py" in files);
-    // An older version made this a link to Ceph's own directory, into which our files must not be written.
+    // An earlier version created this package's directory as a link to Ceph's own directory. The link is removed, so
+    // that our files are not written into Ceph's directory.
     if ((await lstat(join(directory, name)).catch(() => null))?.isSymbolicLink())
       await rm(join(directory, name));
     if (wraps && !names.includes(name)) continue;
@@ -64,7 +66,8 @@ export async function prepareManagerModules(
       await installFile(join(import.meta.dirname, source), join(directory, name, file));
     }
     if (!wraps) continue;
-    // A manager that was started with a link to Ceph's directory still reads its files through this path.
+    // Link the other files of Ceph's package into our wrapper's directory. A manager that started while this directory
+    // was still a link to Ceph's package keeps reading the package's files from here.
     for (const entry of await readdir(join(system, name))) {
       const isOurs = entry in files || entry === "__pycache__";
       if (!isOurs) await link(join(directory, name, entry), join(system, name, entry));

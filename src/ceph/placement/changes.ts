@@ -29,16 +29,24 @@ export type Change =
   | { readonly kind: "start-osds"; readonly osds: readonly number[]; readonly marksIn?: boolean }
   /** The OSD gets an empty disk of this size, and keeps its ID and CRUSH weight. With `host`, it moves to that host. */
   | { readonly kind: "replace-osd"; readonly osd: number; readonly sizeBytes: number; readonly host?: string }
-  /** The host, its rack and its root are created if necessary. A rack that exists stays where it is. */
+  /**
+   * Puts a host into a rack or root. The host, the rack and the root are created if necessary. An existing rack is not
+   * moved.
+   */
   | ({ readonly kind: "place-host"; readonly host: string } & HostLocation)
-  /** The host is created if necessary. The class defaults to the most common class of the host, or of the cluster. */
+  /**
+   * Adds an OSD to a host, which is created if necessary. The device class defaults to the most common class of the
+   * host, or else of the cluster.
+   */
   | {
       readonly kind: "add-osd";
       readonly host: string;
       readonly sizeBytes: number;
       readonly deviceClass?: string;
     }
-  /** The rack is created if necessary. Null moves the host directly below the root. */
+  /**
+   * Moves a host into a rack, which is created if necessary. If `rack` is null, the host moves directly below the root.
+   */
   | { readonly kind: "move-host"; readonly host: string; readonly rack: string | null }
   | CrushEdit
   /** If `size` is given without `minSize`, `min_size` becomes Ceph's default for that size. */
@@ -63,8 +71,8 @@ export type Change =
     };
 
 /**
- * The maps after the changes, in order. The groups still list the OSDs that have their data now.
- * Throws NOT_FOUND for a pool or rule that does not exist.
+ * The snapshot after the changes have been applied to its maps, in order. No data is moved: the placement groups still
+ * list the OSDs that have their data now. Throws NOT_FOUND for a pool or rule that does not exist.
  */
 export function applyChanges(snapshot: PlacementSnapshot, changes: readonly Change[]): PlacementSnapshot {
   return withEnoughTries(changes.reduce(applyChange, snapshot));
@@ -217,7 +225,10 @@ function newPool(snapshot: PlacementSnapshot, change: Change & { kind: "add-pool
   };
 }
 
-/** The leader raises `choose_total_tries` when failure domains are very unequal, so predictions do the same. */
+/**
+ * Raises `choose_total_tries` in the snapshot, as the leader would do in the real cluster if the failure domains have
+ * very unequal weights.
+ */
 function withEnoughTries(snapshot: PlacementSnapshot): PlacementSnapshot {
   const { crush } = snapshot;
   const tree = new CrushTree(crush);

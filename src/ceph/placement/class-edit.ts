@@ -12,10 +12,13 @@ export type ClassChange =
       readonly rules: Readonly<Record<string, string>>;
     }
   /**
-   * Restricts rules to a class, or lifts the restriction. CRUSH hashes bucket IDs, so a restriction reshuffles the data
-   * even if all OSDs have that class. With `keepsMapping`, every bucket swaps its ID with its copy for the class, as in
-   * `crushtool --reclassify`. The whole change is then skipped if one of the rules has a class already, because a
-   * second swap would undo the first.
+   * Restricts rules to a device class, or lifts the restriction. A restricted rule uses per-class copies of the
+   * buckets, which have other IDs. CRUSH hashes those IDs, so a restriction reshuffles the data even if all OSDs have
+   * that class.
+   *
+   * `keepsMapping` avoids the reshuffle: every bucket swaps its ID with the ID of its copy, as in
+   * `crushtool --reclassify`. With `keepsMapping`, the whole change is skipped if one of the rules has a class already,
+   * because a second swap would undo the first.
    */
   | {
       readonly kind: "set-rule-class";
@@ -72,7 +75,8 @@ function withClass(rule: Rule, deviceClass: string | null): Rule {
 }
 
 function withSwappedIds(buckets: readonly Bucket[], deviceClass: string): Bucket[] {
-  // A bucket that the model has added may have no copy for the class yet.
+  // A bucket that an earlier simulated change has added may have no copy for this class yet, and then gets an unused
+  // ID.
   let unused = Math.min(...buckets.flatMap(({ id, classIds }) => [id, ...Object.values(classIds)]));
   const newIds = new Map(buckets.map(({ id, classIds }) => [id, classIds[deviceClass] ?? --unused]));
   return buckets.map((bucket) => ({

@@ -27,9 +27,10 @@ export function unusedBucketIds(map: CrushMap): () => number {
 }
 
 /**
- * Adds an empty bucket unless one of that name exists. CRUSH hashes bucket IDs, so they are chosen as Ceph chooses them:
- * the bucket takes the unused ID that is closest to zero, and its per-class copies take the next ones. Ceph goes through
- * the classes in the order of their creation, which the IDs of the parent's copies reflect.
+ * Adds an empty bucket, unless a bucket of that name exists. CRUSH hashes bucket IDs, so the IDs are chosen exactly as
+ * Ceph chooses them. The bucket gets the unused ID that is closest to zero, and its per-class copies get the next
+ * unused IDs. Ceph assigns those in the order in which the classes were created. That order is derived here from the
+ * IDs of the parent bucket's copies.
  */
 export function withBucket(map: CrushMap, name: string, type: string, parent: string): CrushMap {
   if (map.buckets.some((bucket) => bucket.name === name)) return map;

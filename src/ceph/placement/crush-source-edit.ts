@@ -5,7 +5,10 @@ import { whileRefused } from "../command/while-refused.ts";
 import type { CrushEdit } from "./changes.ts";
 import type { RuleStep } from "./snapshot.ts";
 
-/** Other nodes change the CRUSH map while they add disks, and Ceph then refuses a map that is based on an older one. */
+/**
+ * How long an edit of the CRUSH map is retried after conflicts. Other nodes change the map while they add disks, and
+ * Ceph refuses an edit that is based on an outdated map.
+ */
 const conflictTimeoutMs = 60_000;
 const conflictPauseMs = 200;
 

@@ -1,9 +1,9 @@
 import type { Bucket, CrushMap, Rule, RuleStep } from "./snapshot.ts";
 
 /**
- * The source text of a CRUSH map for `crushtool -c`. It maps exactly as the original does: bucket IDs are kept and
- * weights are written without rounding, which `crushtool -d` does not do. Names are replaced with generated ones, so
- * no name that an operator chose can be mistaken for syntax. The text is for simulation only.
+ * The source text of a CRUSH map for `crushtool -c`. The compiled text places data exactly as the original map does:
+ * bucket IDs are kept, and weights are not rounded as they are by `crushtool -d`. Names are replaced with generated
+ * ones, so no name that an operator chose can be mistaken for syntax. The text is for simulation only.
  */
 export function crushText(map: CrushMap): string {
   const classes = [...new Set(map.devices.flatMap(({ deviceClass }) => deviceClass ?? []))];
@@ -44,7 +44,8 @@ export function crushText(map: CrushMap): string {
     // Ceph 16 requires these two lines, and later releases ignore them.
     "min_size 1",
     "max_size 255",
-    // Without its `take`, a sequence of steps chooses nothing, just as it does in an empty tree.
+    // A `take` of a bucket or class without OSDs is omitted. The steps after it then choose nothing, which is also what
+    // they would do in an empty bucket.
     ...rule.steps.flatMap((step) => stepText(step) ?? []).map((text) => `step ${text}`),
     "}",
   ];

@@ -97,7 +97,10 @@ export class Crushtool {
   }
 }
 
-/** With `--pool-id`, `crushtool` hashes each input with the pool's ID exactly as the OSD map does. */
+/**
+ * The arguments that make `crushtool` compute the placements of a pool. With `--pool-id`, `crushtool` hashes each
+ * placement's number with the pool's ID, exactly as the OSD map does.
+ */
 function testArguments(snapshot: PlacementSnapshot, pool: PoolFacts): string[] {
   const reweights = new Map(snapshot.osds.map(({ id, reweight }) => [id, reweight]));
   const weights = snapshot.crush.devices.flatMap(({ id }) => {
@@ -109,7 +112,10 @@ function testArguments(snapshot: PlacementSnapshot, pool: PoolFacts): string[] {
   return ["--test", "--show-mappings", ...rule, ...inputs, ...weights].map(String);
 }
 
-/** Reads lines such as `CRUSH rule 0 x 5 [2,1]`. Throws PROGRAM_FAILED unless there is one for each placement. */
+/**
+ * Reads lines such as `CRUSH rule 0 x 5 [2,1]`. Throws PROGRAM_FAILED unless there is one line for each of the pool's
+ * placements (`pgp_num`).
+ */
 function parseMapping(output: string, pool: PoolFacts): PoolMapping {
   const mapping = [...output.matchAll(/^CRUSH rule \d+ x \d+ \[([\d,]*)\]$/gm)].map(([, osds = ""]) =>
     osds === "" ? [] : osds.split(",").map((osd) => osdOrNull(Number(osd))),

@@ -10,9 +10,9 @@ export const resumeMargin = 0.03;
 const freezingFlags = ["nobackfill", "norebalance", "norecover"];
 
 /**
- * The pools that would keep a drain of these OSDs from ever finishing. Ceph releases an OSD only when each of its groups
- * has a full set of other OSDs. It releases an OSD that is down only when every group of the cluster is clean.
- * `after` is the prediction without the OSDs.
+ * The pools that would keep a drain of these OSDs from ever finishing. Ceph reports an OSD as safe to destroy only when
+ * each of its placement groups has a full set of other OSDs. If the OSD is down, every placement group of the whole
+ * cluster must be clean. `after` is the prediction without the OSDs.
  */
 export function stuckPools(
   snapshot: PlacementSnapshot,
@@ -34,7 +34,7 @@ export function isOn({ acting }: GroupFacts, osds: readonly number[]): boolean {
   return acting.some((osd) => osd !== null && osds.includes(osd));
 }
 
-/** Why data must not, or cannot, move off the OSDs now. */
+/** Why data must not, or cannot, move off the OSDs that are being drained at the moment. */
 export interface DrainHold {
   readonly kind: "too-full" | "unmappable" | "moving" | "unknown";
   /** The cause and the remedy. */
@@ -79,7 +79,10 @@ export function drainHold(
   return { kind: "unmappable", reason: `${summarize(stuck.map(unmappableText))}. ${remedy}` };
 }
 
-/** The number of groups that are still on the OSDs, or still recovering, although CRUSH has a full set of other OSDs for them. */
+/**
+ * The number of placement groups that Ceph can still move or repair. Such a group is on the drained OSDs or lacks a
+ * complete replica, and CRUSH has a full set of other OSDs for it.
+ */
 function movableGroups({ pools }: PlacementSnapshot, after: Forecast, osds: readonly number[]): number {
   return pools.flatMap(({ name, size, groups }) => {
     const mapping = poolNamed(after, name)?.mapping;
@@ -91,7 +94,10 @@ function movableGroups({ pools }: PlacementSnapshot, after: Forecast, osds: read
   }).length;
 }
 
-/** Why Ceph's recovery is not progressing, and what helps; null if no cause is known. `leaving` OSDs may be down. */
+/**
+ * Why Ceph's recovery is not progressing, and what helps; null if no cause is known. The OSDs in `leaving` are being
+ * removed, so they are allowed to be down.
+ */
 export function recoveryBlocker(snapshot: PlacementSnapshot, leaving: readonly number[]): string | null {
   const count = (state: RegExp): number =>
     snapshot.pools.reduce(

@@ -8,9 +8,9 @@ type OsdSet = readonly (number | null)[];
 type HostRacks = ReadonlyMap<string, string>;
 
 /**
- * Evaluates the cluster as it is now, from the OSDs that serve each group and have all of its objects. The OSDs
- * in `stopped` count as down, and no data moves. This answers "what if these OSDs fail or restart now?" without
- * running any program. `racks` gives each host's real rack, whatever the CRUSH map says.
+ * Evaluates the cluster as it is now. For each placement group, only the acting OSDs that have all of its objects
+ * count. The OSDs in `stopped` count as down, and no data moves. This answers "what if these OSDs fail or restart now?"
+ * without running any program. `racks` gives each host's physical rack, and overrides the CRUSH map.
  */
 export function evaluateNow(
   snapshot: PlacementSnapshot,
@@ -117,7 +117,8 @@ function forecastOsds(
   }
   return new Map(
     snapshot.osds.map(({ id, up, sizeBytes, usedBytes: usedNow, dataBytes }) => {
-      // The real usage already includes what a running backfill or recovery has copied so far.
+      // The OSD's reported usage already includes what a running backfill or recovery has copied so far, so those bytes
+      // must not be added twice.
       const copied = isSettled ? Math.min(backfilling.of(id), Math.max(0, dataBytes - held.of(id))) : 0;
       const change = final.of(id) - held.of(id) - copied;
       const usedBytes = Math.round(Math.max(usedNow - dataBytes, usedNow + change));
@@ -184,8 +185,9 @@ function spaceOf(
 }
 
 /**
- * The OSDs that have a group's data. If a group's log covers its whole history, Ceph does not backfill: it puts an empty
- * OSD into the acting set at once and recovers it. A prediction must count that OSD's data as still to come.
+ * The OSDs that have a placement group's data. These can be fewer than the acting OSDs. If the group's log covers its
+ * whole history, Ceph does not backfill, but puts an empty OSD into the acting set at once and then recovers it. A
+ * prediction must treat that OSD as not having the data yet.
  */
 function holdersOf({ acting, complete }: GroupFacts, isSettled: boolean): OsdSet {
   if (!isSettled || complete.length === 0) return acting;

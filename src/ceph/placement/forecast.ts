@@ -36,11 +36,11 @@ export interface PoolForecast {
   readonly failureDomain: string;
   /** The device class to which the rule is restricted. */
   readonly deviceClass: string | null;
-  /** The OSDs that are in and among which the rule chooses, and the failure domains that they are in. */
+  /** The number of OSDs that the rule can choose and that are marked `in`, and the number of their failure domains. */
   readonly candidates: { readonly osds: number; readonly domains: number };
   /**
-   * The hosts that the rule can choose although they are in no bucket of its failure domain, such as a host
-   * outside all racks. CRUSH skips a replica whenever it chooses such a host.
+   * The hosts that the rule can reach but that belong to no failure domain of the rule, such as a host outside all
+   * racks. Whenever CRUSH chooses such a host, it omits one replica.
    */
   readonly strayHosts: readonly string[];
   /** The OSDs of each placement group, including OSDs that are down. Null is a shard without an OSD. */
@@ -53,7 +53,9 @@ export interface PoolForecast {
   readonly belowMinSize: number;
   /** Number of groups that have too few usable replicas or shards to read their data at all. */
   readonly unreadable: number;
-  /** Number of groups on which Ceph has no current report. The other figures may be too optimistic for them. */
+  /**
+   * Number of groups on which Ceph has no current report. If this is not 0, the other figures may be too optimistic.
+   */
   readonly unknown: number;
   /** How many further failures, in the worst combination, leave all I/O running. */
   readonly tolerates: Tolerance;
@@ -77,7 +79,7 @@ export interface Tolerance {
   readonly hosts: number;
   /** An OSD that is in no rack counts with its host. */
   readonly racks: number;
-  /** The OSDs, hosts and racks whose failure alone would exceed the tolerance. */
+  /** The OSDs, hosts and racks that are single points of failure: the failure of any one of them is not tolerated. */
   readonly criticalOsds: readonly number[];
   readonly criticalHosts: readonly string[];
   readonly criticalRacks: readonly string[];

@@ -19,7 +19,7 @@ export function predictor(
 
 export interface ProposedChange {
   readonly changes: readonly Change[];
-  /** Changes that happen anyway, such as removals that were requested earlier. */
+  /** Other changes that will happen in any case, such as removals that were requested earlier. */
   readonly given?: readonly Change[];
   /** Where the monitors and metadata servers run without the change, and with it. Omitted if that is not known. */
   readonly roles?: { readonly before: Roles; readonly after: Roles } | undefined;
@@ -28,15 +28,16 @@ export interface ProposedChange {
 export interface Verdict {
   readonly before: Forecast;
   readonly after: Forecast;
-  /** Why the change must not be made. The obstacles and the losses are sentences without a final full stop. */
+  /** The reasons why the change must not be made. Like `losses`, they are sentences without a final full stop. */
   readonly obstacles: readonly string[];
   /** The failures that the cluster survives now and would no longer survive. They need the operator's confirmation. */
   readonly losses: readonly string[];
 }
 
 /**
- * The gate through which every change of the CRUSH map, of a pool's rule or of the set of hosts passes. It compares the
- * cluster without the change and with it, once Ceph has moved the data. It changes nothing.
+ * The safety check for every change of the CRUSH map, of a pool's rule or of the set of hosts. It compares two
+ * predictions, one without the change and one with it. Both describe the cluster after Ceph has finished moving data.
+ * The check changes nothing.
  */
 export async function judgeChange(
   snapshot: PlacementSnapshot,
@@ -45,7 +46,8 @@ export async function judgeChange(
 ): Promise<Verdict> {
   const before = await predict(given);
   const after = await predict([...given, ...changes]);
-  // Losses are judged as if all OSDs were running, because a current outage would otherwise hide them.
+  // Losses of fault tolerance are judged as if all OSDs were running, because a current outage would otherwise hide
+  // those losses.
   const down = snapshot.osds.flatMap(({ id, up }) => (up ? [] : id));
   const started = { kind: "start-osds", osds: down } as const;
   const [whole, wholeAfter] =

@@ -3,7 +3,10 @@ function span(count: number): number {
   return 2 ** Math.ceil(Math.log2(count));
 }
 
-/** Ceph's `ceph_stable_mod`: which of `count` placements a group uses. */
+/**
+ * Ceph's `ceph_stable_mod`: maps a placement group's number to one of the `count` distinct placements (`pgp_num`) of
+ * its pool.
+ */
 export function stableMod(group: number, count: number): number {
   const wide = group % span(count);
   return wide < count ? wide : group % (span(count) / 2);

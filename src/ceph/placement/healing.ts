@@ -4,7 +4,10 @@ import { poolNamed } from "./obstacles.ts";
 import type { PlacementModel } from "./placement-model.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
 
-/** Whether Ceph can restore every replica of an OSD elsewhere, while the data survives one more failed disk. */
+/**
+ * Whether an OSD can safely be given up. Ceph must be able to restore all of the OSD's replicas elsewhere, and until
+ * then the data must survive the failure of one more disk.
+ */
 export async function canHealWithout(
   model: Pick<PlacementModel, "predict">,
   snapshot: PlacementSnapshot,
@@ -12,7 +15,8 @@ export async function canHealWithout(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const [now, meanwhile] = [evaluateNow(snapshot), evaluateNow(snapshot, [osd])];
-  // A failing OSD may be down at this moment, so the pools are found by its placement as well as by its data.
+  // A failing OSD may be down at this moment, and is then in no acting set. So a pool counts as being on the OSD if
+  // either the current or the predicted mapping uses the OSD.
   const predict = predictor(model, snapshot, signal);
   const settled = await predict([]);
   const isOnOsd = (name: string): boolean =>

@@ -8,7 +8,7 @@ export interface JoiningHost {
   /** The name of its CRUSH bucket, which need not exist yet. */
   readonly host: string;
   readonly zone: string | null;
-  /** The rule of new pools, which counts even if no pool uses it yet. */
+  /** The default rule for new pools. It is taken into account even if no pool uses it yet. */
   readonly defaultRule: string | null;
 }
 
@@ -22,8 +22,8 @@ export function hostGroupTypes({ crush, pools }: PlacementSnapshot, defaultRule:
 }
 
 /**
- * Where the bucket of a host must be before its first OSD starts. Null if the OSD may start as things are, because the
- * host has OSDs already, an operator has placed it, or it belongs directly below the root.
+ * Where the bucket of a host must be moved before the host's first OSD starts. Returns null if no move is needed: the
+ * host has OSDs already, an operator has placed the bucket, or the host belongs directly below the root.
  */
 export function locationFor(
   snapshot: PlacementSnapshot,

@@ -12,8 +12,8 @@ export function defaultClassIn({ rules }: CrushMap): string | null {
 }
 
 /**
- * The edit that adds a managed rule; none for any other name. A rule whose name has no device class gets
- * `defaultClass`.
+ * The edit that adds the managed rule with this name; empty if the name is not that of a managed rule. If the name
+ * contains no device class, the rule is restricted to `defaultClass`.
  */
 export function ruleChanges(name: string, defaultClass: string | null = null): CrushEdit[] {
   if (name === twoHostRule) return [{ kind: "add-rule", name, steps: twoHostSteps(defaultClass) }];
@@ -26,9 +26,12 @@ export function ruleChanges(name: string, defaultClass: string | null = null): C
 }
 
 /**
- * CRUSH keeps the first four OSDs that it finds. It may choose a third host, so a pool still has four replicas if a host
- * with one disk joins. The extra tries find the second disk of a host whose disks differ greatly in size. The search
- * for hosts gets more tries only where it needs them (`triesNeeded`), because clients spend all of them on the third host.
+ * The steps of the two-host rule, which chooses two OSDs on each of up to three hosts. CRUSH keeps the first four OSDs
+ * that it finds. Allowing a third host keeps a pool at four replicas if a host with only one disk joins.
+ *
+ * The extra tries let CRUSH find the second disk of a host whose disks differ greatly in size. They do not apply to the
+ * choice of hosts, because clients would use up all tries in search of a third host that does not exist. The tries for
+ * hosts are raised only where necessary (see `triesNeeded`).
  */
 export function twoHostSteps(deviceClass: string | null): Rule["steps"] {
   return [
@@ -41,8 +44,9 @@ export function twoHostSteps(deviceClass: string | null): Rule["steps"] {
 }
 
 /**
- * Only classic steps, because no kernel client can map an MSR rule. Ceph's own rule has 100 tries, which leaves shards
- * without an OSD if the pool needs every host and one host is much smaller than the others.
+ * The steps of an erasure-coding rule. They are classic CRUSH steps, because no kernel client supports Ceph's newer MSR
+ * (multi-step retry) rules. The rule makes more tries than the 100 of Ceph's own rule. With 100 tries, some shards get
+ * no OSD if the pool needs every host and one host is much smaller than the others.
  */
 function erasureSteps({ domain, pairs, deviceClass }: RuleShape): Rule["steps"] {
   const choices: Rule["steps"] =

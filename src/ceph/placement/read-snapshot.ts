@@ -118,23 +118,26 @@ function groupReader(
     });
 }
 
-/** In a degraded group, an acting OSD may still lack objects. Ceph's `ok-to-stop` makes the same distinction. */
+/**
+ * The acting OSDs that have all objects of a placement group. In a degraded group, an acting OSD may still lack
+ * objects. Ceph's `ok-to-stop` makes the same distinction.
+ */
 function completeOsds({ state, acting, avail_no_missing: listed }: GroupReport): number[] {
-  // Such a group can have a full acting set, although no OSD in it has all objects.
+  // A group in one of these states can have a full acting set, although no acting OSD has all objects.
   if (/\b(down|incomplete|\w*unfound)\b/.test(state)) return [];
   const osds = acting.filter((osd) => osdOrNull(osd) !== null);
   if (!/\bdegraded\b/.test(state)) return osds;
   if (listed !== undefined && listed.length > 0) {
     return osds.filter((osd) => listed.some((shard) => Number.parseInt(shard, 10) === osd));
   }
-  // The brief report does not say which OSD is recovering, so the last one is assumed.
+  // `pg dump pgs_brief` does not say which OSD is recovering, so the last acting OSD is assumed to be incomplete.
   return /\brecover(ing|y_\w+)\b/.test(state) ? osds.slice(0, -1) : osds;
 }
 
 /**
- * Scales logical sizes to the space that the pool really occupies, which differs with compression, sparse objects and
- * small objects. While replicas are missing, Ceph may or may not still count them, so the factor is only known to lie
- * in a range, and the value closest to 1 is used.
+ * Scales the logical sizes of a pool's placement groups to the space that the pool really occupies. The two differ
+ * because of compression, sparse objects and small objects. While replicas are missing, `allocatedBytes` may or may not
+ * still include them. That gives a range of possible scale factors, and the factor closest to 1 is used.
  */
 function scaled(groups: readonly GroupFacts[], size: number, allocatedBytes: number): readonly GroupFacts[] {
   const total = (copies: (group: GroupFacts) => number): number =>

@@ -16,7 +16,7 @@ export interface Roles {
   readonly racks: ReadonlyMap<string, string>;
 }
 
-/** What one kind of daemon tolerates. */
+/** The failures that one kind of daemon, such as the monitors, can tolerate. */
 export interface RoleTolerance extends Tolerance {
   /** What happens if too many of these daemons fail. */
   readonly effect: string;

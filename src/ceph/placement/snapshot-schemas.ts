@@ -77,7 +77,10 @@ const tunableNames = [
   "straw_calc_version",
   "allowed_bucket_algs",
 ];
-/** The defaults of tunables that `crushtool` knows only since Ceph 19. They are written only if they were changed. */
+/**
+ * The default values of the tunables that `crushtool` knows only since Ceph 19. Such a tunable is passed to `crushtool`
+ * only if it differs from its default.
+ */
 const newerTunables: Readonly<Record<string, number>> = { msr_descents: 100, msr_collision_tries: 100 };
 const ruleTypes: Readonly<Record<number, Rule["type"]>> = { 3: "erasure", 4: "msr_firstn", 5: "msr_indep" };
 
@@ -114,14 +117,15 @@ export const crushMapSchema = z
       .default({}),
   })
   .transform((dump): CrushMap => {
-    // The balancer's `crush-compat` mode overrides the weights for all pools with the weight set -1.
+    // In `crush-compat` mode, the balancer stores weights in the weight set with the ID -1. They override the buckets'
+    // weights for all pools.
     const overrides = new Map(dump.choose_args["-1"]?.map((set) => [set.bucket_id, set.weight_set?.[0]]));
     const classIds = new Map<string, Record<string, number>>();
     const visible = dump.buckets.filter(({ name }) => !name.includes("~"));
     for (const { id, name, items } of dump.buckets) {
       const [named = "", deviceClass] = name.split("~");
-      // The per-class copies of a renamed host bucket keep the old name until Ceph next rebuilds them, so they
-      // are matched by their OSDs.
+      // After a host bucket is renamed, its per-class copies keep the old name until Ceph next rebuilds them. Such a
+      // copy is matched to its bucket by the OSDs that it contains.
       const original =
         visible.find((one) => one.name === named) ??
         visible.find((one) => one.items.some((item) => item.id === items[0]?.id));

@@ -68,7 +68,10 @@ export interface PoolFacts {
   readonly size: number;
   readonly minSize: number;
   readonly erasure: boolean;
-  /** Replicas or shards from which the data can be read: 1, or k in an erasure-coded pool. */
+  /**
+   * The number of replicas or shards that are needed to read the data: 1 in a replicated pool, and k in an
+   * erasure-coded pool.
+   */
   readonly dataShards: number;
   /** Name of its CRUSH rule. */
   readonly rule: string;

@@ -6,7 +6,10 @@ export interface Location {
   readonly rack: string;
 }
 
-/** How many failures leave every group at least `needed` of its usable OSDs. `groups` lists those OSDs. */
+/**
+ * How many OSDs, hosts or racks can fail while every placement group keeps at least `needed` usable OSDs. `groups`
+ * lists the usable OSDs of each group.
+ */
 export function toleranceOf(
   groups: readonly (readonly number[])[],
   needed: number,

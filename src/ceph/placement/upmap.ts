@@ -4,10 +4,13 @@ import type { GroupFacts, Rule } from "./snapshot.ts";
 type OsdSet = readonly (number | null)[];
 
 /**
- * Returns a function that applies a group's upmap exceptions to the result of CRUSH (`OSDMap::_apply_upmap`). The
- * monitors delete an exception that leaves a shard without a usable OSD, that puts two replicas into one failure domain
- * of a `chooseleaf` step, or that uses more buckets than a `choose` step selects (`OSDMap::check_pg_upmaps`). They keep
- * an exception that merely crowds replicas into one bucket of a `choose` step.
+ * Returns a function that applies a placement group's upmaps to the result of CRUSH (`OSDMap::_apply_upmap`). The
+ * function ignores the upmaps that the monitors would delete (`OSDMap::check_pg_upmaps`), which are those that:
+ * - leave a shard without a usable OSD,
+ * - put two replicas into one failure domain of a `chooseleaf` step, or
+ * - use more buckets than a `choose` step selects.
+ *
+ * The monitors keep an upmap that only puts more replicas into one bucket of a `choose` step.
  */
 export function upmapper(
   tree: CrushTree,

@@ -23,7 +23,10 @@ export interface SpreadPool {
   readonly deviceClass?: string | null;
 }
 
-/** The two-host rule chooses two or three hosts. It sets its own number of tries for the OSDs within a host. */
+/**
+ * The two-host rule chooses two or three hosts, so it is treated like two pools of those sizes. The choice of OSDs
+ * within a host is ignored here, because the rule sets its own number of tries for that step.
+ */
 const twoHostSpreads: readonly SpreadPool[] = [
   { size: 2, over: "host" },
   { size: 3, over: "host" },

@@ -11,7 +11,10 @@ import {
 } from "./failure-domain.ts";
 import { inClass, type RuleShape } from "./rule-names.ts";
 
-/** A pool with a managed rule other than the default rules: it has its own device class, or is erasure-coded. */
+/**
+ * A pool that has its own device class or is erasure-coded. Its rule is a managed rule, but not one of the default
+ * rules.
+ */
 export interface ClassPool {
   readonly name: string;
   readonly size: number;
@@ -23,15 +26,16 @@ export interface ClassFacts extends CrushFacts {
   readonly defaultClass: string | null;
   readonly classPools: readonly ClassPool[];
   /**
-   * The device classes of the OSDs whose removal was confirmed, if `givesWay` is set. Pools of other classes
-   * keep their failure domain.
+   * If `givesWay` is set, the device classes of the OSDs that are being removed. Only pools of these classes may get a
+   * narrower failure domain.
    */
   readonly leavingClasses?: readonly (string | null)[];
 }
 
 /**
- * The next change of any failure domain. Hosts and racks are counted per device class: the default rules follow the
- * default class, and every other managed pool follows the class that it uses.
+ * Plans the next change of the failure domain of any managed pool. Hosts and racks are counted per device class. For
+ * the default rules, only OSDs of the default class count. For every other managed pool, only OSDs of that pool's class
+ * count.
  */
 export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
   const givesWay = (deviceClass: string | null): boolean =>
@@ -86,13 +90,14 @@ function isCramped(facts: ClassFacts, pool: ClassPool): boolean {
   return !erasure && domain !== "osd" && placesOf(facts, pool, domain) < Math.min(minDomains, pool.size);
 }
 
-/** The failure domain that a pool should change to; null if it stays. */
+/** The failure domain that a pool should change to; null if the pool keeps its failure domain. */
 function dueLevel(facts: ClassFacts, pool: ClassPool): FailureDomain | null {
   const { level, downgrade } = facts.spec;
   const { domain, pairs } = pool.shape;
   const widest = level === "auto" ? "rack" : level;
   if (isNarrower(widest, domain)) {
-    // An erasure-coded pool was created to survive the failure of a host, and stays that way.
+    // The failure domain of an erasure-coded pool is never narrowed below `host`, because the pool was created to
+    // survive the failure of a host.
     const narrower = pool.shape.erasure ? "host" : widest;
     return downgrade && narrower !== domain ? narrower : null;
   }
@@ -102,7 +107,10 @@ function dueLevel(facts: ClassFacts, pool: ClassPool): FailureDomain | null {
   return wider.find((to) => placesOf(facts, pool, to) >= Math.max(minDomains, pool.size)) ?? null;
 }
 
-/** Racks count only if every OSD of the class is in one, because the others would receive no data. */
+/**
+ * The number of hosts or racks that have OSDs of the pool's device class. The number of racks is 0 if any such OSD is
+ * outside all racks, because a rule over racks would give that OSD no data.
+ */
 function placesOf(facts: ClassFacts, { shape }: ClassPool, level: FailureDomain): number {
   const osds = inClass(facts.osds, shape.deviceClass ?? facts.defaultClass);
   const places = new Set(osds.map(({ host, rack }) => (level === "rack" ? rack : host)));

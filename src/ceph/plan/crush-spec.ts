@@ -7,8 +7,8 @@ export interface DomainSpec {
   /** Whether the operator confirmed a narrower failure domain, which lets replicas share a host or a rack. */
   readonly downgrade: boolean;
   /**
-   * The UUIDs of the OSDs whose removal was confirmed together with a narrower failure domain. The confirmation
-   * applies only during that removal, and only if the removal needs it.
+   * The UUIDs of OSDs that are being removed, if the operator confirmed that their removal may narrow the failure
+   * domain. The confirmation applies only during that removal, and only if the removal leaves too few hosts or racks.
    */
   readonly giveWayTo?: readonly string[] | undefined;
 }
@@ -26,8 +26,8 @@ const consentSchema = z.object({ bytes: z.number().nonnegative(), until: z.iso.d
 const automatic: DomainSpec = { level: "auto", downgrade: false };
 
 /**
- * Parses the setting. An unreadable value counts as `auto`, and so does a level that was stored only for a
- * removal.
+ * Parses the setting `crush.failure-domain`. An unreadable value counts as `auto`. The level also counts as `auto` if
+ * `narrowingForRemoval` stored it, because that level is meant only for earlier versions.
  */
 export function parseDomainSpec(text: string | undefined): DomainSpec {
   const spec = parsed(specSchema, text) ?? automatic;
@@ -35,16 +35,16 @@ export function parseDomainSpec(text: string | undefined): DomainSpec {
 }
 
 /**
- * The setting that is stored when a narrower failure domain is confirmed for a removal. Members of an earlier
- * version read only the level.
+ * The setting that is stored when the operator confirms that removing these OSDs may narrow the failure domain. The
+ * level `osd` is stored for members of an earlier version, which ignore `giveWayTo`.
  */
 export function narrowingForRemoval(uuids: readonly string[]): DomainSpec {
   return { level: "osd", downgrade: true, giveWayTo: uuids };
 }
 
 /**
- * How many bytes a change may move: `freeBytes` without consent, or more if the operator's consent has not
- * expired. `now` is in milliseconds since the epoch.
+ * How many bytes of data a change of the CRUSH map may move. Up to `freeBytes` need no consent from the operator. A
+ * consent raises the limit until that consent expires. `now` is in milliseconds since the epoch.
  */
 export function allowedBytes(freeBytes: number, consent: string | undefined, now: number): number {
   const given = parsed(consentSchema, consent);

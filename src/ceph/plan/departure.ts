@@ -20,8 +20,8 @@ export interface DeparturePlan {
 }
 
 /**
- * Finds the leaving members that no longer have a voter role, a monitor or an OSD. The last member never
- * leaves, and a member that was declared dead but is online is not removed.
+ * Finds the leaving members that no longer have a voter role, a monitor or an OSD. The last member never leaves. A
+ * member that was declared dead is not removed while it is online.
  */
 export function planDepartures(facts: DepartureFacts): DeparturePlan {
   const ready: DeparturePlan["ready"][number][] = [];

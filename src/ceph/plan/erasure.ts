@@ -39,7 +39,8 @@ export function spreadOf({ k, m }: ErasureProfile, disks: readonly number[]): Sp
   if (disks.length < minDomains) {
     return disks.reduce((sum, count) => sum + count, 0) >= shards ? { domain: "osd" } : null;
   }
-  // CRUSH may choose any host, so each needs two disks. A lost host takes two shards, and writes need one spare shard.
+  // Otherwise each host stores two shards. Every host then needs two disks, because CRUSH may choose any host. At least
+  // three parity shards are needed: a failed host takes two shards with it, and writes need one spare shard.
   const fitsPairs =
     shards % 2 === 0 && m >= 3 && disks.length >= shards / 2 && disks.every((count) => count >= 2);
   return fitsPairs ? { domain: "host", pairs: shards / 2 } : null;

@@ -11,14 +11,19 @@ export const ourRules: Readonly<Record<FailureDomain, string>> = {
   rack: "microceph_auto_rack",
 };
 
-/** The rule of the layout for two storage hosts. It has no failure domain that could grow (see `two-hosts.ts`). */
+/**
+ * The name of the CRUSH rule for clusters with two storage hosts. Unlike the default rules, it is never widened to
+ * another failure domain (see `two-hosts.ts`).
+ */
 export const twoHostRule = "microceph_two_hosts";
 
 export interface CrushFacts {
   /** The name of the rule for new pools; null if Ceph's own default applies. */
   readonly defaultRule: string | null;
   readonly spec: DomainSpec;
-  /** True while OSDs are being removed for which the operator confirmed a narrower failure domain. */
+  /**
+   * True while OSDs are being removed and the operator has confirmed that their removal may narrow the failure domain.
+   */
   readonly givesWay?: boolean;
   readonly pools: readonly { readonly name: string; readonly rule: string; readonly size: number }[];
   /** The OSDs that are up, in and not being removed, with their host and rack buckets. */
@@ -63,13 +68,16 @@ export function domainsToKeep(sizes: readonly number[]): number {
 }
 
 /**
- * Plans the next change of the failure domain. Automatic changes only widen it: from osd to host once three
- * hosts have OSDs, and from host to rack once three racks have OSDs and every host is in a rack. The placement
- * model checks that the data fits. A failed node only drops out of the list of OSDs, and never changes a rule.
+ * Plans the next change of the failure domain. Automatic changes only widen the failure domain:
+ * - from `osd` to `host` once three hosts have OSDs;
+ * - from `host` to `rack` once three racks have OSDs and every host is in a rack.
  *
- * An operator can request another level. A narrower level needs a confirmation. If that confirmation came with
- * a removal of OSDs, the narrower level lasts until there are enough hosts again. A pool with more replicas
- * than there are failure domains keeps its rule, and does not hold back other pools.
+ * The placement model checks separately that the data fits. A node's failure never changes a rule; the node's OSDs are
+ * merely not counted. A pool with more replicas than there are failure domains keeps its rule, and the other pools
+ * change without it.
+ *
+ * An operator can request another level, and must confirm a narrower level. If the operator confirmed it as part of
+ * removing OSDs, the narrower level lasts only until there are enough hosts again.
  */
 export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): CrushPlan {
   const current = domainOfRule(facts.defaultRule);
@@ -100,7 +108,10 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
         `an operator confirmed a disk removal that leaves OSDs on only ${counted(left, current)}`,
       );
   }
-  /** Widens the pools that were skipped earlier and now have enough failure domains. */
+  /**
+   * Widens the failure domain of the pools that an earlier change skipped, if there are now enough hosts or racks for
+   * their replicas.
+   */
   const late = (): CrushPlan | null => {
     const { size: count } = bucketsOf(facts.osds, current);
     const narrower = ours.filter(
@@ -141,7 +152,8 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return stay(
       `the set of ${to}s with OSDs has just changed; the failure domain is updated when that set has stopped changing`,
     );
-  // A pool that missed an earlier step is included. A pool that is already wider than the default is never narrowed.
+  // The change includes pools that an earlier change skipped. A pool whose failure domain is already wider than `to` is
+  // not narrowed.
   const pools = ours.filter(({ rule, size }) => isNarrower(domainOfRule(rule) ?? to, to) && size <= count);
   return step(to, pools, `OSDs are running on ${counted(count, to)}`);
 }

@@ -10,7 +10,7 @@ export interface ServiceSpec {
   readonly settings: string;
   /** The members that must each run a daemon. */
   readonly targets: readonly PeerId[];
-  /** The total number of daemons. With 0, only the targets run one. */
+  /** The total number of daemons. If it is 0, only the members in `targets` run a daemon. */
   readonly count: number;
   /** The zone for the automatically placed daemons; undefined means any zone. */
   readonly zone?: string | undefined;
@@ -44,7 +44,9 @@ export interface GatewayFacts {
   /** Null if the service is disabled. */
   readonly spec: ServiceSpec | null;
   readonly hosts: readonly GatewayHost[];
-  /** The daemons that have been decided. `open` is true while a deployment is unfinished. */
+  /**
+   * The daemons that decisions in the journal have placed on hosts. `open` is true while a deployment is unfinished.
+   */
   readonly placed: readonly { readonly handle: Handle; readonly settings: string; readonly open: boolean }[];
 }
 
@@ -74,7 +76,8 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const others = staying.filter((host) => !targets.includes(host) && isFree(host));
   const free = Math.max(0, spec.count - targets.length);
   const candidates = others.filter((host) => host.alive && !host.lost && !isPlaced(host));
-  // With `offFirst`, a daemon on a lost host is not removed unless another host can replace it.
+  // With `offFirst`, a daemon is removed before its replacement starts. A daemon on a lost host is therefore kept if no
+  // other host could run the replacement.
   const isLeft = spec.offFirst === true && candidates.length === 0;
   const kept = others
     .filter((host) => isPlaced(host) && (isLeft || !host.lost))

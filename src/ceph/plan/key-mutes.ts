@@ -1,6 +1,6 @@
 export const clientKeyCheck = "AUTH_INSECURE_CLIENT_KEY_TYPE";
 export const olderTypeCheck = "AUTH_INSECURE_KEYS_ALLOWED";
-/** The health checks that Ceph raises as long as one client has an older key. */
+/** The health checks that Ceph raises as long as any client has a key of the older type (`aes`). */
 export const olderClientChecks: readonly string[] = [
   clientKeyCheck,
   olderTypeCheck,
@@ -21,10 +21,15 @@ export interface HealthMute {
 export interface MuteFacts {
   /** Every entity that has an older key. */
   readonly holders: readonly string[];
-  /** The clients for which the operator chose an older key, including keys that are about to be created. */
+  /**
+   * The clients for which the operator explicitly requested a key of the older type, including clients whose key is
+   * about to be created.
+   */
   readonly chosen: readonly string[];
   readonly acceptsOlderKeys: boolean;
-  /** The checks that Ceph raises, muted or not. They follow the keys by a few seconds. */
+  /**
+   * The health checks that Ceph currently raises, muted or not. Ceph updates them a few seconds after a key changes.
+   */
   readonly checks: readonly { readonly code: string; readonly count: number }[];
   readonly mutes: readonly HealthMute[];
 }
@@ -36,9 +41,10 @@ export interface MuteChange {
 }
 
 /**
- * Decides how our mutes must change so that Ceph warns about older keys unless the operator chose every one of them.
- * A mute is sticky only while a chosen key is being created. Afterwards Ceph itself ends the mute when another older
- * key appears, even if no microcephd is running. An operator's mutes are never changed.
+ * Decides how our health mutes must change. Ceph should warn about keys of the older type, unless the operator
+ * explicitly requested every such key. A mute is sticky only while a requested key is being created. Afterwards it is a
+ * plain mute, which Ceph itself removes when another older key appears, even if no microcephd is running. An operator's
+ * mutes are never changed.
  */
 export function planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes }: MuteFacts): MuteChange[] {
   const allAreChosen = holders.every((entity) => chosen.includes(entity));
@@ -49,7 +55,8 @@ export function planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes }: 
     if (!allAreChosen) return "none";
     if (chosen.length > 0 && !isSettled) return "sticky";
     if (chosen.length > 0) return isRaised ? "plain" : "none";
-    // After the last older key is gone, the checks linger for a few seconds, and their mutes end with them.
+    // After the last older key is gone, Ceph keeps raising the checks for a few seconds. Existing mutes are kept as
+    // plain mutes, which Ceph removes when the checks clear.
     return !acceptsOlderKeys && isRaised && present !== "none" ? "plain" : "none";
   };
   return olderClientChecks.flatMap((code) => {

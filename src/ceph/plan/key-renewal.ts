@@ -22,11 +22,13 @@ export interface KeyFacts {
   readonly daemons: readonly KeyedMember[];
   /** Some tickets are still encrypted with older keys. */
   readonly olderTickets: boolean;
-  /** Also replace the older keys of clients outside the cluster. */
+  /** True to also replace the older keys of clients outside the cluster, which locks those clients out. */
   readonly shutOut: boolean;
   /** Entities whose key must not be replaced, because a client is using it or the operator chose it. */
   readonly kept: readonly string[];
-  /** Connected clients hold tickets, so the ticket keys must expire by themselves. */
+  /**
+   * True if connected clients hold tickets. The keys that encrypt tickets are then not replaced, but left to expire.
+   */
   readonly keepTickets: boolean;
 }
 
@@ -50,7 +52,7 @@ const service = /^(?:mgr|osd|mds)\./;
 /** The keys that several members hold. One decision replaces them together. */
 export const sharedKeys: readonly string[] = ["client.admin", "mon."];
 
-/** The entities with an older key that are not the cluster's own. */
+/** The external clients that have an older key. Daemons, bootstrap keys, `client.admin` and `mon.` are excluded. */
 export function olderClients({
   older,
   daemons,
@@ -63,8 +65,9 @@ export function olderClients({
 }
 
 /**
- * Returns the next step towards newer keys for all entities, in an order that locks nobody out (Ceph doc:
- * "Upgrading and rotating CephX keys"). It depends only on the current state, so it can resume at any point.
+ * Returns the next step towards keys of the newer type for all entities, in an order that locks nobody out (Ceph doc:
+ * "Upgrading and rotating CephX keys"). The step depends only on `facts`, so an interrupted renewal can resume at any
+ * point.
  */
 export function nextKeyStep(facts: KeyFacts): KeyStep {
   const { ciphers, older, daemons, olderTickets, shutOut, kept, keepTickets } = facts;
@@ -78,7 +81,8 @@ export function nextKeyStep(facts: KeyFacts): KeyStep {
   const next = daemons.find(({ entity, reachable }) => reachable && has.has(entity));
   if (next !== undefined) return { act: "daemon", entity: next.entity };
   const clients = olderClients({ older, daemons });
-  // Unreachable daemons may run a release that cannot decrypt newer tickets.
+  // Stop here if any daemon still has an older key. Such a daemon is unreachable, and may run a release that cannot
+  // decrypt tickets of the newer type.
   const ours = new Set(daemons.map(({ entity }) => entity));
   const away = older.filter((entity) => service.test(entity) || ours.has(entity));
   if (away.length > 0) return { act: "stop", away, clients };
@@ -90,7 +94,8 @@ export function nextKeyStep(facts: KeyFacts): KeyStep {
   const client = clients.find((entity) => !kept.includes(entity));
   if (client !== undefined && shutOut) return { act: "entity", entity: client };
   if (hasOlderShared || clients.length > 0) return { act: "stop", away, clients };
-  // This comes late, because running clients of older releases do not fetch new tickets, and hang.
+  // The ticket keys are replaced only after all other keys. Running clients of older releases do not fetch new tickets
+  // afterwards, and would hang.
   if (olderTickets) return keepTickets ? nothing : { act: "tickets" };
   if (ciphers.allowed.includes(olderKind)) {
     return { act: "set", name: "auth_allowed_ciphers", value: newerKind };

@@ -39,8 +39,9 @@ export interface KeyUser {
 }
 
 /**
- * Lists the clients that depend on their key. On members, microcephd and short commands also connect as `client.admin`,
- * and they pick up a new key by themselves. There a `client.admin` session counts only if it uses storage.
+ * Lists the connected clients that would stop working if their key were replaced. On a member, a `client.admin` session
+ * is listed only if it has an image open or a file system mounted. The other such sessions belong to microcephd and to
+ * short commands, which pick up a new key by themselves.
  */
 export function keyUsers({ sessions, storageClients, members }: ClientFacts): KeyUser[] {
   const inKernels = members.flatMap(({ name, kernel }) =>

@@ -1,21 +1,27 @@
 export const mib = 2 ** 20;
 const gib = 2 ** 30;
 
-/** A daemon whose cache Ceph sizes by an option. All sizes are values of that option, in bytes. */
+/**
+ * A type of daemon whose cache size is set by a Ceph option, called the daemon's memory target. All sizes are values of
+ * that option, in bytes.
+ */
 export interface Tunable {
   readonly option: string;
   readonly minimum: number;
   readonly recommended: number;
   readonly cephDefault: number;
-  /** The memory that the daemon is expected to use with a target. */
+  /** The memory that the daemon is expected to use if its option has the value `target`. */
   readonly use: (target: number) => number;
 }
 
 /**
- * Ceph refuses an OSD target below 896 MiB, advises against less than 2 GiB, and asks for 20 % of spare memory. A
- * metadata server's limit covers only its cache, which may grow by half before Ceph warns (mds_health_cache_threshold).
- * A monitor ignores a target that does not exceed rocksdb_cache_size, 512 MiB (OSDMonitor::_set_cache_ratios). It sets
- * 768 MiB of its target aside for everything but its cache, which is more than a small cluster's monitor needs.
+ * The memory targets of each type of daemon, and the facts about Ceph behind the numbers:
+ * - OSD: Ceph refuses a target below 896 MiB, advises against less than 2 GiB, and asks for 20 % of spare memory.
+ * - Metadata server: the limit covers only the cache, which may exceed the limit by half before Ceph warns
+ *   (mds_health_cache_threshold).
+ * - Monitor: Ceph ignores a target that does not exceed rocksdb_cache_size, 512 MiB (OSDMonitor::_set_cache_ratios).
+ *   Ceph reserves 768 MiB of the target for memory other than the cache, and a small cluster's monitor needs less than
+ *   that.
  */
 const tunables: ReadonlyMap<string, Tunable> = new Map(
   Object.entries<Tunable>({
@@ -51,11 +57,17 @@ const serviceBytes = 256 * mib;
 export interface BudgetedDaemon {
   /** `osd`, `mon`, `mgr`, `mds`, or the type of a service. */
   readonly type: string;
-  /** A size that the budget cannot change: the target that an operator has set, or a service's own estimate. */
+  /**
+   * Set if the budget cannot change the daemon's size. This is the memory target that an operator has set, or the
+   * service's own estimate of its memory use.
+   */
   readonly fixedBytes?: number | undefined;
 }
 
-/** Daemons of one host that have the same type, size and source. */
+/**
+ * Daemons of one host that have the same type and the same memory size. `source` says what determined that size, for
+ * example the budget.
+ */
 export interface DaemonGroup {
   readonly type: string;
   readonly count: number;
@@ -64,20 +76,24 @@ export interface DaemonGroup {
 }
 
 /**
- * - `ok`: every target is at least the recommended one.
- * - `tight`: the daemons fit, but only with smaller targets than recommended.
- * - `overcommitted`: the daemons do not fit even with their smallest targets.
+ * How well a host's daemons fit into its memory budget:
+ * - `ok`: every daemon gets at least its recommended memory target.
+ * - `tight`: the daemons fit, but only with smaller memory targets than recommended.
+ * - `overcommitted`: the daemons do not fit even with their smallest memory targets.
  */
 export type MemoryState = "ok" | "tight" | "overcommitted";
 
 export interface MemoryPlan {
-  /** The target of each daemon, or the estimate for a daemon without a target, in the order of the daemons. */
+  /**
+   * The memory target of each daemon, in the order of the input. A daemon that has no memory target is listed with its
+   * estimated memory use.
+   */
   readonly targets: readonly number[];
   /** The memory that microcephd and the daemons are expected to use with these targets. */
   readonly plannedBytes: number;
-  /** The smallest budget that is not overcommitted. */
+  /** The smallest budget with which the state is not `overcommitted`. */
   readonly minimumBytes: number;
-  /** The smallest budget that is not tight. */
+  /** The smallest budget with which the state is `ok`. */
   readonly recommendedBytes: number;
   readonly state: MemoryState;
 }
@@ -93,8 +109,9 @@ export function defaultBudget(totalBytes: number): number {
 }
 
 /**
- * Divides a budget among the daemons of one host. All targets grow together from their minimum to their recommended
- * size, and then to Ceph's default, which they never exceed.
+ * Divides a memory budget among the daemons of one host. As the budget grows, all daemons' memory targets grow
+ * together: first from the minimum to the recommended size, and then up to Ceph's default. No target exceeds Ceph's
+ * default.
  */
 export function planMemory(budgetBytes: number, daemons: readonly BudgetedDaemon[]): MemoryPlan {
   type Level = "minimum" | "recommended" | "cephDefault";
@@ -137,7 +154,10 @@ export function memoryState({
   return budgetBytes < recommendedBytes ? "tight" : "ok";
 }
 
-/** The daemons behind the facts that a member has published, for planning with another budget or with more daemons. */
+/**
+ * Converts the daemon groups that a member has published back into input for `planMemory`. Callers use this to plan
+ * with another budget or with more daemons.
+ */
 export function daemonsOf(facts: { readonly daemons: readonly DaemonGroup[] }): BudgetedDaemon[] {
   return facts.daemons.flatMap(({ type, count, bytes, source }) =>
     Array.from({ length: count }, () =>

@@ -65,16 +65,16 @@ export interface RenumberPlan {
 }
 
 /**
- * Addresses must be stable for `settleMs` before a renumbering. If a monitor's host is still offline, the
- * longer `allMs` applies.
+ * The hosts' addresses must be unchanged for `settleMs` before the monitors move to new addresses. If a monitor's host
+ * is still offline, the longer `allMs` applies.
  */
 const settleMs = 10_000;
 const allMs = 60_000;
 
 /**
- * Plans moving all monitors to new addresses at once, for when no majority can form at the old addresses. A
- * host counts as moved only if it reports itself that it no longer has the old address, so a network partition
- * never triggers this. A majority of the monitors' hosts must be online.
+ * Plans moving all monitors to new addresses at once, for when no majority can form at the old addresses. A host counts
+ * as moved only if the host itself reports that it no longer has the old address, so a network partition never triggers
+ * a move. A majority of the monitors' hosts must be online.
  */
 export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const { monitors, hosts } = facts;
@@ -120,8 +120,8 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
 }
 
 /**
- * The first network in which every host has an address. A network in which the addresses are distinct is
- * preferred, because local bridges have the same address on many hosts.
+ * The first network in which every host has an address. A network in which the hosts' addresses all differ is
+ * preferred. Equal addresses indicate a local bridge, which has the same address on many hosts.
  */
 function sharedNetwork(
   { networks, addressIn }: Pick<RenumberFacts, "networks" | "addressIn">,
@@ -135,8 +135,9 @@ function sharedNetwork(
 }
 
 /**
- * Plans a monitor map with only the surviving monitors, for when an operator has declared so many hosts lost
- * that the rest are not a majority. It waits for any monitor whose host is offline and was not declared lost.
+ * Plans a monitor map that lists only the surviving monitors. This applies if an operator has declared so many monitor
+ * hosts lost that the survivors are not a majority. Nothing is planned while another monitor's host is offline and has
+ * not been declared lost.
  */
 export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<PeerId> }): RenumberPlan {
   const { monitors, hosts, lost } = facts;

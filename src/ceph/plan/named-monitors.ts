@@ -14,8 +14,8 @@ export interface NamedMonitorFacts {
   readonly members: readonly Host[];
   readonly spec: CountedSpec;
   /**
-   * The monitors that this cluster created. A monitor's name does not prove that, because other tools also name
-   * monitors after hosts.
+   * The names of the monitors that this cluster created. Being named after a member does not prove that we created a
+   * monitor, because other tools also name monitors after hosts.
    */
   readonly ours: ReadonlySet<string>;
   readonly monitors: readonly PlacedMonitor[];
@@ -34,8 +34,8 @@ export function monitorOn(
 }
 
 /**
- * The next change of the monitors of an adopted Ceph. Monitors change only on members that an operator has
- * named, and only monitors that this cluster created are removed.
+ * The next change of the monitors of an adopted Ceph. A monitor is added or removed only on a member on which an
+ * operator has enabled or disabled it. Only monitors that this cluster created are removed.
  */
 export function planNamedMonitors({
   members,

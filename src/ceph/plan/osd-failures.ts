@@ -20,11 +20,14 @@ export interface OsdHistory {
   /** When the OSD was first seen with its present `upFrom`. */
   readonly upSince: number;
   readonly hasCrashedSinceUp: boolean;
-  /** When the OSD returned from each crash or stall of the last hour. */
+  /** The times at which the OSD came up again after a crash or a stall, within the last hour. */
   readonly failures: readonly number[];
 }
 
-/** Ceph's own systemd unit gives up after three starts in 30 minutes. */
+/**
+ * The number of failures within `failureWindowMs` after which an OSD is stopped. For comparison, Ceph's own systemd
+ * unit gives up after three starts in 30 minutes.
+ */
 export const failureLimit: number = osdFailureLimit;
 const failureWindowMs = 3_600_000;
 
@@ -32,9 +35,10 @@ const failureWindowMs = 3_600_000;
 const crashExits: readonly (number | null)[] = [132, 134, 135, 136, 139];
 
 /**
- * Adds a sample to the history of an OSD. A failure counts only when the OSD comes up again, because each return resets
- * the timer after which Ceph marks the OSD out. An OSD that cannot start needs no limit. Outages that show no sign of a
- * crash or a stall do not count either: they come from the network, from the OOM killer or from an operator.
+ * Adds a sample to the history of an OSD. A crash or stall counts as a failure only when the OSD comes up again. Such
+ * returns are the problem, because each one resets the timer after which Ceph marks the OSD out. An OSD that stays down
+ * is marked out anyway. Outages without a sign of a crash or a stall do not count, because the network, the OOM killer
+ * or an operator caused them.
  */
 export function recordSample(history: OsdHistory | undefined, sample: OsdSample): OsdHistory {
   if (history === undefined || history.last.supervisorPid !== sample.supervisorPid) {

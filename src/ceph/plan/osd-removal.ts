@@ -45,8 +45,8 @@ export function planRemoval(facts: RemovalFacts): {
     return { step: null, reason: "" };
   }
   if (weight === null) {
-    // The request is dropped only after the decision is closed, because the closed decision permits the host to
-    // erase the disk.
+    // The removal request is deleted only after the purge decision is closed, because the host erases the disk only
+    // once that decision is done.
     return { step: isDecided ? null : "forget", reason: `osd.${osd} is no longer in Ceph's maps` };
   }
   if (mode === "now" || mode === "replace-now") {

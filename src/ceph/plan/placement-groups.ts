@@ -1,4 +1,7 @@
-/** The default of mon_max_pg_per_osd up to Ceph 20; Ceph 21 has 500. It is used only if Ceph does not report its own. */
+/**
+ * The default of mon_max_pg_per_osd up to Ceph 20; Ceph 21 has 500. This value is used only if Ceph does not report its
+ * default.
+ */
 export const cephPerOsd = 250;
 /**
  * The number of placement groups of a new pool. With Ceph's default of 32, S3 and one file system do not fit on

@@ -7,7 +7,7 @@ export interface ProfileFacts {
   readonly osds: number;
   /** OSDs that are down but still in, and are not being removed. */
   readonly downOsds?: number;
-  /** True while other OSDs are being removed, so that their data must fit on these OSDs. */
+  /** True while some OSDs are being removed, so that their data must fit on the remaining OSDs. */
   readonly givesWay?: boolean;
   /** Milliseconds for which the number of OSDs has not changed. */
   readonly stableMs: number;
@@ -30,8 +30,8 @@ export interface ProfileStep {
   /** The pools from `ourPools` whose size changes. */
   readonly pools: readonly string[];
   /**
-   * If set, the maximum size of Ceph's own pools. OSDs are waiting to be removed, and too few will remain for
-   * more replicas.
+   * The maximum size of Ceph's own pools. It is set if OSDs are waiting to be removed, and the remaining OSDs could not
+   * hold more replicas than this.
    */
   readonly most?: number;
   readonly reason: string;
@@ -46,14 +46,15 @@ export function minSizeFor(size: number): number {
 }
 
 /**
- * Plans the default pool size of a small cluster: one replica for each OSD, up to three. With three or more
- * members it is always three. Existing pools only grow, with one exception: Ceph's own pools shrink if OSDs are
- * being removed and the remaining OSDs cannot hold their replicas. Users do not know about those pools, so the
- * pools must not block the removal.
+ * Plans the default pool size of a small cluster: one replica for each OSD, up to three. With three or more members,
+ * the default size is always three. Existing pools only grow, with one exception: Ceph's own pools shrink if OSDs are
+ * being removed and the remaining OSDs cannot hold their replicas. Users do not know about those pools, so the pools
+ * must not block the removal.
  */
 export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileStep | null {
   if (facts.osds === 0) return null;
-  // An OSD that is down neither raises nor lowers the default: a pool created meanwhile would keep that size for good.
+  // An OSD that is down neither raises nor lowers the default size. Otherwise a pool that is created during the outage
+  // would permanently keep the changed size.
   const retainedSize = Math.min(facts.defaultSize, facts.osds + (facts.downOsds ?? 0));
   const size = facts.members >= 3 ? fullSize : Math.min(fullSize, Math.max(facts.osds, retainedSize));
   const namesOf = (desired: (pool: OwnPool) => boolean): string[] =>
@@ -80,7 +81,7 @@ export function replicaLimit(
   return new Set(osds.flatMap((osd) => osd[domain] ?? [])).size;
 }
 
-/** Whether Ceph created the pool for itself. Only such pools change their size with the pool profile. */
+/** Whether Ceph created the pool for its manager. Only such pools are resized automatically (see `planPoolProfile`). */
 export function isCephsOwn(name: string, applications: readonly string[]): boolean {
   return name.startsWith(".mgr") || name === "device_health_metrics" || applications.includes("mgr");
 }

@@ -11,8 +11,9 @@ interface Candidate {
 }
 
 /**
- * Chooses up to `count` candidates: preferred members first, and members in maintenance last. Among the others, those in
- * the least occupied zone come first, then steady members, then the longest admitted.
+ * Chooses up to `count` candidates for the voter or monitor role. The criteria are, in this order: the member is
+ * preferred, it is not in maintenance, its zone has the fewest members with the role, it has been online for a while
+ * (`steady`), and it was admitted earliest.
  */
 export function spread<T extends Candidate>(
   from: readonly T[],

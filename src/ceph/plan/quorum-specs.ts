@@ -6,17 +6,18 @@ import type { CountedSpec } from "./service-daemons.ts";
 import { crowding } from "./zones.ts";
 
 /**
- * Applies the operator's `enable mon` and `disable mon` requests to the members' `rolePreference`. The quorum
- * planner then moves the voter and monitor roles together, and removes a role only after another member has
- * taken it over.
+ * Applies the operator's `enable mon` and `disable mon` requests to the members' `rolePreference`. The quorum planner
+ * then moves the voter and monitor roles together, and removes a role only after another member has taken it over. A
+ * "named" member is a member on which the operator has enabled the monitor.
  *
- * - The number of voters stays the same. A named member replaces an unnamed member. If too few other members
- *   remain, a member keeps or gets the roles although they are disabled there.
- * - An existing preference, such as one from a migration, takes precedence.
- * - A single voter never moves, because the move would pass through two monitors that are both needed.
+ * - The number of voters stays the same. A named member replaces a member that is not named.
+ * - If too few other members remain, a member has the roles even though the operator has disabled its monitor.
+ * - An existing `rolePreference`, for example from a migration, takes precedence.
+ * - A cluster's only voter never moves. During the move there would be two monitors, and the failure of either would
+ *   end the quorum.
  * - Where the requests leave a choice, the roles are spread over the zones.
  *
- * The result depends on which members are voters or named, and on nothing else that changes during a move. It
+ * The result depends on which members are voters or named, and on nothing else that changes during a move. The result
  * therefore stays the same until the move is complete.
  */
 export function desiredQuorum(
@@ -43,8 +44,8 @@ export function desiredQuorum(
   );
   const others = staying.filter((member) => isVoter(member) && !isAway(member) && !isNamed(member));
   const yielding = new Set(givingWay(named, others, target));
-  // A lost member may return after its voter role has moved. Its monitor must then give way to the monitor of a
-  // named member.
+  // A lost member may come back with its monitor after its voter role has moved to another member. That monitor must
+  // then be given up, so that a member on which the operator enabled the monitor can run one.
   if (named.length > 0 && named.length + others.length >= target) {
     for (const member of staying) {
       if (monitors.has(member.handle) && !isVoter(member) && !isNamed(member)) yielding.add(member);
@@ -56,8 +57,8 @@ export function desiredQuorum(
     return named.includes(member) ? { ...member, rolePreference: "preferred" } : member;
   };
   const pinned = members.map(spec);
-  // A lost monitor is replaced before roles are spread over zones. A member that is marked to give up its roles
-  // would keep its lost monitor until a successor runs.
+  // While a monitor is lost, roles are not moved between zones, so that the lost monitor is replaced first. If its
+  // member were marked to give up its roles, the member would keep the lost monitor until a successor runs.
   const zoned = hasLostMonitor ? null : followZones(pinned, target, { voters, monitors });
   const reasons = [...spared].map(
     ({ handle }) =>
@@ -68,8 +69,8 @@ export function desiredQuorum(
 }
 
 /**
- * The members that keep or get the roles although the operator disabled them, because too few other members are
- * available. Current voters are chosen first.
+ * The members that must have the voter and monitor roles although the operator disabled their monitors, because too few
+ * other members are available. Current voters are chosen first.
  */
 function spare(
   staying: readonly QuorumMember[],
@@ -87,8 +88,8 @@ function spare(
 }
 
 /**
- * The voters that give up their roles to named members: those in crowded zones first, and then the most
- * recently admitted.
+ * The voters that give up their roles to the members on which the operator has enabled a monitor (`named`). Voters in
+ * the zones with the most voters are chosen first, and then the most recently admitted voters.
  */
 function givingWay(
   named: readonly QuorumMember[],

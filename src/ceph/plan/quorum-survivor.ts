@@ -11,7 +11,7 @@ export interface MonitorReport {
 
 export interface PairFacts {
   readonly members: readonly Pick<QuorumMember, "peer" | "handle" | "alive" | "leaving" | "maintained">[];
-  /** By the handle of each member that answered; null if its monitor does not run. */
+  /** The report of each member that answered, by handle. The value is null if the member's monitor is not running. */
   readonly reports: ReadonlyMap<string, MonitorReport | null>;
   /** The newest epoch of the monitor map that the journal records. */
   readonly recordedEpoch: number;
@@ -27,13 +27,14 @@ export interface BrokenPair {
 }
 
 /**
- * Finds the monitor that may be asked to continue alone. The final check is on its store: see
- * `obstacleToContinuing`.
+ * Finds a map of two monitors in which one monitor has failed, so that the survivor may be asked to continue alone.
+ * `obstacleToContinuing` makes the final check, on the survivor's store.
  */
 export function findBrokenPair({ members, reports, recordedEpoch }: PairFacts): BrokenPair | null {
   const running = [...reports.values()].filter((report) => report !== null);
   if (running.some(({ inQuorum }) => inQuorum)) return null;
-  // A monitor with an older map may have been removed since, and the others may have continued without it.
+  // Only a monitor with the newest map can be the survivor. A monitor with an older map may have been removed since,
+  // and the other monitors may have continued without it.
   const epoch = Math.max(recordedEpoch, ...running.map((report) => report.epoch));
   for (const { peer, handle, leaving } of members) {
     const report = reports.get(handle);
@@ -67,9 +68,9 @@ export interface MonitorStore {
 }
 
 /**
- * Why a monitor must not continue without the other monitor of its map; null if it may. With two monitors, every commit
- * needs both, and the leader commits first. So the leader has every commit, and so has a peon without an open proposal.
- * docs/design/ceph.md has the whole argument.
+ * Why the survivor of two monitors must not continue alone; null if it may. The survivor must have every commit. With
+ * two monitors, every commit needs both monitors, and the Paxos leader commits first. So the leader always has every
+ * commit, and a peon has every commit unless it has an open proposal. docs/design/ceph.md has the whole argument.
  */
 export function obstacleToContinuing(
   store: MonitorStore,

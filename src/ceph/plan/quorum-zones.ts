@@ -2,7 +2,7 @@ import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { QuorumMember } from "./quorum.ts";
 import { chooseInTurn, crowding, zonesToleratedByQuorum } from "./zones.ts";
 
-/** The members that have the two roles now. */
+/** The members that are currently voters, and the members that currently run monitors. */
 export interface QuorumRoles {
   readonly voters: readonly PeerId[];
   readonly monitors: ReadonlySet<Handle>;
@@ -11,8 +11,8 @@ export interface QuorumRoles {
 type Candidate = Pick<QuorumMember, "peer" | "handle" | "zone" | "rolePreference" | "admitted">;
 
 /**
- * The `target` candidates that are spread most evenly over the zones. Preferred members come first, and as few
- * roles as possible move.
+ * Chooses `target` candidates for the voter and monitor roles, spread as evenly as possible over the zones. Preferred
+ * members come first. Among equally good choices, the members that already have the roles keep them.
  */
 export function bestQuorum<T extends Candidate>(
   candidates: readonly T[],
@@ -30,9 +30,10 @@ export function bestQuorum<T extends Candidate>(
 }
 
 /**
- * Marks the members that give up their roles, and the members that take them over, if the quorum then survives the loss
- * of more zones. Returns null if nothing should move. No move begins or continues while a voter or monitor is offline,
- * in maintenance or leaving. Until a move is complete, every call marks the same members.
+ * Moves the voter and monitor roles if the quorum would then survive the loss of more zones. Returns the members with a
+ * `rolePreference` that marks who gives up the roles and who takes them over, or null if nothing should move. No move
+ * begins or continues while a voter or monitor is offline, in maintenance or leaving. Until a move is complete, every
+ * call marks the same members.
  */
 export function followZones(
   members: readonly QuorumMember[],
@@ -53,7 +54,8 @@ export function followZones(
   const present = Math.min(
     ...[voters, monitors].filter(({ length }) => length > 0).map(zonesToleratedByQuorum),
   );
-  // While there are too many incumbents, the zones decide which of them remain.
+  // While more than `target` members have the roles, as in the middle of a move, the new set need not be better than
+  // the current set. The zones then decide which members keep their roles.
   if (zonesToleratedByQuorum(best) <= (incumbents.length > target ? 0 : present)) return null;
   return members.map((member) => {
     if (best.includes(member)) return { ...member, rolePreference: "preferred" };

@@ -24,7 +24,9 @@ export interface QuorumMember {
   readonly steady: boolean;
   /** True if the member is in maintenance, and may be switched off at any moment. */
   readonly maintained?: boolean;
-  /** Null if it has no address in the public network, and so cannot run a monitor. */
+  /**
+   * The member's address in the public network. Null if the member has no such address, and so cannot run a monitor.
+   */
   readonly address?: string | null;
 }
 
@@ -81,21 +83,25 @@ export function quorumSize(members: number): number {
   return members >= 3 ? 3 : 1;
 }
 
-/** Whether a member may get the voter or monitor role, and may keep it when enough other members have it. */
+/**
+ * Whether a member is eligible for the voter and monitor roles. A member that is not eligible keeps its roles only
+ * until enough other members have them.
+ */
 const mayServe = ({ leaving, rolePreference }: QuorumMember): boolean =>
   leaving === null && rolePreference !== "away";
 
 /**
- * Plans the next single change of the voters or the monitors. One plan covers both, because monitors run on
- * voters. The order is:
+ * Plans the next single change of the voters or the monitors. One plan covers both, because monitors run on voters. The
+ * order is:
  *
- * - Remove the roles of dead members, because they reduce the fault tolerance for as long as they count.
- * - Add voters, and add monitors on members that are voters or become voters next. Growth starts only if enough
- *   members are alive to reach an odd count, because an even count tolerates no more failures.
+ * - Remove the roles of dead members. A dead member still counts towards the majority that is needed, and so reduces
+ *   the fault tolerance.
+ * - Add voters, and add monitors on members that are voters or become voters next. Growth starts only if enough members
+ *   are alive to reach an odd count, because an even count tolerates no more failures than the odd count below it.
  * - Replace lost members, one at a time, and only if a replacement is available.
- * - Remove the roles of members that leave or give them up, and surplus roles: first monitors, then voters.
+ * - Remove surplus roles, and the roles of members that are leaving or giving them up: first monitors, then voters.
  *
- * No step leaves fewer than a majority of the remaining voters or monitors alive.
+ * After every step, a majority of the remaining voters and monitors is alive.
  */
 export function planQuorum(facts: QuorumFacts): QuorumPlan {
   const staying = facts.members.filter((member) => member.leaving === null);
@@ -189,7 +195,7 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
   return null;
 }
 
-/** Removes the voter role of a lost member, once another member can take it over. */
+/** Removes the voter role of a lost member, once another member is available to become a voter in its place. */
 function takeVoteFromLost(
   facts: QuorumFacts,
   incumbents: Members,
@@ -215,8 +221,8 @@ function takeVoteFromLost(
 }
 
 /**
- * Removes a lost monitor if it can be replaced. Either its host's voter role has moved to a member that then
- * gets a monitor too, or its host is a live voter and creates the monitor again.
+ * Removes a lost monitor if it can be replaced. That is the case if a live voter has no monitor yet, or if the lost
+ * monitor's own host is a live voter and can create the monitor again.
  */
 function takeLostMonitor(
   facts: QuorumFacts,
@@ -248,8 +254,8 @@ function takeLostMonitor(
 }
 
 /**
- * The members that become voters next, up to the next odd count. Empty if too few members are available to
- * reach that count.
+ * The members that become voters next. There are just enough of them to bring the number of voters to the next odd
+ * number. Empty if too few members are available to reach that number.
  */
 function comingVoters(incumbents: Members, free: Members, target: number, reasons: string[]): Members {
   const needed = missing(incumbents.length, target);
@@ -261,16 +267,16 @@ function comingVoters(incumbents: Members, free: Members, target: number, reason
   return [];
 }
 
-/** How many must be added to reach the next odd count, without exceeding the target. */
+/** How many voters or monitors must be added to reach the next odd count, without exceeding `target`. */
 function missing(count: number, target: number): number {
   const nextOdd = count % 2 === 0 ? count + 1 : count + 2;
   return Math.min(nextOdd, target) - count;
 }
 
 /**
- * Adds a monitor while voters are still being added. etcd refuses another member for five seconds after a
- * change, but Ceph need not wait, so a chosen voter may get its monitor first. If that member fails in between,
- * its monitor is handled like any lost monitor. If its etcd never starts, it keeps the monitor.
+ * Adds a monitor while voters are still being added. After a change, etcd refuses another member for five seconds. Ceph
+ * has no such delay, so a future voter may get its monitor before it becomes a voter. If that member fails in between,
+ * its monitor is handled like any lost monitor. If the member's etcd never starts, the member keeps its monitor.
  */
 function monitorBeside(
   facts: QuorumFacts,
@@ -321,8 +327,8 @@ function growMonitors(
     reasons.push(`no new monitor is added while an existing monitor is out of quorum: ${down.join(", ")}`);
     return null;
   }
-  // The quorum must survive a failure of the new monitor. Otherwise the step could never finish, and would
-  // block all other changes.
+  // The current quorum must still be a majority if the new monitor fails after it has joined the map. Otherwise this
+  // step could never finish, and would block all other changes.
   const there = facts.monitorsInQuorum.length;
   if (monitors.length > 1 && !isMajority(there, monitors.length + 1)) {
     reasons.push(`no monitor is added while too few monitors are in quorum (${there} of ${monitors.length})`);
@@ -343,8 +349,8 @@ function shrinkMonitors(
   const rank = (member: QuorumMember): readonly number[] => [
     Number(facts.monitorsInQuorum.includes(member.handle)),
     Number(!member.maintained),
-    // The leader's monitor is removed last, because voter roles are removed after their monitors, and the
-    // leader's role is the last to go.
+    // The leader's monitor is removed last. A member loses its voter role after its monitor, and the leader must be the
+    // last member to lose its voter role.
     Number(member.peer === facts.self),
     -member.admitted,
   ];
@@ -372,8 +378,9 @@ function voterTooMany(
 }
 
 /**
- * Chooses the voter or monitor to remove, lowest `rank` first. It is that of a member that leaves or gives up
- * its roles, once enough other members have them, or else a surplus one.
+ * Chooses the voter or monitor to remove. A member that is leaving or giving up its roles is chosen first, but only
+ * once `target` other members have the role. Otherwise a member is chosen only if more than `target` members have the
+ * role. Among the candidates, the member with the lowest `rank` is chosen.
  */
 function tooMany(
   facts: QuorumFacts,

@@ -3,8 +3,9 @@ import type { MonMap } from "../command/commands.ts";
 import type { QuorumMember, QuorumStep } from "./quorum.ts";
 
 /**
- * Finds a monitor that was removed from the map without a decision, and is not needed again. The returned step
- * makes its host clean up.
+ * Finds a monitor that the journal lists but that someone has removed from the monitor map with Ceph's own commands.
+ * The returned step records the removal, so that the monitor's host cleans up. The caller uses this step only if no
+ * other change is due.
  */
 export function removedByHand(
   decided: ReadonlySet<Handle>,

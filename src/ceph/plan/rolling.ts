@@ -16,7 +16,10 @@ export interface RunningDaemon {
   readonly outdated?: boolean;
   /** True if the daemon is the active one, and others are its standbys. */
   readonly active: boolean;
-  /** True if the daemon is not running. It is not started, and it runs the installed version at its next start. */
+  /**
+   * True if the daemon is not running. The upgrade does not start such a daemon. The daemon runs the installed version
+   * whenever it next starts.
+   */
   readonly down: boolean;
 }
 
@@ -164,8 +167,9 @@ const releaseNames: Readonly<Record<string, string>> = {
 };
 
 /**
- * The release name of a version line: `reef` for `ceph version 18.2.7 (…) reef (stable)`; null for any other text.
- * The number decides where it can, because Ceph 21.2.0 describes itself as `dev`.
+ * The release name of a version line: `reef` for `ceph version 18.2.7 (…) reef (stable)`; null for any other text. If
+ * the major version number is known, the name is derived from that number, because Ceph 21.2.0 describes itself as
+ * `dev`.
  */
 export function releaseOf(version: string): string | null {
   const known = releaseNames[/^ceph version (\d+)\./.exec(version)?.[1] ?? ""];

@@ -38,7 +38,10 @@ export function ruleAtLevel(name: string, domain: FailureDomain): string | null 
   return shape && ruleName({ erasure: shape.erasure, deviceClass: shape.deviceClass, domain });
 }
 
-/** The class to which the default rules are restricted. They are always restricted together. */
+/**
+ * The device class to which the default rules are restricted; null if they use all disks. One rule is enough to check,
+ * because all default rules always have the same class.
+ */
 export function defaultClassOf(rules: readonly Pick<CrushRule, "name" | "deviceClass">[]): string | null {
   return rules.find(({ name }) => name === ourRules.osd)?.deviceClass ?? null;
 }

@@ -7,8 +7,8 @@ import { chooseInTurn, crowding, zonesTolerated } from "./zones.ts";
 export type CountedDaemon = "mgr" | "mds";
 
 /**
- * The members on which the operator has enabled (`targets`) or disabled (`off`) the daemon. The planner decides
- * about all other members.
+ * The members on which the operator has enabled (`targets`) or disabled (`off`) the daemon. The planner decides whether
+ * the other members run the daemon.
  */
 export interface CountedSpec {
   readonly targets: readonly PeerId[];
@@ -34,7 +34,9 @@ export interface DaemonFacts {
   }[];
   /** The monitors in the order of the monitor map. Their hosts are preferred for these daemons. */
   readonly monitors: readonly Handle[];
-  /** The daemons that have been decided. `open` is true while a deployment is unfinished. */
+  /**
+   * The daemons that decisions in the journal have placed on hosts. `open` is true while a deployment is unfinished.
+   */
   readonly placed: readonly {
     readonly type: CountedDaemon;
     readonly handle: Handle;
@@ -60,10 +62,10 @@ export interface DaemonStep {
 }
 
 /**
- * The managers and metadata servers that must still be placed: on the members that the operator named, and up
- * to the limit of each type. Hosts with free memory come first, among those the hosts in the least occupied
- * zone, and then the monitors' hosts. The limit is exceeded if the daemons would otherwise not survive the loss
- * of a zone.
+ * The managers and metadata servers that must still be placed. Every member on which the operator has enabled the
+ * daemon gets one, and further hosts are chosen up to the limit of each type. Hosts are ranked by free memory, then by
+ * how few of these daemons their zone has, and then by whether they run a monitor. The limit is exceeded if the daemons
+ * would otherwise not survive the loss of a zone.
  */
 export function planDaemons(facts: DaemonFacts): DaemonStep[] {
   const steps: DaemonStep[] = [];
@@ -107,7 +109,10 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
   return steps;
 }
 
-/** How many daemons of a type should run: `usual`, or one for each file system and a standby if that is more. */
+/**
+ * How many managers and metadata servers should run. Both numbers are `usual`, but there is at least one metadata
+ * server for each file system, plus one standby.
+ */
 export function limitsFor(usual: number, fileSystems: number): DaemonFacts["limit"] {
   return { mgr: usual, mds: Math.max(usual, fileSystems + 1) };
 }
@@ -117,7 +122,10 @@ function neededOf({ fileSystems = 0 }: DaemonFacts, type: CountedDaemon): number
   return type === "mds" ? Math.max(1, fileSystems) : 1;
 }
 
-/** The fewest further hosts with which `needed` daemons remain after the loss of any zone; none if no choice helps. */
+/**
+ * The fewest hosts from `free` that must also run the daemon, so that `needed` daemons survive the loss of any one
+ * zone. Empty if `present` is enough already, or if even all free hosts would not be enough.
+ */
 function toSurviveZone(present: readonly Member[], free: readonly Member[], needed: number): Member[] {
   if (zonesTolerated(present, needed) > 0 || zonesTolerated([...present, ...free], needed) === 0) return [];
   const order = chooseInTurn(free, free.length, (member, before) => [
@@ -131,10 +139,11 @@ function toSurviveZone(present: readonly Member[], free: readonly Member[], need
 }
 
 /**
- * The daemons to remove:
- * - those on a host that hands them over, once the desired number runs elsewhere;
- * - those on a host where they are disabled, once enough others run;
- * - those that are surplus, because the operator named other hosts or because they share a zone.
+ * The managers and metadata servers to remove. A daemon is removed in these cases:
+ * - Its host is handing its daemons over, and the desired number of daemons runs elsewhere.
+ * - The operator has disabled it on its host, and enough other daemons run.
+ * - It is surplus, because the operator has enabled the daemon on other hosts or because it shares a zone with another
+ *   daemon.
  */
 export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "handle" | "reason">[] {
   const running = (type: CountedDaemon): Handle[] =>
@@ -148,14 +157,14 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
     );
   const membersOf = (handles: readonly Handle[]): Member[] =>
     facts.members.filter(({ handle }) => handles.includes(handle));
-  /** Whether no daemon would be added again after these are removed. */
+  /** Whether the daemons on the hosts in `going` can be removed without the planner then adding a replacement. */
   const canSpare = (type: CountedDaemon, going: readonly Handle[]): boolean => {
     const placed = facts.placed.filter((one) => one.type !== type || !going.includes(one.handle));
     return planDaemons({ ...facts, placed }).every((step) => step.type !== type);
   };
   /**
-   * Finds a daemon above the limit that shares its zone with another daemon. That happens after a daemon was
-   * added to survive the loss of a zone.
+   * If more daemons run than the limit allows, finds one that shares its zone with another daemon. Such a surplus
+   * arises after an extra daemon was added to survive the loss of a zone.
    */
   const crowded = (type: CountedDaemon): Handle | undefined => {
     const all = membersOf(running(type));

@@ -8,7 +8,7 @@ export interface Bucket {
 
 export interface TopologyFacts {
   readonly buckets: readonly Bucket[];
-  /** Members by the name of their host bucket, with the zone that operators gave them. */
+  /** The zone that the operator gave each member, by the name of the member's host bucket. */
   readonly zones: ReadonlyMap<string, string | null>;
   /** The handles of removed members. Their empty buckets may be deleted. */
   readonly formerHosts: ReadonlySet<string>;
@@ -47,10 +47,16 @@ export interface HostLocation {
   readonly rack: string | null;
 }
 
-/** Where a host without a zone waits while replicas are spread over racks. No rule takes this root. */
+/**
+ * The CRUSH location of a host that has no zone yet while replicas are spread over racks. No rule uses this root, so
+ * the host's OSDs get no data.
+ */
 export const awaitingZone: HostLocation = { root: "awaiting-zone", rack: null };
 
-/** Whether a host below this bucket follows its zone. A host that an operator has put elsewhere stays there. */
+/**
+ * Whether a host below this bucket is moved automatically when its zone changes. A host that an operator has put below
+ * any other bucket stays there.
+ */
 export function isOurParent(name: string | null): boolean {
   return name === ourRoot || name === awaitingZone.root || isOurRack(name ?? "");
 }
@@ -70,9 +76,9 @@ export function isOurRack(name: string): boolean {
 }
 
 /**
- * The next change of the CRUSH tree. Hosts move below the racks of their zones, or out of them if they no
- * longer have a zone. All hosts move at once, so that data moves only once. Empty buckets that we created are
- * removed. A host that an operator has placed elsewhere stays there.
+ * The next change of the CRUSH tree. Hosts move below the racks of their zones, or directly below the root if they no
+ * longer have a zone. All hosts move at once, so that data moves only once. Empty buckets that we created are removed.
+ * A host that an operator has placed elsewhere stays there.
  */
 export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPlan {
   const reasons: string[] = [];
@@ -82,8 +88,8 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
   for (const host of hosts) {
     const zone = facts.zones.get(host.name);
     if (zone === undefined || (zone === null && (host.items === 0 || facts.needsRacks))) continue;
-    // `disk add` has parked this host for an OSD that is about to start, and the placement model cannot
-    // evaluate an empty host.
+    // `disk add` has put this empty host below the root `awaiting-zone`, and its first OSD is about to start. The host
+    // is not moved yet, because the placement model cannot evaluate an empty host.
     if (host.items === 0 && host.parent === awaitingZone.root) continue;
     const desired = zone === null ? ourRoot : rackOf(zone);
     if (host.parent === desired) continue;
@@ -127,7 +133,8 @@ function isOurs({ name, type, parent }: Bucket, { zones, formerHosts }: Topology
   if (type === "rack") return isOurRack(name) && parent === ourRoot;
   if (type === "root") return name === awaitingZone.root;
   if (type !== "host" || !isOurParent(parent)) return false;
-  // `disk add` creates the bucket before the first OSD starts. Without it, the OSD would start directly below the root.
+  // A member's empty bucket is kept if it is for a zone or below `awaiting-zone`. `disk add` creates such a bucket
+  // before the first OSD starts, and without the bucket the OSD would start directly below the root.
   if (zones.has(name)) return zones.get(name) === null && parent !== awaitingZone.root;
   return formerHosts.has(name);
 }

@@ -14,8 +14,9 @@ export const twoHostTarget: PoolTarget = { rule: twoHostRule, size: 4, minSize: 
 const replicasPerHost = 2;
 
 /**
- * A setting in the document. It is `manual` after an operator has taken new pools out of the two-host layout, and
- * `converted` after an operator has converted pools to that layout.
+ * The name of the setting that records the operator's choice of layout. The value is `manual` if the operator has
+ * chosen that new pools do not use the two-host layout, and `converted` if the operator has converted pools to that
+ * layout.
  */
 export const layoutSetting = "pools.layout";
 
@@ -40,7 +41,10 @@ export interface LayoutFacts {
   readonly defaultSize: number;
   /** False if the operator has chosen another layout, or while OSDs are being removed. */
   readonly mayEnter: boolean;
-  /** True if the leader entered the two-host layout moments ago, so the cluster is probably still being set up. */
+  /**
+   * True if the leader switched to the two-host layout by itself only moments ago. The cluster is then probably still
+   * being set up, and a third host may be about to add its disks.
+   */
   readonly isProvisional: boolean;
 }
 
@@ -69,8 +73,8 @@ export function fitsTwoHosts(osds: readonly PlacedOsd[]): boolean {
 }
 
 /**
- * Where a pool that would use `rule` stores `size` replicas. The two-host rule suits only four replicas: it would put
- * both replicas of a smaller pool on one host.
+ * The rule and `min_size` for a pool with `size` replicas, where `rule` is the rule that the pool would get by default.
+ * The two-host rule is kept only for four replicas, because it would put both replicas of a smaller pool on one host.
  */
 export function targetForSize(rule: string, size: number, osds: readonly PlacedOsd[]): PoolTarget {
   if (rule !== twoHostTarget.rule) return { rule, size, minSize: minSizeFor(size) };
@@ -88,8 +92,11 @@ export function isManagedRule(rule: string | null): boolean {
 }
 
 /**
- * The pools that `pool convert` changes if it is given no names. A pool with one replica, with one replica on each of
- * two hosts, or with more than four replicas is the operator's choice, and so is a pool with the operator's own rule.
+ * The pools that `pool convert` changes if it is given no pool names. These pools are left out, because they reflect a
+ * deliberate choice of the operator:
+ * - a pool with one replica, or with more than four replicas;
+ * - a pool with one replica on each of two hosts;
+ * - a pool with the operator's own rule.
  */
 export function poolsToConvert(layout: Layout, pools: readonly LayoutPool[]): LayoutPool[] {
   return pools.filter(({ rule, size }) => {
@@ -101,9 +108,11 @@ export function poolsToConvert(layout: Layout, pools: readonly LayoutPool[]): La
 }
 
 /**
- * The next automatic step into or out of the two-host layout. The defaults for new pools follow the hosts. Existing
- * pools wait for `pool convert`, with two exceptions: Ceph's own pools follow if no other pool needs converting, and a
- * provisional layout is undone completely, as if the third host's disks had come first.
+ * The next automatic step into or out of the two-host layout. The defaults for new pools change with the number of
+ * hosts that have disks. Existing pools change only with `pool convert`, with two exceptions:
+ * - Ceph's own pools are converted automatically if no other pool needs converting.
+ * - If a third host gets disks just after the two-host layout was entered (`isProvisional`), all pools are converted
+ *   back, as if that layout had never been entered.
  */
 export function planLayout(facts: LayoutFacts): LayoutStep | null {
   const { osds, defaultRule } = facts;

@@ -10,13 +10,16 @@ interface Uptime {
 }
 
 /**
- * Tracks how long each member or monitor has been online or offline, on a monotonic clock. One that keeps
- * returning only briefly counts as offline for the whole time.
+ * Tracks how long each member or monitor has been online or offline, on a monotonic clock. A member or monitor that
+ * keeps returning only briefly counts as offline for the whole time.
  */
 export class Uptimes<Key> {
   readonly #uptimes = new Map<Key, Uptime>();
 
-  /** Records the current state. Call this at every change. Repeated calls with the same state are harmless. */
+  /**
+   * Records whether a member or monitor is online now. Call this at every change. Repeated calls with the same value
+   * are harmless.
+   */
   note(key: Key, present: boolean, now: number): void {
     const uptime = this.#uptimes.get(key);
     if (uptime === undefined) {

@@ -16,7 +16,10 @@ export interface Serving {
 
 const isMajority = (some: number, all: number): boolean => some * 2 > all;
 
-/** The services that the cluster needs and would lack while these hosts are off. */
+/**
+ * What the cluster would lack while these hosts are off, such as "a majority of voters". Empty if it could keep
+ * working.
+ */
 export function missingWithout(serving: Serving, hosts: ReadonlySet<string>): string[] {
   const left = (names: readonly string[]): number => names.filter((name) => !hosts.has(name)).length;
   const ranks = Math.max(1, serving.ranks ?? 0);

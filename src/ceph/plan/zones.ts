@@ -31,7 +31,10 @@ export function zonesToleratedByQuorum(members: readonly Zoned[]): number {
   return zonesTolerated(members, majorityOf(members.length));
 }
 
-/** Chooses up to `count` candidates, one at a time. `rank` sees those chosen so far, and the lowest rank wins. */
+/**
+ * Chooses up to `count` candidates, one at a time. Each time, the candidate with the lowest `rank` is chosen. `rank`
+ * also receives the candidates that were chosen so far.
+ */
 export function chooseInTurn<T>(
   candidates: readonly T[],
   count: number,

@@ -54,6 +54,7 @@ export async function writableDirectories(account: Account, supervisors: string)
   ];
   const real = await Promise.all(paths.map((path) => realpath(path).catch(() => null)));
   const existing = [...new Set(real.filter((path) => path !== null))];
-  // systemd mounts each path, and a nested mount point could get in the way of a rename.
+  // Omit a directory that lies inside another one. systemd bind-mounts each of these paths, and a nested mount point
+  // could make a rename fail.
   return existing.filter((path) => !existing.some((parent) => path.startsWith(`${parent}/`)));
 }

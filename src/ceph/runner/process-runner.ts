@@ -142,7 +142,8 @@ export class ProcessRunner implements Runner {
     if ((await isAlive(await directory.supervisor())) && !(await directory.forbidden())) {
       const present = await directory.spec();
       if (present && spec.account && !isDeepStrictEqual(present.account, spec.account)) {
-        // `restart` uses the stored spec. A full disk must not keep a running program from being adopted.
+        // Store the new account, so that the next `restart` uses it. A failed write is only logged, because a full disk
+        // must not keep a running program from being adopted.
         await directory
           .writeSpec({ ...present, account: spec.account })
           .catch((err: unknown) =>
@@ -153,7 +154,8 @@ export class ProcessRunner implements Runner {
           );
       }
       if (present && specHash(present) === specHash(spec)) {
-        // Earlier versions did not record the runtime that a spec refers to, and `restart` needs it.
+        // Earlier versions did not store `runtime` in the spec. It is added now, because `restart` needs to know which
+        // Ceph installation the spec refers to.
         if (present.runtime === undefined && spec.runtime !== undefined) await directory.write(spec);
         return { action: "unchanged", status: await this.#status(directory) };
       }
@@ -216,8 +218,8 @@ export class ProcessRunner implements Runner {
     const stopMs = ((await directory.spec())?.stopSeconds ?? defaultStopSeconds) * 1000;
     // The signal is repeated every second, because it can be lost between the shell's check and its `wait`.
     await endProcess(await directory.supervisor(), stopMs + stopMarginMs, 1000);
-    // A killed supervisor leaves its program running. The program gets only one SIGTERM, because some Ceph
-    // daemons mishandle a second one.
+    // The program is ended separately, because it keeps running if its supervisor was killed. The program gets only one
+    // SIGTERM, because some Ceph daemons mishandle a second one.
     await endProcess(await directory.child(), stopMs, stopMs);
   }
 

@@ -1,11 +1,11 @@
 /**
- * The names of the files in a writable home directory that remain owned by root. The daemon cannot replace or
- * delete them.
+ * The files that remain owned by root in a home directory to which the daemon can write. The daemon cannot replace or
+ * delete these files.
  */
 export interface StoreFiles {
-  /** The daemon can only read these. */
+  /** The names of the files that the daemon can only read. */
   readonly rootFiles: readonly string[];
-  /** The daemon can also write to these. */
+  /** The names of the files that the daemon can read and write. */
   readonly sharedFiles: readonly string[];
 }
 
@@ -15,7 +15,7 @@ export interface Account {
   readonly user: string;
   /** The daemon's directory. The daemon can only read it, unless `store` is set. */
   readonly home: string;
-  /** If set, the daemon writes to `home` and to the block devices that root's links there point to. */
+  /** If set, the daemon may write to `home`, and to the block devices that root's symbolic links in `home` point to. */
   readonly store: StoreFiles | null;
   /** Files outside `home` that the user must be able to read. */
   readonly reads: readonly string[];
@@ -31,7 +31,10 @@ export interface Account {
   readonly socketLink: { readonly path: string; readonly target: string } | null;
   /** Names as in setpriv(1), such as `net_bind_service`. */
   readonly capabilities: readonly string[];
-  /** Further arguments and variables, which a program that has to run as root does not get. */
+  /**
+   * Further arguments and environment variables. The program gets them only if it really runs as `user`, and not if it
+   * has to run as root.
+   */
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }
@@ -45,12 +48,13 @@ export interface UnitSpec {
   /** The whole environment of the program; nothing is inherited. Default: PATH and LANG. */
   readonly env?: Readonly<Record<string, string>>;
   /**
-   * The runtime that `argv` and `env` refer to, if any. By default the unit uses the runtime that is active
-   * when its supervisor starts, and keeps it across crashes. It is ignored when specs are compared.
+   * The runtime (Ceph installation) that `argv` and `env` refer to, if any. By default the unit uses the runtime that
+   * is active when its supervisor starts, and keeps that runtime when the program crashes and restarts. This field is
+   * ignored when specs are compared.
    */
   readonly runtime?: string;
   /**
-   * The user that the program runs as; default root. It is ignored when specs are compared, so a running
+   * The user that the program runs as; default root. This field is ignored when specs are compared, so a running
    * program changes its user only when the unit is next started or restarted.
    */
   readonly account?: Account;
@@ -108,11 +112,16 @@ export interface Runner {
     spec: UnitSpec,
     options?: { readonly restartIfChanged?: boolean },
   ): Promise<EnsureResult>;
-  /** Stop the program (TERM, then KILL) and its supervisor; with `removeAlso` forget the unit. Idempotent. */
+  /**
+   * Stops the program (TERM, then KILL) and its supervisor. With `removeAlso`, the unit is also deleted. Idempotent.
+   */
   stop(unit: string, options?: { readonly removeAlso?: boolean }): Promise<void>;
   /** Restart the program of a unit with its present spec. Throws NOT_FOUND for an unknown unit. */
   restart(unit: string): Promise<UnitStatus>;
-  /** Stop a unit, and refuse to start it with NOT_READY until `resume` or until the next daemon process. Idempotent. */
+  /**
+   * Stops a unit. Attempts to start the unit then throw NOT_READY, until `resume` is called or microcephd restarts.
+   * Idempotent.
+   */
   suspend(unit: string): Promise<void>;
   /** End all suspensions, and start the units that were running before them. */
   resume(): Promise<void>;
@@ -120,8 +129,8 @@ export interface Runner {
   /** All units known on disk, sorted by name. */
   list(): Promise<UnitStatus[]>;
   /**
-   * Calls the listener with each changed status, and returns a function that unsubscribes. A call is only a
-   * hint, so read the status again before acting.
+   * Calls the listener with each changed status, and returns a function that unsubscribes. The status may already be
+   * outdated, so read the status again before acting.
    */
   onChange(listener: (status: UnitStatus) => void): () => void;
 }

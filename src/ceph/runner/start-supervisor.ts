@@ -43,11 +43,12 @@ const nameTakenMs = 10_000;
 const nameTaken = /already (?:loaded|exists)/;
 
 /**
- * Starts the supervisor as a transient systemd service, with its own control group in `microceph.slice`. The
- * service does not survive a reboot, because microcephd decides what runs again and in which order. systemd
- * stops only the supervisor, which stops its program. A program whose supervisor was killed therefore keeps
- * running and is adopted, as without systemd. At shutdown microcephd stops first, so that it restarts nothing.
- * See systemd-run(1), systemd.service(5) and systemd.exec(5).
+ * Starts the supervisor as a transient systemd service, with its own control group in `microceph.slice`. The service is
+ * transient so that microcephd, and not systemd, decides what starts after a reboot and in which order.
+ *
+ * systemd signals only the supervisor, and the supervisor stops its program. If a supervisor is killed, its program
+ * therefore keeps running and is adopted, as it is without systemd. At shutdown, systemd stops microcephd before the
+ * supervisors, so that microcephd does not restart them. See systemd-run(1), systemd.service(5) and systemd.exec(5).
  */
 export function startInSystemd(
   run: typeof runProgram = runProgram,
@@ -58,7 +59,8 @@ export function startInSystemd(
     try {
       await startService(run, supervisor, hardening(supervisor.sandbox));
     } catch (error) {
-      // Some containers refuse systemd the namespaces for these settings. The program still changes its user.
+      // In some containers, systemd may not create the namespaces that the sandbox needs, so retry without the sandbox.
+      // The program still switches to its unprivileged user.
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       await startService(run, supervisor, []);
       log?.warn({ unit: supervisor.unit, error: error.message }, "the daemon runs without systemd's sandbox");
@@ -67,8 +69,9 @@ export function startInSystemd(
 }
 
 /**
- * The settings of Ceph's own units, as far as they suit a supervisor that starts as root. PrivateTmp is omitted: systemd
- * deletes that directory when a supervisor is killed, although its program keeps running.
+ * The sandbox settings of Ceph's own systemd units, as far as they suit a supervisor that starts as root. PrivateTmp is
+ * omitted. With it, systemd would delete the private /tmp when a supervisor is killed, although the program keeps
+ * running.
  */
 function hardening({ writable, needsDevices }: Sandbox): string[] {
   return [

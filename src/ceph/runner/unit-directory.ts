@@ -67,9 +67,9 @@ export function quoteForShell(text: string): string {
 }
 
 /**
- * Renders the script that executes the program. The script first records its own process, so that no program
- * ever runs unrecorded, and `exec` keeps the PID. `launcher` is the path of drop-privileges.sh. Without it, the
- * spec's account is ignored.
+ * Renders the shell script that executes the program. The script first writes its own PID to the file `child`, and
+ * `exec` then keeps that PID. So no program ever runs without a record of its PID. `launcher` is the path of
+ * drop-privileges.sh. Without `launcher`, the spec's account is ignored.
  */
 export function renderRunScript(spec: UnitSpec, launcher?: string): string {
   const runtime = spec.runtime ?? activeRuntime();
@@ -103,7 +103,11 @@ ${unprivileged}exec env -i ${command}
 `;
 }
 
-/** `program` and `command` are quoted already. The launcher is missing after a downgrade of the package. */
+/**
+ * The script lines that run the program through drop-privileges.sh (`launcher`). They first check that the launcher
+ * exists, because it is missing after a downgrade of the package. `program` and `command` must already be quoted for
+ * the shell.
+ */
 function launchLines(account: Account, launcher: string, program: string, command: string): string {
   const variables = Object.entries(accountVariables(account)).map(
     ([name, value]) => `${name}=${quoteForShell(value)}`,
@@ -158,7 +162,10 @@ export class UnitDirectory {
     await writeFileAtomic(join(this.path, "spec.json"), `${JSON.stringify(spec)}\n`, 0o600);
   }
 
-  /** Why drop-privileges.sh last started the program as root; undefined if it did not. */
+  /**
+   * Why drop-privileges.sh had to run the program as root at the last start; undefined if the program did not run as
+   * root.
+   */
   async rootReason(): Promise<string | undefined> {
     return (await readFileIfPresent(join(this.path, "root-reason")))?.trim();
   }

@@ -49,7 +49,10 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
         const isDevnode = found?.kind === "variable" && found.name === "devnode";
         return isDevnode ? [facts.devnode, facts.kernelPath] : [argument(index)];
       };
-      /** Whether a comparison holds for either path of the disk, so that a negation excludes a disk by either path. */
+      /**
+       * Whether a comparison holds for any value of its operands. `@devnode` has two values, the disk's stable path and
+       * its kernel path, so a negated comparison excludes a disk by either path.
+       */
       const compare = (holds: (a: Value, b: Value) => boolean): boolean => {
         const first = values(0);
         return list.some(
@@ -90,8 +93,8 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
 }
 
 /**
- * Throws USAGE unless the pattern names the kind of path that it is meant for. A pattern such as `[bc]$` may
- * match a disk's other path by accident.
+ * Throws USAGE unless the pattern begins with a prefix such as `^/dev/sd` or `^/dev/disk/`, which shows whether it
+ * means the kernel path or the stable path. A pattern such as `[bc]$` could match the wrong kind of path by accident.
  */
 function assertNamesOnePath(pattern: string, { devnode, kernelPath }: MatchFacts): void {
   if (/^\^?\/dev\/[a-z]{2}[^|]*$/i.test(pattern)) return;
