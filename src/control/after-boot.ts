@@ -7,12 +7,15 @@ import type { Handle } from "../ids/ids.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { evictFormerManager, type FormerMountsDeps } from "./services/manager-mounts.ts";
 
-/** How long to wait for the monitor to listen. It is well below the time after which its normal timers are restored. */
+/**
+ * How long to wait for the monitor's admin socket. This must be well below the delay after which microcephd restores
+ * the monitor's default timers.
+ */
 const monitorListenTimeoutMs = 15_000;
 
 /**
- * Shortens the delays that clients face after an outage. `before` is the state of the units when microcephd started.
- * Never rejects.
+ * Speeds up the start of this node's monitor and manager after an outage, so that clients wait less. `before` is the
+ * status of the units when microcephd started. Never rejects.
  */
 export async function speedUpAfterBoot(
   { handle, deps }: { readonly handle: Handle; readonly deps: CephNodeDeps },

@@ -4,7 +4,7 @@ import type { KeyValueStore } from "./services/deployment-record.ts";
 import type { KindRegistry } from "./services/registry.ts";
 
 export interface CephNodeDeps extends MovedDeps {
-  /** The node's stored facts about Ceph, from which it starts every daemon at boot without the mesh. */
+  /** The node's local store. It holds everything that is needed to start the Ceph daemons at boot, without the mesh. */
   readonly memory: KeyValueStore;
   readonly kinds: KindRegistry;
   readonly commands: () => CephCommands;

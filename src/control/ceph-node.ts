@@ -33,12 +33,15 @@ import type { KindRegistry } from "./services/registry.ts";
 
 export const accessKey = "ceph/access";
 const monAddressKey = "ceph/mon-address";
-/** The number of the last decision that assigned an address to this node's monitor. */
+/** The local store's key for the number of the last decision that assigned an address to this node's monitor. */
 export const monDecisionKey = "ceph/mon-decision";
 const boundKey = "ceph/bound";
-/** The ID of the last change of networks that this node has applied. */
+/** The local store's key for the ID of the last change of Ceph's networks that this node has applied. */
 const networksKey = "ceph/networks";
-/** The access data and the monitor map from before a renumbering, so that the renumbering can be reverted. */
+/**
+ * The local store's key for the access data and the monitor map from before the monitors moved to new addresses. They
+ * are needed to revert the move.
+ */
 export const formerKey = "ceph/former-monmap";
 
 /** Stores how to reach a Ceph cluster. It takes effect at the next start of microcephd. */
@@ -46,7 +49,9 @@ export function rememberAccess(memory: Pick<CephNodeDeps["memory"], "put">, acce
   memory.put(accessKey, access);
 }
 
-/** The address and the renumbering with which this node's daemons were started. */
+/**
+ * What this node's daemons were last started with: the node's address, and the ID of the latest move of the monitors.
+ */
 const boundTo = z.object({ address: z.string().nullable(), move: z.string().nullable() });
 type Bound = z.infer<typeof boundTo>;
 
@@ -103,8 +108,9 @@ export class CephNode {
   }
 
   /**
-   * Like `configure`, but queued: `change` receives the access data as it is when the change runs, so that no earlier
-   * change is lost. A caller that reads `current` must have checked that the node has access data.
+   * Like `configure`, but derives the new access data from the current data. `change` is called only after all earlier
+   * changes have been applied, so that none of them is lost. If `change` reads `current`, the caller must have checked
+   * that the node has access data.
    */
   #reconfigure(change: (current: CephAccess) => CephAccess): Promise<void> {
     const done = this.#configuring.then(() => this.#configure(change(this.#access as CephAccess)));
@@ -159,7 +165,8 @@ export class CephNode {
     if (this.#access === null) return false;
     const isApplied =
       this.#access.publicNetwork === publicNetwork && this.#access.clusterNetwork === clusterNetwork;
-    // A task that was sent before the decision may have arrived after it, and restored the previous networks.
+    // The stored ID alone is not enough. A task that was sent before this decision may have arrived after the decision
+    // was applied, and its access data may have restored the previous networks.
     if (this.deps.memory.get(networksKey) === id && isApplied) return false;
     await this.#reconfigure((access) => ({ ...access, publicNetwork, clusterNetwork }));
     this.deps.memory.put(networksKey, id);
@@ -177,8 +184,9 @@ export class CephNode {
   }
 
   /**
-   * Runs the first start of this node's monitor, during which ceph.conf has the options for a joining monitor. After a
-   * crash they remain until the task runs again, or until ceph.conf is written for another reason.
+   * Runs `start`, the first start of this node's monitor. Meanwhile, ceph.conf contains the options for a joining
+   * monitor. If microcephd crashes, those options remain until the task runs again, or until ceph.conf is written for
+   * another reason.
    */
   async duringFirstStart<T>(start: () => Promise<T>): Promise<T> {
     this.#joining = true;
@@ -196,7 +204,10 @@ export class CephNode {
     this.deps.memory.put(monDecisionKey, { ...by });
   }
 
-  /** Reverts the address that a decision assigned to the monitor. The decision's number stays stored. */
+  /**
+   * Restores the address that the monitor had before a decision moved it. The stored number of that decision
+   * (`monDecisionKey`) is not changed.
+   */
   moveMonitorBack(address: string): void {
     this.deps.memory.put(monAddressKey, address);
   }
@@ -208,10 +219,10 @@ export class CephNode {
   }
 
   /**
-   * Applies new addresses of the monitors or of this node. It rewrites ceph.conf and restarts the daemons that were
-   * started with the old addresses, except monitors, which move by decision. After a crash it runs again, until the
-   * move is recorded. It stops waiting for the OSDs when `isLast` reports that newer addresses were decided, because
-   * the OSDs cannot come up at outdated ones.
+   * Applies new addresses of the monitors or of this node. Rewrites ceph.conf, and restarts the daemons that were
+   * started with the old addresses. The monitor is not restarted here, because a decision moves it. The move is
+   * recorded last, so a call after a crash repeats the work. If `isLast` returns false, even newer addresses have been
+   * decided. The wait for the OSDs then ends, because they cannot come up at outdated addresses.
    * @returns whether anything had to be done
    */
   async applyMove(
@@ -244,7 +255,10 @@ export class CephNode {
     return true;
   }
 
-  /** A service may be in the middle of a deployment that takes minutes, so nothing waits for this. */
+  /**
+   * Moves the services to this node's new address in the background. The result is not awaited, because a service may
+   * be in the middle of a deployment that takes minutes.
+   */
   #rebindServices(): void {
     this.daemons
       .rebindAll()
@@ -254,14 +268,16 @@ export class CephNode {
   }
 
   /**
-   * Removes this node's monitor after it has left the monitor map, but never while a task creates a new one. With
-   * `keepStore`, the store is set aside instead of deleted, because it may be one of the last copies.
+   * Removes this node's monitor after the decision `by` has taken it out of the monitor map. The removal never runs
+   * concurrently with a task that creates a new monitor. With `keepStore`, the monitor's store is set aside instead of
+   * deleted, because it may be one of the last copies of the monitors' data.
    * @returns whether there was anything to remove
    */
   dropMonitor(by: DecisionNumber, keepStore = false): Promise<boolean> {
     return this.inOrder(async () => {
       const { handle, deps } = this;
-      // A later task may have created a new monitor before this node's copy of the journal has that decision.
+      // Keep a monitor that a later decision has created. That decision's task can arrive before the decision appears
+      // in this node's copy of the journal.
       const createdBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
       if (createdBy !== undefined && isLater(createdBy, by)) return false;
       const isRunning = (await deps.runner.list()).some(({ unit }) => unit === unitName("mon", handle));
@@ -280,9 +296,10 @@ export class CephNode {
   }
 
   /**
-   * Starts or adopts every daemon on this node's disk, in parallel so that none delays another. Unless this node has
-   * the cluster's only monitor, its monitor first waits for `mayJoin`, which may take a while. If the only monitor
-   * starts here, the other daemons wait for `checkSoleMonitor`.
+   * Starts or adopts every daemon that is recorded on this node's disk. The daemons start in parallel, so that no
+   * daemon delays another. If the cluster has other monitors, this node's monitor first waits for `mayJoin`, which may
+   * take a while. If this node has the cluster's only monitor and no daemon was running, the other daemons wait for
+   * `checkSoleMonitor`.
    */
   startAll(
     mayJoin: () => Promise<boolean> = async () => true,

@@ -3,14 +3,17 @@ import type { Json } from "../ids/json.ts";
 import type { KeyValueStore } from "./services/deployment-record.ts";
 
 export const clientOptionsKey = "ceph/client-options";
-/** Set while ceph.conf may lack a value that has been stored for it. */
+/** The local store's key for a flag that is set while ceph.conf may be out of date with the stored inputs. */
 const staleKey = "ceph/conf-stale";
 
 /** The stored values that ceph.conf is rendered from, apart from the access data. */
 export class ConfInputs {
   readonly #store: KeyValueStore;
   readonly #writeConf: () => Promise<void>;
-  /** Counts the writes of ceph.conf. Only the most recently started write proves that the file is up to date. */
+  /**
+   * Counts the writes of ceph.conf. If writes overlap, only the write that started last may mark the file as up to
+   * date.
+   */
   #turn = 0;
 
   constructor(store: KeyValueStore, writeConf: () => Promise<void>) {
@@ -23,9 +26,9 @@ export class ConfInputs {
   }
 
   /**
-   * Stores a value, and resolves when ceph.conf has it. A write that is still in progress, has failed or was interrupted
-   * by a crash is repeated.
-   * @returns whether the value differs from the previous one
+   * Stores a value, and resolves when ceph.conf contains it. Even if the value is unchanged, ceph.conf is written again
+   * if an earlier write is still in progress, has failed or was interrupted by a crash.
+   * @returns whether the value differs from `previous`
    */
   async set(key: string, value: Json, previous: Json): Promise<boolean> {
     const isChanged = JSON.stringify(value) !== JSON.stringify(previous);

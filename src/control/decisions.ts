@@ -50,7 +50,10 @@ export const rekeyBody = z.object({ peer: brandedPeer, handle: brandedHandle });
 /** Removes a monitor from the monitor map on which the plan was based. */
 export const monitorOutBody = voterOutBody.extend({
   monmapEpoch: monitorBody.shape.monmapEpoch,
-  /** The map has two monitors and no quorum, so the decision's agent, which runs the other one, rewrites the map. */
+  /**
+   * Set if the map has two monitors and no quorum. The decision's agent, which runs the surviving monitor, then
+   * rewrites the map in that monitor's store.
+   */
   withoutQuorum: z.object({ declaredDead: z.boolean() }).optional(),
 });
 /** Moves all monitors at once to the current addresses of their hosts. `monitors` is the complete new map. */
@@ -71,8 +74,8 @@ export const renumberBody = z.object({
   /** True if a majority of monitors is lost and the new map lists only the survivors. */
   bereft: z.boolean().optional(),
   /**
-   * The ID of the operator's request that caused the move. A requested move also happens while the monitors have a
-   * quorum.
+   * The ID of the operator's request that caused the move. Unlike an automatic move, a requested move is carried out
+   * even if the monitors have a quorum.
    */
   wish: z.string().max(64).optional(),
 });
@@ -88,7 +91,7 @@ export const rebuildBody = renumberBody.extend({
   wish: z.string().max(64),
 });
 export type RebuildBody = z.infer<typeof rebuildBody>;
-/** Takes over the management of an adopted Ceph, which has these monitors. */
+/** Makes this cluster fully manage an adopted Ceph. `monitors` lists the monitors that the adopted Ceph has. */
 export const takeOverBody = z.object({
   monitors: z.array(renumberBody.shape.monitors.element.omit({ peer: true })).max(50),
 });
@@ -119,8 +122,8 @@ export const osdDrainBody = z.object({
   ...oneOsd,
   weight: z.number().min(0),
   /**
-   * Used in a refill (`ceph.osd-refill`). The removal is still requested, and the weight is restored only until the
-   * data fits elsewhere.
+   * Used only in a decision that restores the weight (`ceph.osd-refill`). True if the removal is still requested, and
+   * the drain is only paused until the data fits on other OSDs.
    */
   paused: z.boolean().optional(),
 });
@@ -137,8 +140,9 @@ export const failureDomainBody = z.object({
   /** The pools that change. Earlier versions omit the field, which means all pools with a managed rule. */
   pools: z.array(z.string().max(200)).max(10_000).optional(),
   /**
-   * The change of failure domain for pools that change while the default rule does not. The outer `from` and `to` then
-   * both name the default failure domain, so a leader of an earlier version, which ignores this field, changes nothing.
+   * Set if only the listed pools change their failure domain, and the default rule stays the same. The outer `from` and
+   * `to` are then both the default failure domain. A leader of an earlier version ignores this field, and therefore
+   * changes nothing.
    */
   poolStep: z
     .object({ from: z.enum(["osd", "host", "rack"]), to: z.enum(["osd", "host", "rack"]) })
@@ -159,7 +163,10 @@ export const poolProfileBody = z.object({
   minSize: z.int().min(1).max(10),
   /** The maximum number of replicas of Ceph's own pools from now on, because OSDs are being removed. */
   most: z.int().min(1).max(10).optional(),
-  /** If set, the default size was chosen by the operator and is kept, and only these pools are raised to it. */
+  /**
+   * Set if the operator chose the default size. The default size is then not changed, and only the listed pools are
+   * raised to that size.
+   */
   only: z.array(z.string()).optional(),
 });
 
@@ -253,8 +260,9 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
 }
 
 /**
- * Like `laneOf`, but takes offline members into account. A monitor whose host went offline may still join when the host
- * returns, so its decision stays open. It gets a lane of its own, so that other hosts can get their monitors meanwhile.
+ * Like `laneOf`, but takes offline members into account. A decision that adds a monitor stays open if the monitor's
+ * host goes offline, because the monitor may still join when the host returns. Such a decision gets a lane of its own,
+ * so that other hosts can get their monitors meanwhile.
  */
 export function laneWithout(isUnreachable: (peer: PeerId) => boolean): (entry: Entry) => string {
   return (entry) =>
@@ -301,7 +309,7 @@ export const monitorPayload = z.object({
   access: cephAccess,
   monKey: z.string().max(200),
 });
-/** Any additional fields are the secrets of the daemon's kind. */
+/** The payload of a task that deploys a daemon. Any additional fields are secrets that this kind of daemon needs. */
 export const daemonPayload = z.looseObject({
   access: cephAccess,
   /** Empty for a daemon that does not connect to Ceph. */

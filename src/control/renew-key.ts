@@ -61,7 +61,10 @@ export async function renewEntity(ceph: CephCommands, entity: string, call: Call
   return authKey(ceph, entity, call);
 }
 
-/** Replaces the bootstrap keys, with which anyone could create a daemon's key. No daemon needs the new ones. */
+/**
+ * Replaces the `client.bootstrap-*` keys, because whoever knows them can create keys for daemons. The new keys are not
+ * distributed, because no daemon needs them.
+ */
 export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions): Promise<void> {
   for (const { entity } of await keyHolders(ceph, call)) {
     if (isBootstrapKey(entity)) await renewEntity(ceph, entity, call);
@@ -70,8 +73,8 @@ export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions):
 
 /**
  * Replaces the key of one of this node's daemons, in the monitors and in the daemon's keyring. The caller restarts the
- * daemon. The call retries for as long as the monitors do not answer, because they may already have a new key, without
- * which the daemon could not reconnect. Throws NOT_FOUND.
+ * daemon. The call retries for as long as the monitors do not answer. It must not give up, because the monitors may
+ * already have replaced the key, and the daemon could not reconnect with its old key. Throws NOT_FOUND.
  */
 export async function renewKey(node: CephNode, daemon: string | OsdId, signal: AbortSignal): Promise<void> {
   const entity = await localEntity(node, daemon);

@@ -47,7 +47,7 @@ import { renumberStep, renumberUndo } from "./monitors/renumber.ts";
 import type { ClusterState } from "./services/daemon-kind.ts";
 import { deploymentStep, deploymentUndo } from "./services/step.ts";
 
-/** The key under which the node stores the decision for which its monitor's store was created. */
+/** The local store's key for the ID of the decision that created the store of this node's monitor. */
 const storeDecisionKey = "ceph/mon-store-decision";
 const quorumDeadlineMs = 90_000;
 /** How long a new monitor gets to open its admin socket. After that, the step continues and waits for the quorum. */
@@ -115,7 +115,8 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     let running = await monState(deps, handle);
     if (!running?.quorum.includes(handle)) {
       const { fsid, monitors } = access;
-      // A monitor that was removed from the map refuses to start on its former store ("must have been removed").
+      // If the map does not list this monitor, any store from an earlier decision is set aside. A monitor that was
+      // removed from the map refuses to start on its former store ("must have been removed").
       if (deps.memory.get(storeDecisionKey) !== entry && monitors.every(({ name }) => name !== handle)) {
         if ((await storeFsid(deps, handle)) === fsid) {
           await confirm();
@@ -167,10 +168,10 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
     const { address } = monitorBody.parse(body);
     const isInMap = (map: MonMap): boolean => map.monitors.some(({ name }) => name === handle);
     const status = await monState(deps, handle);
-    // A monitor that is in the map has taken effect, and only another decision may remove it.
+    // If the monitor is in the map, the task has taken effect, and only another decision may remove the monitor.
     if (status && isInMap(status.monMap)) return false;
-    // The monitor is stopped before the decisive check. While it runs, even without answering, it may join the map at
-    // any moment, and a monitor that is in the map but has lost its store can cost the others their quorum.
+    // Stop the monitor before checking the cluster's map. A running monitor may join the map at any moment, even if it
+    // does not answer here. If it joined and its store were then deleted, the other monitors could lose their quorum.
     await deps.runner.stop(unitName("mon", handle));
     try {
       const map = await node.commands?.monMap({ deadlineMs: mapTimeoutMs });
@@ -204,8 +205,8 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
 }
 
 /**
- * The first manager's stored key, or a new one; undefined if the monitor's store was already created without such a
- * key.
+ * The key of the first manager: the stored key if there is one, and otherwise a new key. Undefined if no key is stored
+ * but the monitor's store already exists, because it is then too late to add the key to that store.
  */
 async function firstManagerKey({ deps, handle }: CephNode, adminKey: string): Promise<string | undefined> {
   const stored = await storedKey(deps, "mgr", handle);

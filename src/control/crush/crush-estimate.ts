@@ -14,7 +14,9 @@ export interface CrushChange {
   readonly moves: readonly HostPlace[];
   /** The failure domain that some of our pools change to; null if no rule changes. */
   readonly domain: Pick<CrushStep, "to" | "pools"> | null;
-  /** Given if the change concerns the monitors or metadata servers too. */
+  /**
+   * Where the monitors and metadata servers run before and after the change. Set only if the change concerns them too.
+   */
   readonly roles?: ProposedChange["roles"];
 }
 

@@ -10,7 +10,7 @@ import { defaultClassOf, ruleShape } from "../../ceph/plan/rule-names.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 
-/** Ceph's current state, from which the failure domain and the pool profile are planned. */
+/** Ceph's CRUSH tree, rules and pools. The leader plans the failure domain and the default pool size from them. */
 export interface CrushState extends Pick<ClassFacts, "defaultClass" | "classPools"> {
   readonly tree: OsdTree;
   readonly live: OsdTree["osds"];
@@ -26,7 +26,7 @@ export interface CrushState extends Pick<ClassFacts, "defaultClass" | "classPool
   readonly unused: boolean;
 }
 
-/** Reads the state. It needs a manager, because only a manager reports how full the OSDs are. */
+/** Reads the `CrushState`. This needs a manager, because only a manager reports how full the OSDs are. */
 export async function readCrush(
   ceph: CephCommands,
   call: CallOptions,
@@ -106,8 +106,8 @@ export function classesOfOsds({ tree }: Pick<CrushState, "tree">, ids: readonly 
 }
 
 /**
- * Whether a confirmed OSD removal that may narrow the failure domain is in progress, and the device classes of its
- * OSDs.
+ * Whether OSDs are being removed for which the operator has accepted a narrower failure domain, and the device classes
+ * of those OSDs.
  */
 export function confirmedRemoval(
   state: Pick<CrushState, "tree">,
@@ -124,7 +124,8 @@ export function liveOsds(tree: OsdTree): OsdTree["osds"] {
 }
 
 /**
- * The values that apply while these options are not set. They are Ceph's own defaults, except for the placement groups.
+ * The values that apply while these options are not set. They are Ceph's own defaults, except for
+ * `osd_pool_default_pg_num`.
  */
 const cephDefaults = {
   osd_pool_default_crush_rule: -1,

@@ -56,8 +56,9 @@ export async function enterTwoHostDefaults(ceph: CephCommands, call: CallOptions
 }
 
 /**
- * Undoes `enterTwoHostDefaults`, if the two-host rule is the default. The failure domain then grows from `osd` as it does
- * in any other cluster. The rule changes last, so an interrupted call can be repeated.
+ * Undoes `enterTwoHostDefaults`, if the two-host rule is the default rule. The default failure domain becomes `osd`,
+ * and is later widened as in any other cluster. The default rule is changed last, so an interrupted call can be
+ * repeated.
  */
 export async function leaveTwoHostDefaults(ceph: CephCommands, call: CallOptions): Promise<void> {
   if ((await defaultRuleName(ceph, call)) !== twoHostTarget.rule) return;
@@ -84,8 +85,9 @@ const upmapped = z.array(z.object({ pgid: z.string().regex(/^\d{1,10}\.[0-9a-f]{
 const upmapsSchema = z.object({ pg_upmap: upmapped, pg_upmap_items: upmapped });
 
 /**
- * Removes a pool's upmaps (its exceptions to CRUSH). The balancer created them for the previous rule, and Ceph keeps
- * them even if they put three of four replicas on one host. The balancer then creates new ones.
+ * Removes a pool's upmaps (its exceptions to CRUSH) after its rule has changed. The balancer created the upmaps for the
+ * previous rule, and Ceph would keep them even if they put three of four replicas on one host. The balancer later
+ * creates new upmaps.
  */
 export async function dropUpmaps(ceph: CephCommands, poolId: number, call: CallOptions): Promise<void> {
   const map = parseAnswer("osd dump", upmapsSchema, await ceph.run(["osd", "dump"], call));
@@ -118,7 +120,7 @@ export function mayEnterTwoHosts({ setting, removals }: LayoutContext): boolean 
 
 /**
  * Reads the facts for planning the layout. `isProvisional` is always false here, because only the leader's planner
- * knows its value.
+ * knows whether the two-host layout was entered just now.
  */
 export async function readLayoutFacts(
   ceph: CephCommands,
@@ -143,7 +145,10 @@ export async function readLayoutFacts(
   };
 }
 
-/** True in the few seconds before the leader changes the layout of new pools. Creating a pool should wait for that. */
+/**
+ * Whether the leader is about to switch new pools into or out of the two-host layout, which takes a few seconds. A
+ * caller should not create a pool until that switch is done.
+ */
 export async function isLayoutChanging(
   ceph: CephCommands,
   context: LayoutContext,

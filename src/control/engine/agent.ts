@@ -18,7 +18,7 @@ export interface Task {
 export interface StepTools {
   /**
    * A step awaits this right before its irreversible action. Throws STALE_DECISION unless a linearizable read shows
-   * that the entry is still open under the same number.
+   * that the decision is still open and still has the task's decision number.
    */
   confirm(): Promise<void>;
   readonly signal: AbortSignal;
@@ -28,18 +28,24 @@ export interface StepTools {
 /** Executes one kind of decision. It must be idempotent, because it runs again after a crash. */
 export type Step = (task: Task, tools: StepTools) => Promise<Json>;
 
-/** The part of the durable fence (state/journal) that the agent uses. */
+/**
+ * The methods of `AgentFence` that the agent uses. The fence stores on disk which decisions this node has executed or
+ * cancelled, and rejects outdated tasks.
+ */
 export type Fence = Pick<AgentFence, "check" | "finish" | "acknowledgeCancel">;
 
 /**
- * Reverts whatever an interrupted step of this kind may have begun. Returns false if the step has taken effect and
- * cannot be reverted, and "reverted" if the step was reverted although it had completed.
+ * Reverts whatever an interrupted step may have begun. Returns true if the step never took effect, false if it has
+ * taken effect and cannot be reverted, and "reverted" if it had completed and was reverted nevertheless.
  */
 export type Undo = (body: Json, entry: EntryId) => Promise<boolean | "reverted">;
 
 export interface AgentDeps {
   readonly fence: Fence;
-  /** Whether a linearizable read shows the entry as open under exactly this number. Throws if etcd has no quorum. */
+  /**
+   * Whether a linearizable read shows that the journal entry is open and has exactly this decision number. Throws if
+   * etcd has no quorum.
+   */
   confirm(entry: EntryId, number: DecisionNumber, signal: AbortSignal): Promise<boolean>;
   readonly steps: Readonly<Record<string, Step>>;
   readonly undo?: Readonly<Record<string, Undo>>;
@@ -47,8 +53,9 @@ export interface AgentDeps {
 }
 
 /**
- * Executes the leader's tasks on this node. It refuses a task whose number has been superseded, runs each entry only
- * once at a time, and stores the results. A task that is sent twice is therefore answered twice but executed once.
+ * Executes the leader's tasks on this node. The agent refuses a task whose decision number has been superseded, never
+ * runs two tasks of one journal entry concurrently, and stores the results. A task that is sent twice is therefore
+ * answered twice but executed once.
  */
 export class Agent {
   readonly #deps: AgentDeps;
@@ -65,15 +72,15 @@ export class Agent {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");
     const before = this.#running.get(task.entry);
     if (before) {
-      // The entry is already running, possibly under an older number. Wait until that run ends (its `confirm` fails if
-      // it was superseded), and then check again.
+      // A task for this entry is already running, possibly with an older decision number. Wait until that task ends,
+      // and then check again. If that task has been superseded, its `confirm` fails and ends it.
       await before.done.catch(() => undefined);
       return this.execute(task);
     }
     const cancelling = this.#cancelling.get(task.entry);
     if (cancelling) {
-      // An entry must not start again while it is being cancelled. Wait for the cancellation, and then let the fence
-      // decide.
+      // A task must not start while its entry is being cancelled. Wait for the cancellation, and then try again. If the
+      // cancellation succeeded, the fence rejects the task.
       await cancelling.catch(() => undefined);
       return this.execute(task);
     }
@@ -102,8 +109,8 @@ export class Agent {
   }
 
   /**
-   * Reverts whatever was begun of an entry, and durably promises never to execute it. Returns false if the entry has
-   * already completed or taken effect.
+   * Cancels a decision on this node. Reverts whatever its step has begun, and durably promises never to execute the
+   * decision. Returns false if the decision has already completed or taken effect.
    */
   async cancel(task: Omit<Task, "payload">): Promise<boolean> {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");

@@ -30,12 +30,16 @@ export type Outcome =
     };
 
 /**
- * Reads facts and proposes decisions. It runs only while this node holds the lease of `epoch`. If the planner writes
- * anything itself, it must pass that epoch, so that a plan from an earlier term is never written in a later one.
+ * Reads facts and proposes decisions. A planner runs only while this node holds the lease, and `epoch` is the lease
+ * epoch. If the planner writes to etcd or the journal itself, it must pass `epoch` with the write. That keeps a plan
+ * from one leadership term from being written in a later term.
  */
 export type Planner = (signal: AbortSignal, epoch: number) => Promise<readonly Proposal[]>;
 
-/** Drives an open entry to its outcome. After any failure it runs again, on whichever node is the leader then. */
+/**
+ * Carries out an open decision, and returns its outcome. After any failure, the executor runs again on whichever node
+ * is the leader then.
+ */
 export type Executor = (entry: Entry, signal: AbortSignal) => Promise<Outcome>;
 
 export interface DecisionWriter {
@@ -71,8 +75,8 @@ export interface ControllerOptions {
   /** The first and the longest delay before a failed decision or planner is retried. */
   readonly retryMs: { readonly first: number; readonly longest: number };
   /**
-   * The first and the longest delay before an identical decision is made again. Another decision in its lane resets the
-   * delay.
+   * The first and the longest delay before an identical decision is made again. A different decision in the same lane
+   * resets the delay.
    */
   readonly repeatMs: { readonly first: number; readonly longest: number };
 }
@@ -89,9 +93,9 @@ interface Retry {
 }
 
 /**
- * Acts only while this node holds the lease. It resumes every open decision, after renumbering them if the lease is
- * new, and then asks the planners for new decisions, one at a time in each lane. Events only wake the controller, which
- * always works from the recorded state.
+ * Runs the planners and executors while this node holds the lease. At the start of a term, the controller gives every
+ * open decision a new decision number. It resumes the open decisions, and then asks the planners for new decisions, one
+ * at a time in each lane. Events only wake the controller, which always works from the journal and the document.
  */
 export class Controller {
   readonly #options: ControllerOptions;
@@ -185,7 +189,8 @@ export class Controller {
   async #enterTerm(epoch: number): Promise<Term | null> {
     if (this.#term?.epoch === epoch) return this.#term;
     this.#endTerm();
-    // The work of this node's previous term must have ended before it starts again under a new number.
+    // The planners and executors of this node's previous term must have ended before the open decisions get new numbers
+    // and are executed again.
     await Promise.allSettled([...this.#running.values(), ...this.#planning.values()]);
     await this.#deps.writer.restampOpen();
     if (this.#deps.epoch() !== epoch) return null;
@@ -245,16 +250,16 @@ export class Controller {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
     if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
-    // If a planner proposes the same decision right after it was done, the planner is failing to see the executor's
-    // effect. The backoff prevents such a planner from filling the journal.
+    // If a planner proposes the same decision right after it was done, the planner is failing to see the effect of the
+    // first decision. The backoff prevents such a planner from filling the journal.
     const repeatKey = `again ${JSON.stringify([kind, body])}`;
     const before = this.#retries.get(repeatKey);
     if (before !== undefined && !this.#isDue(repeatKey)) {
       this.#deps.later(before.at - this.#deps.now());
       return;
     }
-    // After another decision in this lane, the backoff starts over, because the operator may have reverted a change.
-    // Two planners that undo each other's work are still slowed by the first delay.
+    // If a different decision was made in this lane in between, the backoff starts over, because the operator may have
+    // reverted a change. Two planners that undo each other's work are still slowed down by the backoff's initial delay.
     if (this.#lastInLane.get(lane) !== repeatKey) this.#retries.delete(repeatKey);
     this.#lastInLane.set(lane, repeatKey);
     this.#postpone(repeatKey, this.#options.repeatMs);
@@ -269,7 +274,7 @@ export class Controller {
   }
 
   #startExecutor(entry: Entry, signal: AbortSignal): void {
-    // A kind without an executor, such as an admission, is driven by its planner.
+    // Some kinds of decisions, such as admissions, have no executor. Their planners carry them out.
     if (!(entry.kind in this.#deps.executors)) return;
     // The term may have ended while the decision was being written. The next leader then executes it.
     if (signal.aborted) return;
@@ -360,7 +365,8 @@ function lanesOverlap(a: string, b: string): boolean {
 }
 
 /**
- * Whether the lease was lost, even briefly. The open decisions must then be renumbered before anything else happens.
+ * Whether the lease was lost, even briefly. The open decisions must then get new decision numbers before anything else
+ * happens.
  */
 function endsTerm(error: unknown): boolean {
   return isMicrocephError(error, "LEASE_LOST") || isMicrocephError(error, "NOT_READY");

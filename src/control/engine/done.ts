@@ -8,8 +8,8 @@ export function done(reason: string, result: Json = null): Outcome {
 }
 
 /**
- * Appends the decision's original reason to an outcome, because the closing reason replaces the opening reason in the
- * journal.
+ * Appends the reason for which a decision was made to the text of its outcome. Otherwise that reason would be lost,
+ * because closing a journal entry overwrites the entry's reason.
  */
 export function because(outcome: string, { reason }: Pick<Entry, "reason">): string {
   return reason === "" ? outcome : `${outcome}: ${reason}`;

@@ -12,14 +12,22 @@ import type { PlannerDeps } from "./planner-deps.ts";
 export type CephSecrets = Readonly<z.infer<typeof bootstrapPayload>>;
 
 export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable" | "removals" | "services"> {
-  /** Returns the secrets, and creates them at the first call. The write is fenced by the lease. */
+  /**
+   * Returns Ceph's secrets, and creates them at the first call. The write to etcd succeeds only while this node holds
+   * the lease.
+   */
   readonly secrets: () => Promise<CephSecrets>;
   readonly access: (signal: AbortSignal) => Promise<CephAccess>;
   /** Sends a task to a node's agent, and waits for the result. */
   readonly sendTask: (peer: PeerId, task: Task, signal: AbortSignal) => Promise<Json>;
-  /** Records that the entry was sent to its agent. From then on, abandoning it needs the agent's acknowledgement. */
+  /**
+   * Records that the entry was sent to its agent. From then on, abandoning the entry needs the agent's acknowledgement.
+   */
   readonly handed: (entry: EntryId) => Promise<void>;
-  /** Gives the entry a new number, because its agent has already executed a decision with a later one. */
+  /**
+   * Gives the entry a new, higher decision number. This is needed if its agent has already executed a decision with a
+   * higher number, and so rejects the entry as stale.
+   */
   readonly restamp: (entry: EntryId) => Promise<Entry>;
   /**
    * Asks an agent for its durable promise not to execute the entry. Returns false if the agent has already executed it.
@@ -34,14 +42,15 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable"
   /** Whether the mesh is connected to the node at this moment. */
   readonly isConnected: (peer: PeerId) => boolean;
   /**
-   * The timeout in milliseconds for a Ceph command that starts now. It is less than half of the lease's remaining time.
+   * The timeout in milliseconds for a Ceph command that starts now. The timeout is less than half of the lease's
+   * remaining time.
    */
   readonly callMs: () => number;
-  /** The entry's current state in the journal. The entry may have been renumbered. */
+  /** The entry's current state in the journal. The entry may have received a new decision number in the meantime. */
   readonly current: (entry: EntryId) => Entry;
   /** The secrets that replace the current ones. They are created once for each decision. */
   readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
-  /** Stores the secrets. The write is fenced by the lease. */
+  /** Stores Ceph's secrets. The write to etcd succeeds only while this node holds the lease. */
   readonly storeSecrets: (secrets: CephSecrets) => Promise<void>;
   /** The members that are online, by handle. */
   readonly alive: () => ReadonlyMap<string, PeerId>;

@@ -5,8 +5,8 @@ import type { Entry } from "../../state/journal/types.ts";
 import type { ExecutorDeps } from "./executor-deps.ts";
 
 /**
- * Sends an entry to an agent and waits for the result. If the agent rejects the number as stale, the entry is
- * renumbered and sent once more.
+ * Sends an entry to an agent and waits for the result. If the agent rejects the decision number as stale, the entry
+ * gets a new number and is sent once more.
  */
 export async function handOver(
   deps: Pick<ExecutorDeps, "sendTask" | "restamp" | "current">,

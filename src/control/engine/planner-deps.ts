@@ -13,11 +13,16 @@ export interface PlannedMember extends QuorumMember {
   readonly address: string | null;
   /** All addresses that the member has published. */
   readonly addresses: readonly string[];
-  /** True if the member has been offline for longer than the grace period of managers and metadata servers. */
+  /**
+   * True if the member has been offline for so long that its manager and metadata server are replaced on other members.
+   */
   readonly servicesLost: boolean;
   /** The bytes that the member lacks for one more daemon; 0 or absent if it has enough memory or does not report it. */
   readonly memoryShortfall?: number;
-  /** True if `rolePreference` is "away" only because of the setting `voters`. The member may still run all other daemons. */
+  /**
+   * True if the setting `voters` is the only reason why `rolePreference` is "away". Such a member must not be a voter
+   * or run a monitor, but may run all other daemons.
+   */
   readonly isBarredFromVoting?: boolean;
   /** The virtual IPs that the member held when it last published its facts. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
@@ -29,7 +34,7 @@ export interface PlannedMember extends QuorumMember {
 export interface Networks {
   readonly publicNetwork: string | null;
   readonly clusterNetwork: string | null;
-  /** The subnets of this node, to which Ceph may move without an operator's request. */
+  /** The subnets of this node, to which the monitors may move without an operator's request. */
   readonly own: readonly string[];
 }
 
@@ -64,7 +69,10 @@ export interface PlannerDeps {
   /** The desired state of the services in the document, by name. */
   readonly services: () => Readonly<Record<string, Json>>;
   readonly kinds: KindRegistry;
-  /** The zones and names of the members, and the former members, by the names of their host buckets. */
+  /**
+   * Each member's zone (`members`) and name (`names`), by the name of the member's host bucket. `former` lists the host
+   * buckets of removed members.
+   */
   readonly zones: () => {
     readonly members: ReadonlyMap<string, string | null>;
     readonly former: ReadonlySet<string>;

@@ -39,16 +39,23 @@ import { wholeMaps } from "./renumber.ts";
 const callTimeoutMs = 20_000;
 /** One manager is placed at once, because Ceph reports little about itself without a manager. */
 const firstDaemons = { mgr: 1, mds: 0 };
-/** How long the other daemons are delayed for the monitors, and after that for the first OSDs. */
+/**
+ * While a cluster grows, standby managers and metadata servers are placed last. They wait up to `monitorWaitMs` for the
+ * monitors to be created, and then `osdWaitMs` for the first OSDs.
+ */
 const monitorWaitMs = 30_000;
 const osdWaitMs = 5_000;
 /** The monitor facts for a plan that does not query Ceph. */
 const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
 /**
- * An open decision in these lanes blocks the addition of a monitor. Only changes of voters may run in parallel with it.
+ * No monitor is added while a decision in one of these lanes is open. Only changes of voters may run in parallel with
+ * the addition of a monitor.
  */
 const blockingLanes: ReadonlySet<string> = new Set([lanes.quorum, lanes.monitors, lanes.rebuild]);
-/** The shorter timeout for monitors whose hosts have moved, and the interval at which they are checked again. */
+/**
+ * These apply after a monitor's host has changed its address: the shorter timeout for querying the monitors, and the
+ * interval at which the addresses are checked again.
+ */
 const movedTimeoutMs = 8_000;
 const moveCheckMs = 10_000;
 
@@ -64,8 +71,8 @@ export function cephPlanners(
   let newest: { readonly revision: number; readonly at: number } | null = null;
 
   /**
-   * Whether the cluster is still creating its monitors and first OSDs, which standby daemons would slow down. The delay
-   * is limited, because those daemons may never be created.
+   * Whether the cluster is still creating its monitors and first OSDs. Starting standby daemons would slow that down.
+   * The result becomes false after a time limit, because the monitors and OSDs may never be created.
    */
   function isGrowing(members: readonly PlannedMember[]): boolean {
     const alive = members.filter((member) => member.alive).length;
@@ -96,7 +103,8 @@ export function cephPlanners(
   /** How many managers and metadata servers may run now. Standby daemons wait while the cluster grows. */
   function limitNow(members: readonly PlannedMember[], placed: readonly { readonly type: string }[]) {
     if (isGuest(deps.entries())) return { mgr: 0, mds: 0 };
-    // Scripts for MicroCeph expect a metadata server on the target of `cluster bootstrap-ceph` at once.
+    // Scripts for MicroCeph expect that the node on which `cluster bootstrap-ceph` creates Ceph gets a metadata server
+    // at once.
     const first = originOf(deps.entries()).deferCeph ? { ...firstDaemons, mds: 1 } : firstDaemons;
     if (isGrowing(members)) return first;
     if (!hasNewcomer(members)) return limitsFor(options.daemonLimit, deps.fileSystems() ?? 0);
@@ -122,13 +130,15 @@ export function cephPlanners(
       const quorum = moved
         ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
         : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
-            // Replace the reasons of the last plan, which would describe a cluster that has changed since.
+            // Publish this plan's reasons even though the query failed. Otherwise the status would keep showing the
+            // previous plan's reasons, which are outdated.
             deps.explain("seats", [...desired.reasons, ...plan.reasons]);
             throw error;
           });
       if (quorum === null) return moves.renumbering(members);
       monmap = quorum.monMap;
-      // A monitor that was restored from a snapshot may answer alone. Acting on its map would remove the real ones.
+      // A monitor whose host was restored from a snapshot may answer alone, with an outdated map. Acting on that map
+      // would remove the cluster's real monitors.
       if (monmap.epoch < recordedEpoch(deps.entries())) {
         deps.explain("seats", [
           `a monitor answers with an outdated map (epoch ${monmap.epoch}), so no monitor is added or removed for now`,
@@ -139,7 +149,8 @@ export function cephPlanners(
       const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
     }
-    // In a settled cluster the monitors were not queried, and the journal does not know whether they are running.
+    // If no change is needed, the monitors were not queried, and the journal does not show whether they are running.
+    // The reason therefore relies on this node's last status request.
     const settledReason = deps.hasMonitorQuorum()
       ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
       : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader cannot reach a majority of Ceph's monitors`;
@@ -250,7 +261,8 @@ export function cephPlanners(
     const services = deps.services();
     const specs = { mgr: countedSpec("mgr", services), mds: countedSpec("mds", services) };
     const facts = { members, placed, limit, specs, fileSystems };
-    // Compute the surplus against the full limit, so that the temporary limit during growth never removes a daemon.
+    // Surplus daemons are determined with `fullLimit`, so that the lower limit that applies while the cluster grows
+    // never removes a daemon.
     const isKnown = deps.fileSystems() !== null;
     const surplus = (isKnown ? surplusDaemons({ ...facts, limit: fullLimit, monitors: [] }) : []).map(
       ({ type, handle, reason }): Proposal => ({
@@ -307,8 +319,8 @@ function moveWatch(deps: PlannerDeps) {
       return moved;
     },
     /**
-     * The monitors whose hosts changed address while the others kept a quorum. Each is recreated at its host's new
-     * address.
+     * The monitors whose hosts changed address while the other monitors kept a quorum. Each such monitor is treated as
+     * lost, and so is recreated at its host's new address.
      */
     lost(monitors: readonly PlacedMonitor[], members: readonly PlannedMember[]): Handle[] {
       if (stableMs() < moveCheckMs) return [];
@@ -345,13 +357,16 @@ function moveWatch(deps: PlannerDeps) {
       const reason = reasons.join("; ");
       const decision = { kind: kinds.renumber, agent: null, reason };
       if (rebuild.next === null) return [{ ...decision, body, lane: lanes.quorum }];
-      // A separate lane is needed, because the open changes of monitors wait for the quorum that this one restores.
+      // This decision needs a separate lane. Open changes of monitors block their own lane while they wait for the
+      // quorum, which only this decision can restore.
       return [{ ...decision, body: { ...body, bereft: true }, lane: lanes.rebuild }];
     },
   };
 }
 
-/** Whether the journal's monitors and the voters are the desired ones, so that Ceph need not be queried. */
+/**
+ * Whether the voters, and the monitors that the journal lists, are already as desired. Ceph then need not be queried.
+ */
 function isSettled(
   deps: Pick<PlannerDeps, "entries" | "monitorsLost" | "mappedMonitors">,
   members: readonly QuorumMember[],
@@ -373,8 +388,10 @@ const placedBody = bootstrapBody.pick({ handle: true, address: true, v2Only: tru
 const namedBody = monitorOutBody.pick({ handle: true });
 
 /**
- * The monitors that the journal has added, seen in quorum and not removed since, with their addresses. This list is
- * used while the monitors do not answer, because a node's last monitor map may lack monitors that form a majority.
+ * The monitors according to the journal, with their addresses. A monitor is listed once the decision that added it is
+ * done, which means that it was seen in quorum, and until a decision removes it. This list is used while the monitors
+ * do not answer. The last monitor map that a node saw is not used, because that map may lack newer monitors that form a
+ * majority.
  */
 export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { readonly name: Handle })[] {
   const monitors = new Map<Handle, PlacedMonitor["addresses"]>();

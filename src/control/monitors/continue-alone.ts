@@ -15,7 +15,9 @@ import { quorumOrNull } from "./quorum-or-null.ts";
 const probeTimeoutMs = 3_000;
 const quorumTimeoutMs = 90_000;
 
-/** Removes one of two monitors although they have no quorum. The agent of the decision runs the other monitor. */
+/**
+ * Removes one of two monitors although they have no quorum. The decision's agent is the host of the surviving monitor.
+ */
 export function continueAloneExecutor({ ceph, sendToAgent, withdraw }: ExecutorTools): Executor {
   return async (entry, signal) => {
     const { handle } = monitorOutBody.parse(entry.body);

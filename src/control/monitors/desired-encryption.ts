@@ -7,8 +7,8 @@ import type { Entry } from "../../state/journal/types.ts";
 import { hasSecureDefaults } from "./origin.ts";
 
 /**
- * The setting in which the document records `cluster encryption set`. Ceph's own copy of the options is lost if the
- * monitors are lost.
+ * The name of the setting that records the mode from `cluster encryption set`. The document needs its own record,
+ * because Ceph's options are lost if the monitors are lost.
  */
 export const encryptionSetting = "ceph.encryption";
 

@@ -29,8 +29,8 @@ export function cephExecutors(
   async function sendToAgent(entry: Entry, payload: Json, signal: AbortSignal): Promise<Json> {
     const agent = entry.agent;
     if (agent === null) throw new Error(`decision ${entry.id} names no agent`);
-    // Check this before marking the entry as handed, so that it can still be abandoned without the agent's
-    // acknowledgement.
+    // Check the connection before marking the entry as handed to its agent. An entry without that mark can still be
+    // abandoned without the agent's acknowledgement.
     if (!deps.isConnected(agent)) {
       throw new MicrocephError(
         "PEER_UNREACHABLE",
@@ -64,8 +64,8 @@ export function cephExecutors(
   const voter: Executor = async (entry, signal) => {
     const { handle, replaces } = voterBody.parse(entry.body);
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
-      // The learner belonged to an etcd cluster that no longer exists, so nothing that its agent does can make it a
-      // voter.
+      // The decision was opened before the cluster was recovered. Its learner joined an etcd cluster that no longer
+      // exists, so nothing that the agent does can make that learner a voter.
       await deps.voters.removeByHandle(handle, signal);
       return agentGone("cancelled, because the cluster was recovered after this decision was made");
     }
@@ -165,8 +165,8 @@ export function cephExecutors(
       return { state: "abandoned", reason, cancelAcknowledged: false };
     }
     const promised = await deps.cancel(current.agent, current, signal);
-    // In a purge, the agent only stops the OSD, and the cancellation has started the OSD again even if that step had
-    // completed. Only Ceph's map shows whether the OSD was purged.
+    // A purge counts as cancelled even if its agent had completed its step. That step only stops the OSD, and the
+    // cancellation has started the OSD again. Only Ceph's map shows whether the OSD was purged.
     if (promised || entry.kind === kinds.osdPurge) {
       return { state: "abandoned", reason, cancelAcknowledged: true };
     }
@@ -174,16 +174,16 @@ export function cephExecutors(
   }
 
   /**
-   * Withdraws an entry that its agent rejects as stale even under the newest number. Such an agent has promised an
-   * earlier leader never to execute the entry.
+   * Wraps an executor, so that an entry is withdrawn if its agent rejects it as stale even with the newest decision
+   * number. Such an agent has promised an earlier leader never to execute the entry.
    */
   const orWithdraw =
     (executor: Executor): Executor =>
     async (entry, signal) => {
       const gone = entry.agent !== null && deps.isGone(entry.agent);
       if (gone) {
-        // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
-        // entry is open.
+        // Abandoning the entry is safe even if the node is in fact alive. Before each irreversible action, the node's
+        // agent confirms that the entry is still open.
         if (entry.kind === kinds.voter)
           await deps.voters.removeByHandle(voterBody.parse(entry.body).handle, signal);
         return agentGone("the node responsible for the decision was declared dead or was removed");

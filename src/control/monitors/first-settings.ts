@@ -17,20 +17,20 @@ const settings = [
   // A client learns of a new metadata server only from its monitor, and by default keeps using a dead monitor for 30 s.
   ["global", "mon_client_ping_interval", "1"],
   pingTimeout,
-  // A client that has found a monitor pings it only after the hunting round has ended, which takes at most 3 s times
-  // this value. After a round that is longer than the ping timeout, the client considers that monitor dead too, and
-  // never stops hunting (MonClient::tick).
+  // Limits how long a client searches ("hunts") for a monitor in one round, to 3 s times this value. A client starts to
+  // ping the monitor that it found only after the round has ended. If a round lasts longer than the ping timeout, the
+  // client considers the new monitor dead too, and never stops hunting (MonClient::tick).
   huntingLimit,
-  // Writes wait until a lost OSD's read lease expires. This value shortens the lease from 16 s to 8 s, which is about
-  // when the mesh has marked the OSD down.
+  // Writes wait until a failed OSD's read lease expires. This value shortens the read lease from 16 s to 8 s, which is
+  // about the time that microcephd needs to detect the failure and mark the OSD down.
   ["global", "osd_pool_default_read_lease_ratio", "0.4"],
   // A dead OSD cannot send its clients the map that replaces it. By default, a client requests a new map when an
   // operation is 10 s old, and checks for such operations every 5 s (Objecter::tick).
   ["global", "objecter_timeout", "1"],
   ["global", "objecter_tick_interval", "2"],
-  // By default, a client waits up to 15 s before it retries monitors that were down. This is lowered only for clients:
-  // the more often a monitor has retried, the longer its successor at the same address is refused (see
-  // `joiningTimers`).
+  // By default, a client waits up to 15 s before it retries monitors that were down. The delay is lowered only for
+  // clients, not for monitors. The more connection attempts a monitor has made, the longer the other monitors refuse a
+  // later monitor at the same address (see `joiningTimers`).
   ["client", "ms_max_backoff", "1"],
 ] as const;
 
@@ -58,7 +58,8 @@ export async function firstSettings(
 }
 
 /**
- * Sets `huntingLimit` in a cluster that has our `pingTimeout`, which is unsafe without that limit. Idempotent.
+ * Sets `huntingLimit` if the cluster has our `pingTimeout` but no such limit. Without the limit, that short timeout can
+ * make clients search for a monitor forever. Idempotent.
  * @returns whether the limit was missing
  */
 export async function limitHunting(ceph: CephCommands, signal: AbortSignal): Promise<boolean> {

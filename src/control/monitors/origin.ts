@@ -48,7 +48,8 @@ export const cephDeferred: Condition = defineCondition({
 export const deferredText: string = cephDeferred.text;
 
 /**
- * Whether Ceph has been adopted but not taken over. The cluster then makes only the changes that an operator requests.
+ * Whether the cluster has adopted an existing Ceph, but has not taken over its management yet. Until then, the cluster
+ * makes only the changes that an operator requests.
  */
 export function isGuest(entries: readonly Entry[]): boolean {
   if (originOf(entries).adopted === undefined) return false;

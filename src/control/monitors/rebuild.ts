@@ -49,8 +49,8 @@ export type RebuildDeps = Pick<
 >;
 
 /**
- * Rebuilds one monitor from the OSDs. It gets a new `mon.` key, so that a former monitor that comes back can neither
- * communicate with it nor replace it.
+ * Rebuilds one monitor from the OSDs. The rebuilt monitor gets a new `mon.` key, so that a former monitor that comes
+ * back can neither communicate with the rebuilt monitor nor replace it.
  */
 export function rebuildExecutor(deps: RebuildDeps): Executor {
   const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>

@@ -4,7 +4,10 @@ import { kinds, monitorOutBody } from "../decisions.ts";
 
 const withEpoch = z.object({ epoch: z.int() });
 
-/** The newest epoch of the monitor map that a decision has recorded. A rebuilt or rewritten map starts the count again. */
+/**
+ * The newest epoch of the monitor map that a decision has recorded. Epochs from before a rebuild or a renumbering of
+ * the monitors are ignored, because those decisions replace the map.
+ */
 export function recordedEpoch(entries: readonly Entry[]): number {
   let newest = 0;
   for (const { kind, state, body, result } of entries) {

@@ -24,11 +24,13 @@ const electionTimeoutMs = 60_000;
 type RekeyDeps = Omit<RebuildDeps, "ceph" | "cancel"> & Pick<ExecutorTools, "ceph">;
 
 /**
- * Replaces the keys of `client.admin` and `mon.`, because a member that has left knows them. The new admin key is first
- * imported into Ceph, and then stored for the members. Then every monitor's host installs the new `mon.` key and
- * restarts its monitor. All hosts do so at once, because monitors with different keys cannot form a quorum. An
- * interrupted run continues where it stopped. The monitor of an offline host cannot rejoin, and is created again after
- * the grace period.
+ * Replaces the keys of `client.admin` and `mon.`, because a member that has left knows them. An interrupted run
+ * continues where it stopped.
+ *
+ * The new admin key is first imported into Ceph, and then stored for the members. Then every monitor's host installs
+ * the new `mon.` key and restarts its monitor. All hosts do so at once, because monitors with different keys cannot
+ * form a quorum. The monitor of an offline host keeps the old key and cannot rejoin. It is created again once it has
+ * been out of quorum for the grace period.
  */
 export function rekeyExecutor(deps: RekeyDeps): Executor {
   return async (entry, signal) => {
@@ -43,9 +45,9 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     const after = { ...access, adminKey: next.adminKey };
     await deps.adopt(after);
     await deps.storeSecrets(next);
-    // A `mon.` key in the auth database overrides the monitors' keyrings, so the old key would stay valid forever.
-    // `ceph auth rotate mon.` puts a key there, and so did earlier versions after a rebuild. If there is none, this
-    // does nothing.
+    // Delete any `mon.` key from the auth database. Such a key overrides the monitors' keyrings, so the old key would
+    // stay valid forever. `ceph auth rotate mon.` puts a key into the database, and so did earlier versions after a
+    // rebuild. The command does nothing if there is no such key.
     await deps.ceph().authRemove("mon.", { deadlineMs: authTimeoutMs, signal });
     const { monMap } = await deps.ceph().quorumStatus({ deadlineMs: electionTimeoutMs, signal });
     const alive = deps.alive();
@@ -68,8 +70,8 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
 }
 
 /**
- * Imports the new admin key, using the current one. If that fails, an earlier run may have imported it, so the new key
- * is tried.
+ * Imports the new admin key while authenticating with the current key. If the import fails, an earlier run may already
+ * have imported the new key, so this tries to authenticate with the new key.
  */
 async function changeAdminKey(
   deps: RekeyDeps,
@@ -123,13 +125,15 @@ export function rekeyStep(node: CephNode): Step {
  */
 export const revokePrefix = "revoke.";
 /**
- * The setting that requests new keys although no member has left. Its value is the peer that the journal entry names.
+ * The name of the setting that requests new `client.admin` and `mon.` keys although no member has left. Its value is
+ * the peer ID that the resulting decision names (see `placeholderPeerId`).
  */
 export const renewSetting = "renew-own-keys";
 
 /**
- * A random peer ID that belongs to no member. Every key replacement names a peer. Naming a real member here would
- * suppress the replacement that has to follow when that member leaves.
+ * A random peer ID that belongs to no member. Every decision that replaces the keys must name the peer that has left,
+ * and the keys are replaced only once for each peer. Naming a real member would therefore suppress the replacement that
+ * is needed when that member leaves.
  */
 export function placeholderPeerId(random: (size: number) => Uint8Array): PeerId {
   const alphabet = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
@@ -138,7 +142,7 @@ export function placeholderPeerId(random: (size: number) => Uint8Array): PeerId 
 
 const rekeyed = z.object({ peer: z.string() });
 
-/** The peers that have a key replacement decision in the given state. */
+/** The peers that are named by a key replacement decision in the given state. */
 export function rekeyedFor(entries: readonly Entry[], state: "done" | "open"): ReadonlySet<string> {
   return new Set(
     entries.flatMap((entry) =>

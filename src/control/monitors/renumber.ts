@@ -42,7 +42,10 @@ export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
     : { ...body, entry: last.id, number: last.openedNumber };
 }
 
-/** Whether the monitors are being moved. Their hosts' ceph.conf is then ahead of the journal. */
+/**
+ * Whether a decision that moves the monitors to new addresses is open. The ceph.conf of their hosts may then already
+ * have the new addresses, which the journal does not show as done yet.
+ */
 export function isRenumbering(entries: readonly Entry[]): boolean {
   const latest = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state !== "abandoned");
   return latest?.kind === kinds.renumber && latest.state === "open";
@@ -65,17 +68,17 @@ type RenumberDeps = Pick<
 >;
 
 /**
- * Makes every online monitor host inject the same map. The decision is done when a majority has formed a quorum with
- * that map. Until then it is abandoned if hosts have moved again, or if the monitors answer at their old addresses and
- * no operator has requested the move.
+ * Makes every online monitor host inject the same monitor map, with the new addresses. The decision is done when a
+ * majority has formed a quorum with that map. Before that, the decision is abandoned in two cases: the hosts' addresses
+ * have changed again, or the monitors answer at their old addresses and no operator has requested the move.
  */
 export function renumberExecutor(deps: RenumberDeps): Executor {
   const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
     quorumOrNull(deps.ceph(), { deadlineMs, signal });
 
   /**
-   * Abandons the decision once every reachable agent has promised not to execute it. Returns null if it has already
-   * taken effect on any agent.
+   * Abandons the decision once every reachable agent has promised not to execute it. Returns null if the decision has
+   * already taken effect on any agent.
    */
   async function abandon(
     entry: Entry,
@@ -90,8 +93,8 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
         )
       : [];
     if (promises.includes(false)) return null;
-    // An unreachable agent cannot act later: it confirms the decision before it injects the map, and then finds it
-    // closed.
+    // An agent that was unreachable cannot execute the decision later. Before it injects the map, the agent checks the
+    // decision, and finds that the decision is closed.
     return { state: "abandoned", reason: why, cancelAcknowledged: true };
   }
 
@@ -105,7 +108,8 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     const peers = targets.map(({ peer }) => peer);
     const seen = await quorum(probeTimeoutMs, signal);
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
-    // A requested move applies only to the monitor map from which it was planned.
+    // If the monitors answer, an automatic move is not needed. A move that the operator requested still goes ahead,
+    // unless the set of monitors has changed since the move was planned.
     const isNeedless = seen !== null && (body.wish === undefined || !hasSameNames(seen.monMap, body));
     if (isNeedless || targets.some(({ isThere }) => !isThere)) {
       const why = isNeedless
@@ -187,7 +191,8 @@ export function renumberStep(node: CephNode): Step {
         storeFormerMap(node, await readMonMap(deps, handle, { signal }));
         await injectMonMap(deps, { handle, monitors: body.monitors, signal });
         node.rememberMonAddress(address, task.number);
-        // Another task may have written the old networks since, and the monitor would report every OSD as unreachable.
+        // Write ceph.conf again, because another task may have restored the old networks in the meantime. With the old
+        // networks, the monitor would report every OSD as unreachable.
         await node.configure(access);
       }
       await startMon(deps, { handle, address });
@@ -196,8 +201,9 @@ export function renumberStep(node: CephNode): Step {
 }
 
 /**
- * Moves the monitor of a host that was offline while the others moved. That monitor knows none of the new addresses, so
- * it gets the map with which the others formed their quorum. @returns whether the monitor had to be moved
+ * Moves this node's monitor to its new address, if this host was offline while the other monitors moved. The monitor
+ * knows none of the new addresses, so it gets the map with which the other monitors formed their quorum.
+ * @returns whether the monitor had to be moved
  */
 export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean): Promise<boolean> {
   const { deps, handle } = node;
@@ -206,11 +212,11 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
     const before = node.monAddress();
     if (own === undefined || before === null || !isLast()) return false;
     const address = hostOf(own.address);
-    // A monitor that the decision moved, or that was created since, already has the map. A host whose address has
-    // changed again waits for the next decision.
+    // A monitor that already runs at the decided address has the new map: either the decision moved it, or it was
+    // created later. A host that no longer has the decided address waits for the next decision.
     if (address === before || !deps.hasAddress(address)) return false;
-    // After a requested move, the host still has its old address, so only the decision's number shows that it missed
-    // the move.
+    // If the operator requested the move, the host may still have its old address too. Only a comparison of the
+    // decision numbers then shows that this monitor missed the move.
     const placedBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
     const missedRequest =
       done.wish !== undefined && (placedBy === undefined || isLater(done.number, placedBy));
@@ -227,8 +233,9 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
 }
 
 /**
- * Reverts a renumbering, unless the monitors have already formed a quorum with the new map. A map that was only
- * injected is replaced by the previous map, because hosts may have moved again before a majority was online.
+ * Reverts a move of the monitors to new addresses, unless they have already formed a quorum with the new map. If the
+ * new map was injected but has no quorum, the previous map is injected again. This is needed because the hosts'
+ * addresses may have changed again before a majority was online.
  */
 export function renumberUndo(node: CephNode): Undo {
   const { deps, handle } = node;
@@ -259,7 +266,7 @@ export function renumberUndo(node: CephNode): Undo {
 }
 
 const formerSchema = z.object({
-  /** The renumbering decision before which this state was saved. */
+  /** The ID of the renumbering decision. The other fields describe this node as it was before that decision. */
   entry: z.string(),
   access: cephAccess.nullable(),
   /** The address on which the monitor ran. */
@@ -274,7 +281,8 @@ function formerOf({ deps }: CephNode): Former | undefined {
 }
 
 /**
- * Stores the state before the decision, but only once: a step that runs again after a crash would see its own changes.
+ * Saves this node's access data and monitor address from before the decision. They are saved only once for each
+ * decision, because a step that runs again after a crash would otherwise save its own changes.
  */
 function storeFormer(node: CephNode, entry: EntryId): void {
   if (formerOf(node)?.entry === entry) return;

@@ -9,12 +9,16 @@ export interface Announcement {
   /** The strings of the TXT record: at most 255 bytes each, and 1300 bytes in all. */
   readonly txt?: readonly string[];
   /**
-   * Follows the cluster's name in the instance name. Announcements with the same type and suffix are merged into one.
+   * The text that follows the cluster's name in the DNS-SD instance name. Announcements with the same type and suffix
+   * are merged into one.
    */
   readonly suffix?: string;
   /** Where clients connect. Default: the member's address in the public network. */
   readonly address?: string | null;
-  /** True if the port uses TLS. That determines which port of the virtual IP is announced. */
+  /**
+   * True if the port uses TLS. If the service is reached through the virtual IP, this selects whether the virtual IP's
+   * TLS port or its plain port is announced.
+   */
   readonly tls?: boolean;
   /** True if Windows should list the cluster as a computer because of this service. */
   readonly windows?: boolean;

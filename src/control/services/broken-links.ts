@@ -14,9 +14,12 @@ const pollIntervalMs = 1_000;
  */
 const moveIntervalMs = 30_000;
 const maxMoves = 3;
-/** A standby is promoted within this time after its predecessor was failed. */
+/** The longest time that Ceph is expected to need to promote a standby metadata server after `mds fail`. */
 const promotionMs = 10_000;
-/** A freeze whose command has timed out may take effect later, so the standbys are also checked regularly. */
+/**
+ * The interval at which all standby metadata servers are unfrozen (see `freezeOnly`). This is repeated, because an
+ * `mds freeze` command that has timed out may still take effect later.
+ */
 const unfreezeIntervalMs = 60_000;
 
 type Host = Pick<PlannedMember, "peer" | "handle" | "unreached" | "virtualIps">;
@@ -35,8 +38,8 @@ export interface BrokenLinksDeps
  * Fails over an active metadata server that a gateway cannot reach because the link between their hosts is broken. The
  * monitors still hear from that server, so Ceph would leave it in place, and all clients of the gateway would wait.
  *
- * The leader also hands over its lease if a broken link separates it from the agent of an open decision, or from the
- * host with the virtual IP, to which it then could not move the gateways.
+ * The leader also hands over its lease if it cannot reach a host that it must send a task to. That host is either the
+ * agent of an open decision, or the holder of the virtual IP, to which the gateways must move.
  */
 export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   let moves: number[] = [];
@@ -82,12 +85,14 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     const hasJustMoved = moves.some((at) => deps.now() - at < promotionMs);
     const server = active.find((name) => {
       if (!takingOver.includes(name)) return unreachable.includes(name);
-      // A server that is waiting for its clients would wait 45 seconds for those behind the broken link. A server that
-      // has been replaying its journal for a while is left alone, because its successor would have to start again.
+      // A server that is taking over is failed if it has a broken link, because it would wait 45 seconds for the
+      // clients behind that link. The exception is a server that has been replaying its journal for a while, because
+      // its successor would have to start the replay again.
       return (hasJustMoved || waiting.includes(name)) && !isConnected(name);
     });
     if (server === undefined || !standby.some(isConnected)) return [];
-    // The successor waits for all its clients, so it must reach both ends of the link. The next pass unfreezes the others.
+    // The successor must reach all clients, so the standbys on hosts with a broken link are frozen, which keeps Ceph
+    // from promoting them. The planner's next run unfreezes them.
     unfrozen = null;
     await freezeOnly(ceph, (name) => !isConnected(name), call);
     moves.push(deps.now());

@@ -26,8 +26,8 @@ const pollIntervalMs = 500;
 
 /**
  * Evicts the CephFS sessions that a client on this host has left behind. ganesha leaves its sessions open when it
- * stops, so that it can reclaim its locks, and a metadata server that takes over waits five minutes for each of them
- * before it serves. The eviction is repeated until all `fileSystems` are served. Throws DEADLINE_EXCEEDED.
+ * stops, so that it can reclaim its locks later. But a metadata server that takes over waits five minutes for each such
+ * session before it serves. The eviction is repeated until all `fileSystems` are served. Throws DEADLINE_EXCEEDED.
  * @param user the client's Ceph user without `client.`. Sessions of that user on other hosts are kept.
  * @param runningPid a process on this host whose sessions are kept
  */
@@ -56,11 +56,15 @@ export async function endSessions(
 }
 
 /**
- * Waits until metadata servers serve these file systems. ganesha's grace period begins at its start, but ganesha
- * listens only after it has mounted them. Meanwhile, the stale sessions of `user` are evicted from servers that are
- * taking over: this host's sessions, or those of all hosts if `scope` is "all". With "all", they are also evicted from
- * the active servers, which fences a replaced gateway that still runs. Only the gateway's next run can restore its
- * locks. Throws DEADLINE_EXCEEDED, CANCELLED.
+ * Waits until metadata servers serve these file systems. ganesha must not start earlier: its NFS grace period begins at
+ * its start, but it accepts clients only after it has mounted the file systems.
+ *
+ * Meanwhile, the stale CephFS sessions of `user` are evicted:
+ * - If `scope` is "own", this host's sessions are evicted from the servers that are taking over.
+ * - If `scope` is "all", the sessions of all hosts are evicted, from the active servers too. That cuts off a gateway
+ *   that was replaced but still runs.
+ *
+ * The locks of an evicted session can be restored only by the gateway's next run. Throws DEADLINE_EXCEEDED, CANCELLED.
  */
 export async function untilServed(
   commands: () => CephCommands | null,
@@ -95,8 +99,8 @@ export async function untilServed(
 }
 
 /**
- * Evicts all sessions of some users. It does so only once per metadata server, because every command prolongs the
- * clients' wait.
+ * Evicts all CephFS sessions of some Ceph users. Each metadata server gets the eviction commands only once, because the
+ * gateway's clients are blocked meanwhile, and every further command would prolong their wait.
  */
 export class SessionFence {
   readonly #users: readonly string[];
@@ -136,8 +140,9 @@ function isServed({ unserved }: MdsStat, fileSystems: ReadonlySet<string>): bool
 }
 
 /**
- * Evicts all sessions of a user from one metadata server. It needs one process, whereas `evict` needs one per session.
- * The filter `auth_name` would match nothing, because Ceph 20 leaves that field of a session empty.
+ * Evicts all sessions of a user from one metadata server. This starts one `ceph` process, whereas `evict` starts one
+ * for each session. Sessions are selected by `entity_id`. The filter `auth_name` would match nothing, because Ceph 20
+ * leaves that field of a session empty.
  */
 export async function evictAll(ceph: CephCommands, name: string, user: string): Promise<void> {
   const ended = new AbortController();

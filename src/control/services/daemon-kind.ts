@@ -13,7 +13,8 @@ export type DesiredServices = Readonly<Record<string, Json>>;
 
 /**
  * A type of daemon that decisions place on hosts and remove again. The executors and the agent's step know daemons only
- * through this interface. `Config` is the rest of the journal entry's body, apart from the type and the host.
+ * through this interface. `Config` is the daemon's configuration: all fields of the decision's body except the type and
+ * the host.
  */
 export interface DaemonKind<Config = unknown, Local extends LocalDaemon<Config> = LocalDaemon<Config>> {
   /** Names the kind in the journal, the document, unit names and the state directory. It can never change. */
@@ -39,11 +40,14 @@ export type Capabilities = Readonly<Record<string, string>>;
 export interface Cephx {
   readonly capabilities: Capabilities;
   /**
-   * The capabilities that earlier versions granted, for the services where they were broader. Existing keys that have
-   * them are narrowed.
+   * The broader capabilities that earlier versions granted, by service (`mon`, `osd` …). An existing key that still has
+   * them is restricted to `capabilities`.
    */
   readonly formerCapabilities?: Capabilities;
-  /** Tags the daemon's pools so that its `osd` capability covers them. A key is narrowed only after this succeeds. */
+  /**
+   * Tags the daemon's pools so that the daemon's `osd` capability covers them. The capabilities of an existing key are
+   * restricted only after this call has succeeded.
+   */
   tagPools?(
     node: Pick<DaemonDeps, "paths" | "run" | "log">,
     ceph: Pick<CephCommands, "pools" | "run">,
@@ -75,7 +79,7 @@ export interface LocalNode extends DaemonDeps {
   readonly rebindAll: () => Promise<void>;
 }
 
-/** One member's copy of the cluster's state. */
+/** One member's view of the desired services, the journal, the virtual IP and the members' addresses. */
 export interface ClusterState {
   readonly services: DesiredServices;
   readonly entries: readonly Entry[];
@@ -151,6 +155,9 @@ export interface LocalDaemon<Config = unknown> {
   probe?(signal: AbortSignal): Promise<ProbeFailure | null>;
   /** The faults that this member publishes about the running daemon; empty if there are none. */
   faults?(): Promise<Partial<NodeFacts>>;
-  /** For a daemon that Ceph's maps do not list: its installed version, and whether it runs replaced binaries. */
+  /**
+   * For a daemon that Ceph's maps do not list: the installed version of its program, and whether the running process
+   * uses binaries that have since been replaced on disk.
+   */
   program?(): Promise<{ readonly installed: string; readonly replaced: boolean } | null>;
 }

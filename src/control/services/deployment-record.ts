@@ -12,8 +12,8 @@ export interface KeyValueStore {
 }
 
 /**
- * A node's record of the decision that deployed one of its daemons. It runs one change of the daemon at a time, and
- * ignores a removal that a later decision has superseded.
+ * A node's record of the decision that deployed one of its daemons. This class serialises the changes of that daemon,
+ * and ignores a removal that a later decision has superseded.
  */
 export class DeploymentRecord {
   readonly #store: KeyValueStore;
@@ -32,8 +32,8 @@ export class DeploymentRecord {
   }
 
   /**
-   * Records a deployment. `changes` is true if it reconfigures an existing daemon. That flag survives crashes and
-   * further deployments, until `serves` is called.
+   * Records a deployment. `changes` is true if the deployment reconfigures an existing daemon. That flag survives
+   * crashes and further deployments, until `serves` is called.
    */
   placed(by: DecisionNumber, changes = false): void {
     const { generation, revision } = by;
@@ -71,7 +71,8 @@ export class DeploymentRecord {
   drop(by: DecisionNumber, remove: () => Promise<void>): Promise<boolean> {
     return this.inOrder(async () => {
       const placed = decisionNumber.safeParse(this.#store.get(this.#key)).data;
-      // The agent may have executed a deployment that this node's copy of the journal does not contain yet.
+      // Keep a daemon that a later decision has deployed. The agent may have executed that decision before it appears
+      // in this node's copy of the journal.
       if (placed === undefined || isLater(placed, by)) return false;
       await remove();
       this.forget();

@@ -17,7 +17,10 @@ const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADD
 export const daemonExecutors =
   (registry: KindRegistry): Executors =>
   (deps, { ceph, sendToAgent, withdraw }) => {
-    /** A file gateway has no second instance that serves its clients while it moves, so its commands are urgent. */
+    /**
+     * Whether the Ceph commands for this type of daemon are urgent. A gateway that can follow the virtual IP has no
+     * second instance, so its clients are blocked while it moves.
+     */
     const isAwaited = (type: string): boolean =>
       registry.services.some((kind) => kind.type === type && kind.followsVirtualIp !== undefined);
 
@@ -27,7 +30,8 @@ export const daemonExecutors =
       const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
       // An outdated decision is withdrawn even while it is stuck, so that it does not block the next one in its lane.
       const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
-      // Withdrawing would need the failed host's reply, and until then the gateway could not follow the virtual IP.
+      // If the host of a gateway that follows the virtual IP fails, the decision is closed as unconfirmed. Withdrawing
+      // the decision would need the failed host's reply, and until then the gateway could not move to another host.
       const isHostLost = (): boolean =>
         entry.agent !== null &&
         deps.isUnreachable(entry.agent) &&

@@ -18,7 +18,10 @@ const pollIntervalMs = 1_000;
  * days.
  */
 const recheckIntervalMs = 300_000;
-/** A client that is alive reconnects at once, or as soon as it has replaced a monitor that failed with the host. */
+/**
+ * How long the manager's CephFS sessions get to reconnect to a metadata server that takes over, before they are
+ * evicted. A live client reconnects at once, or as soon as it has switched away from a monitor on the failed host.
+ */
 const reconnectGraceMs = 4_000;
 
 const addresses = z
@@ -47,10 +50,10 @@ export interface FailedHostsDeps
 }
 
 /**
- * Reports a failed host to Ceph. The mesh detects the failure within a few seconds, whereas Ceph takes twenty, during
- * which writes are blocked. A metadata server that takes over would also wait five minutes for an NFS gateway that
- * failed together with its predecessor. Daemons that still answer are left to Ceph, because only microcephd has stopped
- * on their host.
+ * Reports a failed host to Ceph. The mesh detects the failure within a few seconds, whereas Ceph takes twenty seconds,
+ * during which writes are blocked. The planner also evicts the CephFS sessions of the host's gateways. Otherwise a
+ * metadata server that takes over would wait five minutes for an NFS gateway on the failed host. Daemons that still
+ * answer are not reported, because then only microcephd has stopped on their host.
  */
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** The time of each host's next check. */
@@ -59,7 +62,10 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   const reports = new Map<Handle, string>();
   /** The time until which a metadata server may be waiting for the CephFS sessions of a host's failed manager. */
   const evictUntil = new Map<Handle, number>();
-  /** The takeover from a failed metadata server, and the time from which its successor has waited for clients. */
+  /**
+   * Set after a metadata server has failed. The takeover is watched until the time `until`. `waitingSince` is when the
+   * successor began to wait for clients.
+   */
   let takeover: { readonly until: number; waitingSince?: number } | undefined;
 
   /** True if there is at least one address, and no daemon answers at any of them. */
@@ -110,7 +116,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     // supervisor then restarts it.
     if (osds.length > 0) await ceph.run(["osd", "down", ...osds.map(({ osd }) => String(osd))], call);
     const servers = await probing;
-    // Ceph blocklists only the CephFS sessions that the manager had reported, so the others are evicted below.
+    // When a manager is failed over, Ceph blocklists only the CephFS sessions that the manager had reported. The
+    // manager's other sessions are evicted below.
     if (servers.includes("mgr")) evictUntil.set(handle, deps.now() + reconnectMs);
     if (servers.includes("mds")) takeover = { until: deps.now() + reconnectMs };
     for (const type of servers) await failOver(ceph, type, handle, call);
@@ -153,7 +160,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const managers = [...evictUntil].filter(([, until]) => deps.now() < until).map(([host]) => host);
     if (takeover !== undefined && deps.now() >= takeover.until) takeover = undefined;
     if (gateways.length + managers.length === 0 && takeover === undefined) return [];
-    // The clients of an evicted gateway reclaim their locks from the gateway's next run.
+    // Evict the sessions of failed gateways from the metadata servers that wait for them. An evicted gateway's clients
+    // reclaim their locks when the gateway next starts.
     const { waiting, unserved } = await ceph.mdsStat({
       ...call,
       urgent: managers.length > 0 || takeover !== undefined,

@@ -7,7 +7,10 @@ import { desiredSpec, type PlacementRound, type PlacementRules } from "./service
 
 type Round = Pick<PlacementRound<unknown, unknown>, "members" | "deployed" | "entries" | "virtualIp">;
 
-/** The result of a deployment whose host failed before it answered. The daemon may or may not run, so it is removed. */
+/**
+ * The result of a deployment whose host failed before it answered. It is unknown whether the daemon runs there, so the
+ * planner then removes the daemon.
+ */
 export const unconfirmed = { unconfirmed: true };
 
 export function isUnconfirmed({ result }: Pick<Entry, "result">): boolean {
@@ -22,8 +25,8 @@ export function isFollowing(registry: KindRegistry, type: string, services: Desi
 }
 
 /**
- * The rules for a single daemon that runs on whichever member holds the virtual IP. Clients reach it there without a
- * proxy, so it sees their addresses. Without a virtual IP, there are no rules.
+ * The placement rules for a single daemon that runs on whichever member holds the virtual IP. Clients reach the daemon
+ * there without a proxy, so the daemon sees the clients' addresses. Without a virtual IP, there are no rules.
  */
 export function followVirtualIp(round: Round): Pick<PlacementRules, "excluded" | "reasons"> {
   const { members, deployed, virtualIp } = round;
@@ -45,8 +48,8 @@ export function followVirtualIp(round: Round): Pick<PlacementRules, "excluded" |
       reasons: [`the gateway follows the virtual IP, which ${holder} holds`],
     };
   }
-  // Perhaps only microcephd has stopped on the host with the virtual IP. Moving the gateway would then interrupt a
-  // working service.
+  // No online member holds the virtual IP, so the gateway stays where it is. Its host may still hold the address and
+  // serve clients, with only microcephd stopped. Moving the gateway would then interrupt a working service.
   const current = members.find(
     ({ handle, leaving }) => leaving === null && deployed.some((one) => one.handle === handle),
   );
@@ -58,8 +61,9 @@ export function followVirtualIp(round: Round): Pick<PlacementRules, "excluded" |
 }
 
 /**
- * The online member that holds the virtual IP. A member that has just come back may still be listed with the address,
- * so the gateway's current host is preferred, and then the member that got the address last.
+ * The online member that holds the virtual IP. Several members may report the address, because the facts of a member
+ * that has just come back can be outdated. The gateway's current host is then preferred, and otherwise the member that
+ * got the address last.
  */
 function holderOfVirtualIp({ members, deployed, virtualIp }: Round): Handle | undefined {
   const claims = members

@@ -3,7 +3,8 @@ import type { Handle } from "../../ids/ids.ts";
 import { assertPortFree } from "../../process/free-port.ts";
 
 /**
- * Throws PORT_IN_USE with a message that names the host, because the journal records it as the reason for the refusal.
+ * Throws PORT_IN_USE if another program listens on the port. The message names the host, because the journal records
+ * the message as the reason why the deployment was abandoned.
  */
 export async function assertPortFreeOn(
   handle: Handle,

@@ -2,8 +2,8 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 
-// Ceph has no way to choose which standby metadata server is promoted, but it skips a frozen one
-// (FSMap::get_available_standby). The flag is stored in the monitors, and lasts until the daemon restarts.
+// Ceph has no way to choose which standby metadata server is promoted, but it skips a standby that `mds freeze` has
+// flagged (FSMap::get_available_standby). The flag is stored in the monitors, and lasts until the standby restarts.
 
 type Ceph = Pick<CephCommands, "run">;
 

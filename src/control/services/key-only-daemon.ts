@@ -30,7 +30,7 @@ export interface KeyOnlyProgram {
   readonly check?: () => Promise<void>;
   /** Starts the daemon, or adopts the running one. */
   readonly start: () => Promise<void>;
-  /** Runs after the start that follows a deployment. */
+  /** Runs after a deployment has started the daemon, but not after other starts. */
   readonly afterDeployment?: () => Promise<unknown>;
   /** The admin socket of the process with this pid. Default: the one that is named after the daemon. */
   readonly adminSocket?: (pid: number) => string;
@@ -76,8 +76,8 @@ export class KeyOnlyDaemon implements LocalDaemon {
   async restart({ signal }: Restart): Promise<void> {
     const { restart } = this.#program;
     if (restart !== undefined) {
-      // A custom restart may start the daemon, so it is serialised with removals, and skipped if the daemon was
-      // removed.
+      // A custom `restart` may start a daemon that is not running. So it never runs concurrently with a removal, and is
+      // skipped if the daemon has been removed.
       return this.#here.inOrder(async () => {
         if (await hasKeyedDaemon(this.#node, this.#type, this.#node.handle)) await restart(signal);
       });

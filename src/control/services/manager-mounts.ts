@@ -6,8 +6,8 @@ import type { Handle } from "../../ids/ids.ts";
 import { evict } from "./cephfs-sessions.ts";
 
 /**
- * A metadata server that takes over waits 45 s for its clients (mds_reconnect_timeout), and needs some time to reach
- * that state.
+ * The longest expected duration of a metadata server's takeover. The server waits 45 s for its clients
+ * (mds_reconnect_timeout), and needs some time before that wait begins.
  */
 export const reconnectMs = 60_000;
 
@@ -29,9 +29,9 @@ export async function evictManager(
 }
 
 /**
- * Evicts those sessions of a running manager that have not reconnected to metadata servers that take over. A manager
- * abandons a session if the metadata server fails while the manager closes it. Such a session remains for five minutes,
- * and would delay every takeover in that time by 45 s.
+ * Evicts the CephFS sessions that a running manager has abandoned, from the metadata servers that are waiting for those
+ * sessions to reconnect. A manager abandons a session if the metadata server fails while the manager is closing that
+ * session. Such a session remains for five minutes, and would delay every takeover in that time by 45 s.
  */
 export async function evictAbandonedSessions(
   ceph: CephCommands,
@@ -45,7 +45,10 @@ export async function evictAbandonedSessions(
     await ceph.run(["tell", `mds.${server}`, "client", "evict", ...filters], call);
 }
 
-/** Whether a user client.NAME exists. Its sessions cannot be distinguished from those of mgr.NAME. */
+/**
+ * Whether a Ceph user client.NAME has the same NAME as the manager mgr.NAME. That user's sessions cannot be
+ * distinguished from the manager's sessions.
+ */
 async function hasNamesake(ceph: CephCommands, manager: string, call: CallOptions): Promise<boolean> {
   return (await ceph.run(["auth", "get", `client.${manager}`], call).catch(tolerate("ENOENT"))) !== undefined;
 }
@@ -60,8 +63,8 @@ export interface FormerMountsDeps {
 }
 
 /**
- * Evicts the sessions of the previous run after this node's manager has restarted. They would remain for five minutes,
- * and every metadata server that took over in that time would wait for them.
+ * After this node's manager has restarted, evicts the CephFS sessions of the previous manager process. The sessions
+ * would remain for five minutes, and every metadata server that took over in that time would wait for them.
  */
 export async function evictRestartedManager(
   handle: Handle,
@@ -74,9 +77,9 @@ export async function evictRestartedManager(
 }
 
 /**
- * Evicts the sessions of the manager's previous run after a boot. All hosts may have been off, so that no member saw
- * this host fail. Polling continues even if the metadata servers appear healthy, because the first maps still list the
- * servers that died. Rejects when the signal is aborted.
+ * After a boot, evicts the CephFS sessions of the previous manager process. No other member may have done so: if all
+ * hosts were off, no member saw this host fail. Polling continues even if the metadata servers appear healthy, because
+ * the first maps after a boot still list the servers that died. Rejects when the signal is aborted.
  */
 export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps): Promise<void> {
   const { signal, pollIntervalMs = 1_000 } = deps;

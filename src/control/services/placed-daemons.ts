@@ -10,8 +10,8 @@ export interface PlacedDaemon {
   readonly body: DaemonBody;
   readonly open: boolean;
   /**
-   * The number with which the decision was opened. A node that joined under the same handle after that does not have
-   * the daemon.
+   * The decision number with which the deployment was opened. A node that joined later under the same handle does not
+   * have the daemon.
    */
   readonly number: DecisionNumber;
 }

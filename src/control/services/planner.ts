@@ -101,8 +101,8 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
 }
 
 /**
- * Why new pools would not accept writes yet, or null if they would. A gateway that was placed earlier would time out
- * waiting for them.
+ * Why new pools would not accept writes yet; null if they would. A gateway must not be placed before then, because it
+ * would time out while it waits for its pools.
  */
 async function storageObstacle(
   ceph: CephCommands,
@@ -130,9 +130,10 @@ type HostFilter = (
 ) => PlannedMember[];
 
 /**
- * Selects the members that have an address in a network. A host whose cable is unplugged records that it has no
- * address, and the others read that record only when the host is back. A host that already runs the daemon therefore
- * counts as offline for a while, before it loses the daemon.
+ * Returns a filter that selects the members with an address in a network. A member that runs the daemon and has no such
+ * address first counts as offline for `addressGraceMs`, and only then loses the daemon. The delay is needed after a
+ * cable was unplugged: the host records that it has no address, but the other members receive that outdated record only
+ * when the host is back.
  */
 function watchNetwork(deps: Pick<PlannerDeps, "addressIn" | "now" | "later">): HostFilter {
   let outsideSince = new Map<Handle, number>();

@@ -36,8 +36,8 @@ export interface ServiceKind<
 > extends DaemonKind<Config, Local> {
   readonly spec: z.ZodType<Spec>;
   /**
-   * Groups of the spec's properties that a merge must take from the same edit. A group named `placement` extends the
-   * built-in group.
+   * Named groups of spec properties that belong together. When concurrent edits of the spec are merged, all properties
+   * of a group are taken from the same edit. A group named `placement` adds to the built-in group of placement fields.
    */
   readonly linkedProperties?: Readonly<Record<string, readonly string[]>>;
   /** Unlike other daemons, a service must implement `probe`. */
@@ -50,7 +50,10 @@ export interface ServiceKind<
    * the request.
    */
   readonly defaultCount?: number;
-  /** The first format of the journal that has this kind. A cluster that has used the kind admits no earlier version. */
+  /**
+   * The lowest cluster format that supports this kind of service. A cluster that has used the service admits no node
+   * whose version lacks that format.
+   */
   readonly minimumFormat?: number;
   /** The names of the daemon's additional units besides `TYPE.HANDLE`, without the handle. */
   readonly extraUnits?: readonly string[];
@@ -75,7 +78,7 @@ export interface ServiceKind<
   listensAt?(config: Config): { readonly address: string | null; readonly ports: readonly number[] };
   /** The network (CIDR) in which a host needs an address to run the daemon. */
   requiredNetwork?(spec: Spec): string;
-  /** The rules that this kind adds to one round of the planner. */
+  /** The placement rules that this kind of service adds to one run of the planner. */
   placement?(round: PlacementRound<Spec, Config>): Promise<PlacementRules>;
   /** Whether the daemon runs on the member that holds the virtual IP. Its `placement` then uses `followVirtualIp`. */
   followsVirtualIp?(spec: Spec): boolean;
@@ -117,8 +120,8 @@ export interface PlacementRound<Spec, Config> extends Pick<PlannerDeps, "later" 
   readonly entries: readonly Entry[];
   readonly virtualIp: VirtualIp | null;
   /**
-   * Whether the member with this handle is the one that a decision was about, and not a later member with the same
-   * handle.
+   * Whether the current member with this handle is the host that the decision `since` referred to, and not a node that
+   * joined later under the same handle.
    */
   readonly isHost: (handle: Handle, since: DecisionNumber) => boolean;
   /** How often a deployment on a host was abandoned since the last one that succeeded. */
@@ -136,7 +139,7 @@ export interface PlacementRules {
   readonly excluded?: ReadonlySet<Handle>;
   /** Further lines for `microceph explain`. */
   readonly reasons?: readonly string[];
-  /** Chooses the hosts that are deployed to in this round. The others wait for a later round. */
+  /** Chooses which of these hosts get their daemon in this run of the planner. The other hosts wait for a later run. */
   readonly select?: (hosts: readonly Handle[]) => readonly Handle[];
   /** Further fields of the decision that deploys to a host; null if the host has to wait. */
   readonly deploymentFields?: (handle: Handle) => Fields | null;
