@@ -9,6 +9,11 @@ export function survivalWords(survival: Survival): readonly [headline: string, t
   if (isBlocked)
     return ["No margin", "Some data is already unavailable, because too few of its copies are online."];
   if (hosts > 0) return [`${counted(hosts, "node")} can fail`, "Your data would stay safe and available."];
+  // An older member does not report whether a failure would lose data.
+  if (risksData === undefined) {
+    const headline = disks > 0 ? `${counted(disks, "disk")} can fail` : "No margin";
+    return [headline, "Any further failure could interrupt access or lose data."];
+  }
   if (disks > 0) {
     const ofNode = risksData
       ? "If a whole node is lost, data can be lost with it."

@@ -21,3 +21,8 @@ it.each([
   const survival = survivalOf(pools, { total: 3, inQuorum: three.slice(failed) }, (name) => name);
   expect(survivalWords(survival)).toEqual([headline, expect.stringContaining(words)]);
 });
+
+it("does not deny a loss of data if an older member does not report the risk", () => {
+  const [, text] = survivalWords({ hosts: 0, disks: 0, text: "", reasons: [] });
+  expect(text).toContain("or lose data");
+});

@@ -27,7 +27,7 @@ const survival = z.object({
   risksData: z
     .boolean()
     .optional()
-    .describe("true if one of the failures in `reasons` would lose data; omitted otherwise"),
+    .describe("whether a failure in `reasons` would lose data; omitted if `reasons` names no failure"),
 });
 export type Survival = Shape<typeof survival>;
 

@@ -54,8 +54,9 @@ export function survivalOf(
     roles.flatMap((role) =>
       criticalOf(role).length > 0 ? `if ${either(criticalOf(role))} fails, ${role.effect}` : [],
     );
-  const risk = (criticalOf: (tolerance: Tolerance) => string[]): Pick<Survival, "risksData"> =>
-    pools.some(({ keepsData }) => criticalOf(keepsData).length > 0) ? { risksData: true } : {};
+  const risk = (criticalOf: (tolerance: Tolerance) => string[]): Pick<Survival, "risksData"> => ({
+    risksData: pools.some(({ keepsData }) => criticalOf(keepsData).length > 0),
+  });
   if (hosts > 0) {
     const text = `any ${countOf(hosts, "host")}`;
     if (racks !== 0) {
