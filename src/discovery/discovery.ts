@@ -54,8 +54,9 @@ export interface DiscoveryReport {
 type Listener = (instance: DiscoveredInstance) => void;
 
 /**
- * DNS-SD over multicast DNS (RFC 6762 and 6763) on all selected interfaces. It announces this node while it runs, and
- * tracks the other nodes' announcements. Its results are only hints, which anyone on the link can forge.
+ * DNS-SD over multicast DNS (RFC 6762 and 6763) on all selected interfaces. This class announces this node, and tracks
+ * the announcements of other nodes. The discovered nodes are not authenticated: anyone on the LAN can forge an
+ * announcement.
  */
 export class Discovery {
   readonly #options: DiscoveryOptions;

@@ -9,9 +9,9 @@ export interface GatedSocketHooks {
 }
 
 /**
- * A UDP socket for multicast-dns that filters incoming packets. The library decodes everything that arrives, and a udp4
- * socket receives the packets of every interface. This socket also sets `ipv6Only`, which the library cannot, to keep
- * IPv4 packets off the IPv6 sockets.
+ * A UDP socket for the multicast-dns library that filters incoming packets. The filter is needed because the library
+ * decodes everything that arrives, and because a udp4 socket receives the packets of every interface. An IPv6 socket
+ * also gets the option `ipv6Only`, so that it receives no IPv4 packets. The library cannot set that option itself.
  */
 export function gatedSocket(family: 4 | 6, hooks: GatedSocketHooks): Socket {
   const inner =

@@ -32,8 +32,9 @@ export function readJoinedGroups(directory = "/proc/net"): JoinedGroups | null {
 }
 
 /**
- * A socket's membership of a multicast group. Linux ties it to the interface's index. If a bridge or VLAN is recreated,
- * even with the same name and addresses, the socket receives nothing more and gets no error until it sends.
+ * A socket's membership of a multicast group. Linux ties the membership to the interface's index, which changes if a
+ * bridge or VLAN is recreated, even with the same name and addresses. The socket then receives nothing more, and gets
+ * no error until it sends a packet.
  */
 export class GroupMembership {
   readonly #key: string;
@@ -41,7 +42,8 @@ export class GroupMembership {
 
   /** @param groups the tables just after the socket has joined the group */
   constructor(interfaceName: string, group: string, groups: JoinedGroups | null) {
-    // Node.js lists an address with a label, such as `eth0:1`, as an interface of its own.
+    // Node.js lists an address alias, such as `eth0:1`, as a separate interface. The kernel's tables use the name of
+    // the device, `eth0`.
     const [device] = interfaceName.split(":");
     this.#key = `${device} ${Buffer.from(addressBytes(group) ?? []).toString("hex")}`;
     this.#index = groups?.get(this.#key);

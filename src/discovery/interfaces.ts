@@ -16,8 +16,8 @@ export interface InterfaceLink extends LinkFacts {
    */
   readonly elsewhere: readonly InterfaceAddress[];
   /**
-   * Changes when the socket must be reopened: if another card has taken the interface's name, or if its primary IPv4
-   * address has changed.
+   * A value that changes whenever the socket must be reopened. The value changes if another network card has taken the
+   * interface's name, or if the interface's primary IPv4 address has changed.
    */
   readonly socketKey: string;
 }

@@ -208,7 +208,9 @@ export class LinkPool {
   }
 }
 
-/** Whether a socket that has had no error belongs to an interface that was removed or recreated. */
+/**
+ * Whether the socket looks healthy but can no longer receive packets, because its interface was removed or recreated.
+ */
 function isDead({ state, membership }: Entry, groups: JoinedGroups | null): boolean {
   return state === "up" && membership?.isLost(groups) === true;
 }

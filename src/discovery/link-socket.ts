@@ -133,9 +133,10 @@ export class LinkSocket implements LinkTransport {
   }
 
   /**
-   * Accepts a sender that is in none of this host's subnets, as with /32 addresses or several subnets on one link (RFC
-   * 6762 section 11). Its link is unknown, so its packets count on every link. It gets no unicast reply, which could be
-   * routed anywhere.
+   * Whether to accept a sender whose address is in none of this host's subnets. Such a sender can still be on the link,
+   * for example with /32 addresses or with several subnets on one link (RFC 6762 section 11). We cannot tell which link
+   * the sender is on, so every link accepts its packets. The sender must use port 5353, and so never gets a unicast
+   * reply, which could be routed anywhere.
    */
   #mayBeOnLink({ address, port }: RemoteInfo): boolean {
     const { family, interface: name, elsewhere } = this.#link;

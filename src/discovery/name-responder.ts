@@ -13,9 +13,12 @@ const goodbyeTimeoutMs = 500;
 export interface NameResponderOptions {
   /** The name is announced only on the interface that has this address. */
   readonly ownAddress: string;
-  /** The label with which the numbering began, if the name already has a number from an earlier conflict. */
+  /**
+   * The label that was originally requested, such as `nas`, if an earlier conflict has changed the name to a numbered
+   * label, such as `nas-2`.
+   */
   readonly requested?: string | undefined;
-  /** The name as another machine announced it until now. */
+  /** The shared name and its services, as the machine that held the name before this one announced them. */
   readonly predecessor?: SharedName | undefined;
 }
 

@@ -29,16 +29,19 @@ const maxOwn = 256;
 interface Sent {
   readonly bytes: Buffer;
   readonly at: number;
-  /** The possible source addresses: those of the link on which the packet was sent. */
+  /**
+   * The addresses of the link on which the packet was sent. A looped-back copy has one of them as its source address.
+   */
   readonly sources: readonly string[];
   /** The links on which the packet has already come back. */
   readonly links: Set<string>;
 }
 
 /**
- * Recognises our own packets, which multicast loops back to all our sockets and to our other interfaces on the same
- * network. A local avahi-daemon has the same address and port, so the bytes are compared too. Each sent packet is
- * recognised once per link.
+ * Recognises the packets that this process has sent. Multicast loops each packet back to all our sockets, and to our
+ * other interfaces on the same network. The source address and port do not identify our packets, because a local
+ * avahi-daemon uses the same ones, so the packet's bytes are compared too. Each sent packet is recognised once per
+ * link.
  */
 export class OwnPackets {
   #sent: Sent[] = [];

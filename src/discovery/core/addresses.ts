@@ -66,13 +66,13 @@ export function isDialable(address: string): boolean {
 }
 
 /**
- * The addresses of one interface that are announced on its links. For each family, these are the routable addresses, or
- * the link-local and deprecated ones if there are no others. avahi uses the same rule
- * (`avahi_interface_address_is_relevant`), and an avahi-daemon on this host would treat different records for its host
- * name as a conflict.
+ * Selects the addresses of one interface that this node announces. For each address family, these are the routable
+ * addresses. Link-local and deprecated addresses are announced only if the family has no other address. The rule must
+ * match avahi's (`avahi_interface_address_is_relevant`): an avahi-daemon on this host announces the same host name, and
+ * would treat a different list of addresses as a name conflict.
  *
- * The kernel's order is preserved, with the primary IPv4 address first, because a browser keeps only the first few
- * addresses.
+ * The kernel's order is preserved, with the primary IPv4 address first, because a receiving node caches only the first
+ * few addresses.
  */
 export function announcedAddresses(addresses: readonly InterfaceAddress[]): string[] {
   return ([4, 6] as const).flatMap((family) => {

@@ -15,7 +15,8 @@ const maxAddresses = 16;
 /** If no instance could be evicted from a full cache, eviction is not tried again for this long. */
 const evictionRetryMs = 250;
 /**
- * During a reconfirmation: the remaining lifetime of the records, and the times of the queries (RFC 6762 section 10.4).
+ * When an instance may be gone, it is reconfirmed (RFC 6762 section 10.4). Its records are queried at the offsets in
+ * `reconfirmAskMs`, and expire after `reconfirmMs` unless an answer arrives.
  */
 const reconfirmMs = 10_000;
 const reconfirmAskMs = [0, 1_000, 3_000];
@@ -24,13 +25,16 @@ const restartIntervalMs = 60_000;
 /** The minimum interval between queries that are triggered by an unknown host's query. */
 const triggeredQueryIntervalMs = 15_000;
 /**
- * The TTL in seconds of records that were learned from a probe. The host announces them within a second, unless its
- * names are taken.
+ * The TTL in seconds of records that were learned from another host's mDNS probe. A short TTL is enough, because that
+ * host announces the records within a second, unless the probe finds a name conflict.
  */
 const probedTtl = 5;
 
 interface Instance {
-  /** The full name as its owner spells it. `label` is its first label. */
+  /**
+   * The instance's full DNS name, in the letter case in which it was announced. `label` is the first label of this
+   * name.
+   */
   readonly name: string;
   readonly label: string;
   /** The lower-case name of the host that the instance's SRV record points to. */
@@ -91,7 +95,8 @@ export class Browser {
 
   #onResponse(message: Pick<Message, "answers" | "additionals">, now: number): void {
     const records = [...message.answers, ...message.additionals];
-    // Process PTR records, then SRV and TXT, then addresses. A record is cached only if an earlier kind refers to it.
+    // The order matters. An SRV or TXT record is cached only for a known instance, which a PTR record introduces. An
+    // address is cached only for a host that an SRV record names.
     for (const record of records) if (record.type === "PTR") this.#onPointer(record, now);
     for (const record of records) {
       if (record.type === "SRV" || record.type === "TXT") this.#onInstanceRecord(record, now);
@@ -104,9 +109,9 @@ export class Browser {
   }
 
   /**
-   * An unknown host that browses our service probably offers it too, so we have missed its announcements. That happens
-   * when a partition heals without any local link going down. Our next scheduled query may be an hour away, so send one
-   * soon.
+   * Handles another host's query. If an unknown host browses for our service, that host probably offers the service
+   * too, and we have missed its announcements. Announcements are missed when a network partition heals without any
+   * local link going down. Our next scheduled query may be an hour away, so an extra query is sent soon.
    */
   #onQuery(query: Message, now: number, from: string): void {
     if (
@@ -120,9 +125,10 @@ export class Browser {
   }
 
   /**
-   * A probe contains the records that its host will announce unless its names are taken (RFC 6762 section 8.1). They
-   * are not authoritative, but they are good enough for dialling, because the lobby verifies identities. They never
-   * override announced records.
+   * Caches the records from another host's mDNS probe. A probe lists the records that the host will announce unless it
+   * finds a name conflict (RFC 6762 section 8.1). These records are not authoritative, but they are good enough for
+   * opening a connection, because the lobby verifies the peer's identity. Records from a probe never override announced
+   * records.
    */
   #onProbe(authorities: readonly ResourceRecord[], now: number): void {
     const names = new Set<string>();
@@ -159,8 +165,8 @@ export class Browser {
   }
 
   /**
-   * Adds an instance whose PTR record has not been announced yet.
-   * @returns whether it belongs to our service and was added
+   * Adds an instance that was seen in a probe, before its PTR record has been announced.
+   * @returns false if the instance belongs to another service, or if the cache is full
    */
   #addProbedInstance(name: string, now: number): boolean {
     const label = instanceLabel(name, this.#serviceName);
@@ -330,12 +336,12 @@ export class Browser {
     return keys;
   }
 
-  /** Keys of all instances, complete or not. */
+  /** The keys of all instances, including the instances whose records are still incomplete. */
   keys(): string[] {
     return [...this.#instances.keys()];
   }
 
-  /** The instance if it is complete, or else null. */
+  /** The instance with this key. Null unless its SRV record, its TXT record and at least one address are cached. */
   view(key: string): (LinkInstance & { readonly instance: string; readonly lastSeen: number }) | null {
     const instance = this.#instances.get(key);
     const view = instance === undefined ? null : viewOf(this.#cache, instance.name);

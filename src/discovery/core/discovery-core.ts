@@ -17,7 +17,10 @@ const conflictBackoffMs = 5_000;
 /** After this long without a conflict, probes are no longer delayed. */
 const conflictResetMs = 60_000;
 
-/** One interface in one address family, which forms its own multicast domain. */
+/**
+ * Describes a link. In discovery, a link is one network interface in one address family, such as `eth0/IPv4`. Each link
+ * is a separate multicast domain.
+ */
 export interface LinkFacts {
   readonly id: string;
   readonly interface: string;
@@ -100,8 +103,8 @@ export class DiscoveryCore {
     for (const { publisher, facts } of this.#links.values()) {
       publisher.publish(identity, facts.addresses, now, notBefore);
     }
-    // An instance with our own name is hidden. After a rename, another host's instance with the old name becomes
-    // visible.
+    // The list of discovered instances omits the instance that has our own name. After we rename ourselves, another
+    // host's instance with our old name must appear in the list, so both names are evaluated again.
     const names = before === null ? [identity.instance] : [before.instance, identity.instance];
     for (const name of new Set(names)) this.#update(this.#keyOf(name), now);
   }
@@ -110,7 +113,10 @@ export class DiscoveryCore {
     return fold(`${instance}.${this.#serviceName}`);
   }
 
-  /** Sets all addresses of this host, on any interface. A record with one of them is never a conflict. */
+  /**
+   * Sets all addresses of this host, on any interface. An address record with one of these addresses never counts as a
+   * name conflict.
+   */
   setOwnAddresses(addresses: Iterable<string>): void {
     this.#ownAddresses = new Set(addresses);
   }

@@ -39,18 +39,18 @@ export function mergeObservations(
   };
 }
 
-/** Appends the interface to a link-local IPv6 address, which is unusable without it. */
+/** Appends `%interface` to a link-local IPv6 address, because such an address cannot be dialled without a scope. */
 function scoped(address: string, interfaceName: string): string {
   return address.includes(":") && isLinkLocal(address) ? `${address}%${interfaceName}` : address;
 }
 
-/** The instances that are complete on at least one link. */
+/** The discovered instances for which at least one link has an SRV record, a TXT record and an address. */
 export class InstanceTable {
   readonly #instances = new Map<string, DiscoveredInstance>();
 
   /**
-   * Updates one instance from its current observations. Returns null if nothing has changed that listeners need to
-   * know.
+   * Updates one instance from what each link currently knows about it. Returns the change to report to listeners, or
+   * null if there is nothing to report.
    */
   update(key: string, observations: readonly LinkObservation[], now: number): InstanceChange | null {
     const before = this.#instances.get(key);

@@ -33,7 +33,9 @@ export function missingOf(cache: RecordCache, instanceName: string): Question[] 
   return questions;
 }
 
-/** The instance, or null while it is not complete. */
+/**
+ * The instance as the cached records describe it. Null while its SRV record, its TXT record or an address is missing.
+ */
 export function viewOf(cache: RecordCache, instanceName: string): LinkInstance | null {
   const location = cache.latest(instanceName, "SRV");
   const text = cache.latest(instanceName, "TXT");

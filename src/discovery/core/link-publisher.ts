@@ -57,9 +57,10 @@ export class LinkPublisher {
   }
 
   /**
-   * Announces this identity from now on. If its names have changed, the old ones are withdrawn and the new ones are
-   * probed first. Changed data under the same names is announced immediately.
-   * @param notBefore the earliest time for a probe, used after many conflicts in a short time
+   * Announces this identity from now on. If the instance name or the host name has changed, the records under the old
+   * names are withdrawn, and the new names are probed before they are announced. If only the data has changed, the new
+   * data is announced immediately.
+   * @param notBefore the earliest time for a probe; the caller sets it after many conflicts in a short time
    */
   publish(identity: Identity, addresses: readonly string[], now: number, notBefore = 0): void {
     const after = recordSet(identity, addresses);
@@ -113,8 +114,9 @@ export class LinkPublisher {
   }
 
   /**
-   * @returns the name that another host owns, if we are probing for it. A conflict over a confirmed name restarts
-   *   probing instead.
+   * Handles a received message. If the message conflicts with a name that probing has already confirmed, probing starts
+   * again and no conflict is returned.
+   * @returns which of the names that we are still probing for belongs to another host; null if there is no such name
    */
   receive(message: Message, now: number, ownAddresses: ReadonlySet<string>, from: Sender): NameConflict {
     const set = this.#set;
@@ -146,8 +148,8 @@ export class LinkPublisher {
   }
 
   /**
-   * Announces one of our records again after another process has withdrawn it, as an avahi-daemon with the same host
-   * name does.
+   * Announces one of our records again after another process has sent a goodbye for the same record. An avahi-daemon
+   * that uses the same host name can send such a goodbye.
    */
   #defend(goodbye: ResourceRecord, set: RecordSet, now: number): void {
     const identity = identityOf(goodbye);
@@ -205,9 +207,10 @@ export class LinkPublisher {
   }
 
   /**
-   * Withdraws our instance's records. The list of service types is kept, because other hosts announce it too. The
-   * addresses are kept, because an avahi-daemon on this host may announce the same host name, and they are unused
-   * without the SRV record.
+   * The goodbye messages that withdraw our instance's PTR, SRV and TXT records. The PTR record that lists the service
+   * type is not withdrawn, because other hosts announce it too. The address records are not withdrawn either, because
+   * an avahi-daemon on this host may announce the same host name. Without the SRV record, no client of our service uses
+   * those addresses.
    */
   goodbye(): Message[] {
     const leaving = this.#proven.all.filter(

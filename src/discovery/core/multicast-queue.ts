@@ -8,7 +8,10 @@ const defenceRepeatMs = 250;
 const joinMs = 120;
 /** How long the queue remembers that a record was sent. */
 const rememberMs = 60_000;
-/** The maximum number of queriers that are tracked per answer. Above that, known answers no longer cancel it. */
+/**
+ * The maximum number of querying hosts that are tracked for one queued answer. If more hosts ask, the answer is sent
+ * even if they all list it as a known answer later.
+ */
 const maxQueriers = 64;
 
 interface Waiting {
@@ -36,7 +39,10 @@ export class MulticastQueue {
     return due;
   }
 
-  /** @param querier the host that asked for the record, or null if other hosts' packets must not cancel it */
+  /**
+   * Queues a record to be multicast at the time `at`, or later if the record was sent too recently.
+   * @param querier the host that asked for the record; null if the record must be sent whatever other hosts send
+   */
   add(record: ResourceRecord, at: number, querier: string | null, urgent = false): void {
     const identity = identityOf(record);
     const last = this.#sentAt.get(identity) ?? Number.NEGATIVE_INFINITY;
@@ -52,7 +58,8 @@ export class MulticastQueue {
   }
 
   /**
-   * Cancels an answer for one querier, which has listed the record as a known answer in a later packet of its query.
+   * Notes that one querier no longer needs a queued answer, because a later packet of its query lists the record as a
+   * known answer. The answer is dropped once no querier needs it.
    */
   cancel(identity: string, querier: string): void {
     const one = this.#waiting.get(identity);

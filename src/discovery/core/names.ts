@@ -38,9 +38,9 @@ function isLongLabel(label: string): boolean {
 }
 
 /**
- * The instance's label in `<instance>.<service>.local`, or undefined if the name belongs to another service. An
- * instance with a dot in its label is ignored too. It could never be queried, because the packet library treats every
- * dot as a separator.
+ * Extracts `<instance>` from `<instance>.<service>.local`. Returns undefined if the name belongs to another service, or
+ * if `<instance>` contains a dot. An instance with a dot could never be queried, because the packet library treats
+ * every dot as a label separator.
  */
 export function instanceLabel(name: string, serviceName: string): string | undefined {
   const suffix = `.${serviceName}`;

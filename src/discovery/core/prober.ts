@@ -27,8 +27,8 @@ export class Prober {
   }
 
   /**
-   * Whether the first probe has been sent. An earlier conflict is ignored, because the other host will answer that
-   * probe.
+   * Whether the first probe has been sent. A conflict that arrives before the first probe is ignored. If the other host
+   * really owns the name, it will answer the probe.
    */
   hasProbed(): boolean {
     return this.#sent > 0;
@@ -57,7 +57,8 @@ export class Prober {
  */
 export function probeMessages(set: RecordSet): Message[] {
   const proposals = [...Map.groupBy(set.unique, ({ name }) => name)];
-  // The size of a name's smallest record is an upper bound for the size of its question.
+  // A probe carries one question and all records for each name. A question is never larger than the smallest record
+  // with the same name, so the size of that record stands in for the size of the question.
   const bytesOf = ([, records]: (typeof proposals)[number]): number =>
     records.reduce((sum, record) => sum + recordBytes(record), Math.min(...records.map(recordBytes)));
   return inPackets(proposals, bytesOf).map((group) => ({
@@ -83,9 +84,10 @@ export function losesTieBreak(probe: Message, set: RecordSet): boolean {
 }
 
 /**
- * Finds one of our names for which a response has different data. An address of this host is never a conflict, because
- * a local avahi-daemon announces the same host name. Neither is a record that we sent recently, because reflectors and
- * bridges echo it.
+ * Checks whether a response has different data under our instance name or our host name. Two kinds of records never
+ * count as a conflict:
+ * - a record with an address of this host, because a local avahi-daemon announces the same host name;
+ * - a record that we sent recently, because mDNS reflectors and bridges echo our packets.
  */
 export function conflictIn(
   response: Message,

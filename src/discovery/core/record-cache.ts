@@ -57,10 +57,10 @@ export class RecordCache {
   }
 
   /**
-   * Caches a record. The cache-flush bit expires the other records of the same name and type. For SRV and TXT, that
-   * happens immediately. For other types, only records older than the grace period expire, and only after it, because a
-   * set may span several packets.
-   * @returns false if the cache is full, or if a goodbye refers to an unknown record
+   * Caches a record. If the record has the cache-flush bit, the other cached records of the same name and type expire.
+   * SRV and TXT records expire immediately. Records of other types may arrive spread over several packets, so they
+   * expire only if they were received more than `graceMs` ago, and only after another `graceMs`.
+   * @returns false if the cache is full, or if the record is a goodbye for an unknown record
    */
   put(record: ResourceRecord, now: number, limit: number): boolean {
     const key = setKey(record.name, record.type);

@@ -41,7 +41,8 @@ export function recordSet(identity: Identity, addresses: readonly string[]): Rec
   const { instanceName, hostName, shared, unique: located } = instanceRecords(identity);
   const unique = [...located, ...addresses.map((address) => addressRecord(hostName, address))];
   const all = [...shared, ...unique];
-  // An avahi-daemon on this host may have other records under the host name, so no NSEC record denies any type.
+  // `negative` is empty, because an NSEC record would claim that the host name has no other record types. An
+  // avahi-daemon on this host may announce other types under the same name.
   return { shared, unique, all, negative: [], instanceNames: [instanceName], hostNames: [hostName] };
 }
 
@@ -80,7 +81,10 @@ export function namesOf({ instanceNames, hostNames }: RecordSet): string[] {
   return [...instanceNames, ...hostNames].map(fold);
 }
 
-/** The records under the given lower-case names, with the pointers that lead to them. */
+/**
+ * The part of a record set that belongs to the given lower-case names, including the PTR records that lead to those
+ * names.
+ */
 export function subset(set: RecordSet, names: ReadonlySet<string>): RecordSet {
   const has = (name: string): boolean => names.has(fold(name));
   const pointers = set.shared.filter((record) => record.type === "PTR" && has(record.data));
@@ -104,9 +108,9 @@ export function answersTo(set: RecordSet, name: string, type: RecordType | "ANY"
 }
 
 /**
- * The additional records that a querier will need next (RFC 6763 section 12): the instance's records for a PTR, and the
- * host's addresses for an SRV. The host's NSEC record shows that it has no address of the other family (RFC 6762
- * section 6.2).
+ * The additional records that a querier will need next (RFC 6763 section 12). A PTR answer is accompanied by the
+ * instance's records, and an SRV record by the host's addresses. If the set has an NSEC record for the host, that
+ * record is added too, to show that the host has no address of the other family (RFC 6762 section 6.2).
  */
 export function additionalsFor(set: RecordSet, answers: readonly ResourceRecord[]): ResourceRecord[] {
   const given = new Set(answers.map(identityOf));
@@ -127,7 +131,10 @@ function isAddress({ type }: ResourceRecord): boolean {
   return type === "A" || type === "AAAA";
 }
 
-/** The records to announce after a change of data, and goodbyes for the removed records that nothing replaces. */
+/**
+ * Compares two record sets. `announced` has the records that must be announced again. `withdrawn` has a goodbye for
+ * each removed record, unless the cache-flush bit of a new record already replaces the removed record.
+ */
 export function difference(
   before: RecordSet,
   after: RecordSet,
@@ -140,7 +147,7 @@ export function difference(
   const announced = after.all.filter((record) => changed.some(({ name, type }) => isOf(record, name, type)));
   const replaced = ({ name, type, flush }: ResourceRecord): boolean =>
     flush && after.all.some((record) => isOf(record, name, type));
-  // Do not withdraw the service types, because other hosts list them too.
+  // The PTR records that list service types are not withdrawn, because other hosts announce the same records.
   const withdrawn = gone
     .filter((record) => !replaced(record) && record.name !== serviceTypeDomain)
     .map((record) => ({ ...record, ttl: 0 }));

@@ -119,9 +119,9 @@ export function recordBytes(record: ResourceRecord): number {
 }
 
 /**
- * Compares two sets of proposed records (RFC 6762 section 8.2.1). Each set is sorted by type and data, and the sets are
- * compared pair by pair. The lexicographically later set wins the name. The result is positive if `ours` wins, and 0 if
- * the sets are equal.
+ * Decides which of two hosts that probe for the same name wins it (RFC 6762 section 8.2.1). Each host's proposed
+ * records are sorted by type and data, and the two lists are compared record by record. The lexicographically later
+ * list wins. The result is positive if `ours` wins, negative if `theirs` wins, and 0 if the lists are equal.
  */
 export function tieBreak(ours: readonly ResourceRecord[], theirs: readonly ResourceRecord[]): number {
   const one = ours.map(tieBreakKey).sort(compareBytes);

@@ -8,16 +8,17 @@ import type { Sender } from "./responder.ts";
 import { ownerRecord, type SharedName, sharedRecords } from "./shared-name.ts";
 
 /**
- * The wait before the next probe after a conflict. It keeps us below the 15 conflicts in ten seconds after which
- * RFC 6762 section 8.1 demands five seconds. The longer wait reduces the traffic while a conflict lasts.
+ * The delays before the next probe after a name conflict. RFC 6762 section 8.1 demands a delay of five seconds after 15
+ * conflicts in ten seconds, and `retryMs` keeps us below that rate. After `quickRetries` conflicts, `slowRetryMs`
+ * applies, to reduce the traffic while a conflict lasts.
  */
 const retryMs = 1_000;
 const slowRetryMs = 5_000;
 const quickRetries = 5;
 
 /**
- * No address is exempt from conflicts, not even this host's own, because a local avahi-daemon must be able to keep its
- * host name.
+ * The addresses that are exempt from name conflicts. The set is empty, so even this host's own addresses cause a
+ * conflict: if a local avahi-daemon uses the same host name, avahi must be able to keep that name.
  */
 const noAddresses: ReadonlySet<string> = new Set();
 
@@ -28,8 +29,9 @@ interface Link {
 }
 
 /**
- * Announces a shared name on some links, without any I/O. After a conflict it defers and probes again. It takes the
- * next name only if the second probe also fails and no machine of the same owner has answered in between.
+ * Announces a `SharedName` (a host name that can move between machines) on some links, without any I/O. After a name
+ * conflict, this class waits and probes again. It switches to the next numbered name (`name-2`, `name-3` …) only if the
+ * second probe also fails, and no machine with the same `SharedName.owner` has answered in between.
  */
 export class SharedNameCore {
   readonly #random: () => number;
@@ -38,7 +40,9 @@ export class SharedNameCore {
   readonly #requested: string;
   #name: SharedName;
   #set: RecordSet;
-  /** The pointers that were announced before this machine announced its current name. */
+  /**
+   * The PTR records that were announced before this machine announced its current name. Clients may still cache them.
+   */
   #inherited: readonly ResourceRecord[];
   #conflicts = 0;
   #isContested = false;
@@ -48,9 +52,15 @@ export class SharedNameCore {
     name: SharedName,
     options: {
       readonly random: () => number;
-      /** The label with which the numbering began, if `name` already has a number from an earlier conflict. */
+      /**
+       * The label that was originally requested, such as `nas`, if an earlier conflict has renamed `name` to a numbered
+       * label, such as `nas-2`.
+       */
       readonly requested?: string | undefined;
-      /** The name as another machine announced it until now. That machine may have failed without sending a goodbye. */
+      /**
+       * The shared name and its services, as the machine that held the name before this one announced them. That
+       * machine may have failed without sending a goodbye.
+       */
       readonly predecessor?: SharedName | undefined;
     },
   ) {
@@ -159,7 +169,10 @@ export class SharedNameCore {
   }
 }
 
-/** The PTR records that point to instances. Unlike unique records, they are not replaced by a cache flush. */
+/**
+ * The PTR records that point to service instances. These records have no cache-flush bit, so announcing new records
+ * does not remove them from clients' caches.
+ */
 function pointersOf({ shared }: RecordSet): ResourceRecord[] {
   return shared.filter(({ name }) => name !== serviceTypeDomain);
 }

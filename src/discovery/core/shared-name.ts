@@ -6,7 +6,10 @@ import { maxTextBytes, textBytes } from "./text-record.ts";
 
 /** A host name with its services, which any one of several machines may announce. */
 export interface SharedName {
-  /** Identifies the group of machines. They recognise each other by it, and never treat each other as a conflict. */
+  /**
+   * Identifies the group of machines that may announce this name. Machines with the same value recognise each other's
+   * responses, and never treat them as a name conflict.
+   */
   readonly owner: string;
   /** The host name without `.local`. It also begins the name of every service instance. */
   readonly label: string;
@@ -17,7 +20,10 @@ export interface SharedName {
 export interface SharedService {
   /** The DNS-SD service type, such as `_smb._tcp`. */
   readonly type: string;
-  /** Follows the label in the instance name, to distinguish instances of one type. */
+  /**
+   * Text that is appended to the host's label to form the instance name. It distinguishes several instances of one
+   * service type.
+   */
   readonly suffix?: string | undefined;
   readonly address: string;
   readonly port: number;
@@ -34,7 +40,10 @@ export function ownerRecord({ owner, label }: SharedName): ResourceRecord {
   return { name: `${label}.local`, type: "TXT", ttl: otherTtl, flush: true, data };
 }
 
-/** All records of a shared name. A service at another address gets a host name of its own for that address. */
+/**
+ * All DNS records of a shared name. If a service listens on an address other than the name's own address, an extra host
+ * name (`<label>-<hash of the address>`) is announced for that service.
+ */
 export function sharedRecords(name: SharedName): RecordSet {
   const { label } = name;
   const hostAt = (address: string): string =>
@@ -83,7 +92,11 @@ export function fitsTextRecord({ txt = [] }: Pick<SharedService, "txt">): boolea
   return strings.every(({ length }) => length <= maxStringBytes) && textBytes(strings) <= maxTextBytes;
 }
 
-/** Dots and control characters cannot be sent. A name that has to change gets a digest, so that it stays distinct. */
+/**
+ * Builds the instance name `<label> <suffix>`. Dots and control characters cannot be sent, so they become hyphens. If
+ * the name had to be altered or truncated, a hash of the suffix is appended, so that different suffixes still give
+ * different names.
+ */
 function instanceLabel(label: string, suffix: string | undefined): string {
   if (suffix === undefined) return label;
   const exact = `${label} ${suffix}`.normalize("NFC");

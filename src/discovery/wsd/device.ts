@@ -10,7 +10,10 @@ const anonymous = `${namespaces.wsa}/role/anonymous`;
  * MS-PBSD).
  */
 export class WsdDevice {
-  /** The same on every machine of one owner, so that Windows sees one computer across a failover. */
+  /**
+   * The computer's UUID. All machines that announce the same `owner` and `label` derive the same UUID, so that Windows
+   * sees one computer across a failover.
+   */
   readonly uuid: string;
   readonly #label: string;
   readonly #origin: string;
@@ -18,8 +21,9 @@ export class WsdDevice {
   #messageNumber = 0;
 
   /**
-   * @param device `label` must be a DNS label, and `origin` is the HTTP server that returns the metadata. `startedAt`
-   * is in seconds since the epoch, and orders the messages and the metadata of successive machines.
+   * `device.label` must be a DNS label. `device.origin` is the URL origin of the HTTP server that returns the metadata.
+   * `device.startedAt` is in seconds since the epoch. After a failover, `startedAt` lets clients tell the new machine's
+   * messages and metadata from those of the previous machine.
    */
   constructor(device: {
     readonly owner: string;
@@ -44,7 +48,8 @@ export class WsdDevice {
   }
 
   /**
-   * Whether a multicast request matches this computer. It belongs to no scope, so a probe with scopes never matches.
+   * Whether a multicast request matches this computer. The computer belongs to no WS-Discovery scope, so a probe that
+   * names scopes never matches.
    */
   matches(request: WsdRequest): boolean {
     if (request.kind === "resolve") return request.endpoint.toLowerCase() === `urn:uuid:${this.uuid}`;

@@ -55,7 +55,8 @@ export class WsdResponder {
     });
     server.maxConnections = maxConnections;
     try {
-      // A socket that is bound to the group receives no unicast packets, so it cannot be reached from other networks.
+      // The socket is bound to the multicast group's address. It therefore receives no unicast packets, and cannot be
+      // reached from other networks.
       await once(socket.bind(group.port, group.address), "listening");
       socket.addMembership(group.address, ownAddress);
       socket.setMulticastInterface(ownAddress);
