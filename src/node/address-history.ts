@@ -40,9 +40,9 @@ const maxAddresses = 128;
 const maxSubnets = 256;
 
 /**
- * Adds the addresses that an outage has removed to the live addresses, and marks the subnets that are new to
- * this host. The kernel's list is not enough: NetworkManager and systemd-networkd remove an address when its
- * interface loses the carrier.
+ * Combines the addresses that the kernel lists now with the remembered addresses that are missing only because of a
+ * network outage. Also marks the subnets that are new to this host. The kernel's list alone is not enough, because
+ * NetworkManager and systemd-networkd remove an address when its interface loses the carrier.
  */
 export function reviseAddresses(before: AddressHistory | null, facts: AddressFacts): RevisedAddresses {
   const { live, publicNetwork, clusterNetwork } = facts;
@@ -87,7 +87,10 @@ export function newSubnets(interfaces: readonly InterfaceFact[]): string[] {
   return [...new Set(found.flatMap(({ cidr }) => usableSubnet(cidr) ?? []))];
 }
 
-/** Whether a missing address is gone for good. `others` are the live addresses in the same Ceph network. */
+/**
+ * Whether a remembered address that the kernel no longer lists is gone permanently. `others` are this host's current
+ * addresses in the same Ceph network.
+ */
 function isReplaced(
   missing: Remembered,
   others: readonly InterfaceFact[],
@@ -100,21 +103,27 @@ function isReplaced(
       name === missing.name && subnetOf(cidr)?.family === family && usableSubnet(cidr) !== undefined,
   );
   if (isReaddressed) return true;
-  // Every interface is off early in a boot, so the address is forgotten only if another address can replace it.
+  // An interface that is off proves nothing, because every interface is off early in a boot. The address is therefore
+  // forgotten only if the host has another address in the same network.
   if (linkState(missing.name) === "off") return others.length > 0;
-  // A cable was moved to another card, or Ethernet takes over from Wi-Fi.
+  // The address counts as replaced if a wired interface has a new address in the network (the cable was moved to
+  // another card), or if a wired interface takes over from Wi-Fi.
   return others.some(
     (other) =>
       !other.wireless && (missing.wireless || !known.some(({ address }) => address === other.address)),
   );
 }
 
-/** Whether an address looks like the result of renumbering the LAN, and not like a management network or a VPN. */
+/**
+ * Whether an address suggests that the LAN has moved to a new subnet. An address in a management network or a VPN does
+ * not count.
+ */
 function isNewLan(fact: InterfaceFact, otherSubnets: readonly string[], publicNetwork: string): boolean {
   const subnet = subnetOf(fact.cidr);
   if (subnet === undefined || !canCarryCluster(subnet) || otherSubnets.includes(subnet.text)) return false;
   if (fact.hostOnly || fact.tunnel || fact.loopback) return false;
-  // Some hosting providers give a host's main interface a single address.
+  // A single-address subnet, such as a /32, counts only on the interface with the default route. Some hosting providers
+  // configure a host's main interface in that way.
   if (isOneAddress(subnet) && !fact.defaultRoute) return false;
   return subnet.family === subnetOf(publicNetwork.split(",")[0]?.trim() ?? "")?.family;
 }

@@ -41,7 +41,7 @@ export class Call implements RequestContext {
     publicJob(this.#jobsFor(job).join(job.kind, request as Json));
 
   #jobsFor({ needs }: JobKind<never>): Jobs {
-    // The request may have been aborted, in which case the caller has already received an error.
+    // No job may start for an aborted request, because the caller has already received an error.
     this.signal.throwIfAborted();
     if (needs !== "node") runtimeOf(this.daemon);
     return this.daemon.jobs;

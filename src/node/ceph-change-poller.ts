@@ -38,9 +38,9 @@ const monitorSchema = z.object({
 });
 
 /**
- * Detects changes in Ceph by polling the admin socket of this node's monitor. The full status is read only when
- * the answer differs from the previous answer. Ceph's only event source is a dedicated client (`ceph -w`),
- * which would cost 43 MB.
+ * Detects changes in Ceph by polling the admin socket of this node's monitor. Ceph's full status then needs to be read
+ * only when the monitor's answer differs from its previous answer. The only way to receive events from Ceph would be a
+ * dedicated client process (`ceph -w`), which takes 43 MB of memory.
  */
 export class CephChangePoller extends Poller {
   protected readonly everyMs = periodMs;
@@ -79,7 +79,10 @@ export class CephChangePoller extends Poller {
   }
 }
 
-/** The object and group counts change constantly while data moves, so they are reduced to flags. */
+/**
+ * Condenses the monitor's counters into a string that can be compared. The counts of objects and placement groups
+ * change constantly while data moves, so they are reduced to booleans.
+ */
 function fingerprintOf(counts: z.infer<typeof clusterSchema>["cluster"]): string {
   const { num_pg, num_pg_active_clean, num_object_degraded, num_object_unfound, ...maps } = counts;
   return JSON.stringify({

@@ -17,8 +17,8 @@ export function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
 }
 
 /**
- * Adds the check MON_DOWN. Ceph omits it during the first minute after its leading monitor starts
- * (mon_down_uptime_grace), for example after a power cut.
+ * Adds the health check MON_DOWN. Ceph itself does not raise this check during the first minute after its leading
+ * monitor starts (mon_down_uptime_grace), for example after a power cut.
  */
 export function withMonitorDown(health: CephHealth): CephHealth {
   const { total, inQuorum } = health.monitors;
@@ -43,7 +43,8 @@ export function healthOf(status: CephStatus, now: number): CephHealth {
   return {
     status: health.status,
     checks: health.checks
-      // The checks about older key types are omitted, because our own health conditions report those keys.
+      // Ceph's checks about keys of the weak type `aes` are omitted, because microcephd reports those keys in its own
+      // health conditions.
       .filter(({ code, muted }) => !muted && !olderKeyChecks.test(code))
       .map(({ code, severity, message }) => ({ code, severity, summary: message })),
     asOf: new Date(now).toISOString(),

@@ -18,7 +18,10 @@ import { cephVersionIn, type ProgramVersions, recentVersions } from "./program-v
 export class CephRuntime {
   readonly #stateDir: string;
   readonly #link: string;
-  /** Holds the version of the linked runtime, which is still needed after that runtime has been uninstalled. */
+  /**
+   * The file that stores the Ceph version of the runtime that the link `runtime` points to. The version is still needed
+   * after that runtime has been uninstalled.
+   */
   readonly #versionFile: string;
   readonly #log: Logger;
   readonly #steadyNow: () => number;
@@ -78,7 +81,10 @@ export class CephRuntime {
     );
   }
 
-  /** Start all further daemons from the pending runtime. Running daemons keep their own. Idempotent. */
+  /**
+   * Switches to the installed runtime with the newer Ceph release (`pending`). Daemons that start from now on use the
+   * new runtime, and running daemons are not affected. Idempotent.
+   */
   async activatePending(): Promise<void> {
     const pending = this.#pending;
     if (pending === null) return;
@@ -92,17 +98,22 @@ export class CephRuntime {
 
   async #previous(linked: string | null): Promise<RuntimeFacts["previous"]> {
     if (!existsSync(cephPaths(this.#stateDir).cephConf)) return null;
-    // Without a link, an earlier version of microcephd has run the distribution's Ceph.
+    // If the symbolic link `runtime` is missing, Ceph was last started by an earlier version of microcephd, which used
+    // the distribution's Ceph.
     const runtime = linked ?? systemRuntime;
     const manifest = readManifest(runtime);
     if (manifest !== null) return { runtime, ceph: manifest.ceph, etcd: manifest.etcd, exists: true };
-    // A Ceph that is installed but does not answer, as in the middle of an upgrade of the system, still exists.
+    // The runtime counts as existing if its binary is installed, even if the binary cannot report its version. That can
+    // happen in the middle of a system upgrade.
     const exists = existsSync(join(runtime, "bin/ceph-mon"));
     const ceph = (await cephVersionIn(runtime)) || (await this.#recordedVersion());
     return { runtime, ceph, exists };
   }
 
-  /** The version of the last runtime, or else the release that this node's monitor recorded; empty if neither is known. */
+  /**
+   * The stored Ceph version of the runtime that was last used. Falls back to the release that this node's monitor has
+   * recorded in `min_mon_release`. Empty if neither is known.
+   */
   async #recordedVersion(): Promise<string> {
     const monitors = join(cephPaths(this.#stateDir).data, "mon");
     const stores = await readdir(monitors).catch(() => []);

@@ -20,7 +20,7 @@ import type { CephSnapshot } from "./events/ceph-events.ts";
 import { countDomains } from "./pg-limit.ts";
 
 export interface CephPollResult {
-  /** The state from which Ceph's events are derived. */
+  /** The OSDs' states and the monitor quorum. Events are derived by comparing the snapshots of two polls. */
   readonly snapshot: CephSnapshot;
   /** The epochs of the monitor map and the OSD map. */
   readonly epochs: CephStatus["epochs"];
@@ -41,9 +41,9 @@ export interface CephViewDeps {
 }
 
 /**
- * The poll intervals when nothing triggers a refresh. `calm` catches changes that cause no event, such as used
- * bytes and clock skew between monitors. `unsure` applies while Ceph does not answer, has no manager, or has
- * just changed, because Ceph's health lags a few seconds behind its maps.
+ * The poll intervals when nothing triggers a refresh. `calm` is the normal interval, and catches changes that cause no
+ * event, such as used bytes and clock skew between monitors. `unsure` applies while Ceph does not answer or has no
+ * manager. `unsure` also applies just after a change, because Ceph's health lags a few seconds behind its maps.
  */
 const periodMs = { calm: policyDelayMs("calmCephPoll"), unsure: 3_000 };
 /** The minimum time between two polls. While a cluster is being set up, refreshes are triggered constantly. */
@@ -107,7 +107,10 @@ export class CephView {
     await this.#polling;
   }
 
-  /** The last health that Ceph reported, with its time. While Ceph does not answer, the result says so. */
+  /**
+   * The last health that Ceph reported, with the time of the report. While Ceph does not answer, the health is
+   * HEALTH_ERR, with the check NO_ANSWER.
+   */
   get health(): CephHealth | null {
     const last = this.#health;
     if (last === null || this.silent) return last && silentHealth(last);
@@ -134,7 +137,7 @@ export class CephView {
     return this.#tree === null || this.silent ? null : osdsOf(this.#tree);
   }
 
-  /** The OSDs whose primary affinity was changed temporarily because of a broken link. */
+  /** The OSDs whose primary affinity microcephd has changed temporarily, to route I/O around a broken network link. */
   get bypassed(): readonly OsdId[] {
     return this.#tree?.osds.flatMap(({ id, isBypassed }) => (isBypassed ? [id] : [])) ?? [];
   }
@@ -188,8 +191,8 @@ export class CephView {
   }
 
   /**
-   * True if every pool accepts writes, and as many OSDs are up as the largest pool size. Without pools, the
-   * default size counts.
+   * True if every pool accepts writes, and the number of OSDs that are up is at least the largest `size` of any pool.
+   * If no pool exists, the default `size` for new pools is used.
    */
   get storageReady(): boolean {
     const desired =
@@ -198,8 +201,8 @@ export class CephView {
   }
 
   /**
-   * Polls as soon as the minimum gap allows. A running poll may have begun before the change, so it is followed
-   * by another poll.
+   * Polls Ceph as soon as `gapMs` has passed since the last poll. If a poll is already running, another poll follows,
+   * because the running poll may have begun before the change that the caller wants to see.
    */
   refresh(): void {
     if (this.#polling === null) this.#pollIn(this.#polledAt + this.#gapMs() - this.#deps.steadyNow());
@@ -286,7 +289,8 @@ export class CephView {
       this.#deps.onPoll({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
     } catch (error) {
       this.#answersNow = false;
-      // The monitors may be rebuilt during the outage, and then have different maps with the same epochs.
+      // Forget the cached epoch. The monitors may be rebuilt during the outage, and the same epoch can then stand for a
+      // different map.
       this.#mapEpoch = null;
       this.#misses += 1;
       if (!this.#stop.signal.aborted) this.#deps.onPoll(null);
@@ -300,7 +304,7 @@ export class CephView {
     if (differs) this.#deps.onChange();
   }
 
-  /** A fingerprint of the state whose changes are reported through `onChange`. */
+  /** A string that summarises Ceph's health. `onChange` is called whenever a poll changes this string. */
   #fingerprint(): string {
     const { health } = this;
     return JSON.stringify([

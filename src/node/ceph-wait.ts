@@ -12,9 +12,9 @@ export const cephWaitTimeoutMs = 300_000;
 const help = "to see which nodes are offline, run: microceph mesh status";
 
 /**
- * Makes a job wait until Ceph's monitors answer, and reports what the operator can check. A job that has stored
- * progress waits without limit, so that it completes. Any other job throws CEPH_UNREACHABLE after
- * `cephWaitTimeoutMs`.
+ * Makes a job wait until Ceph's monitors answer. Meanwhile, the job's progress text tells the operator what to check. A
+ * job that has already stored progress waits without a time limit, so that it is not left half done. Any other job
+ * throws CEPH_UNREACHABLE after `cephWaitTimeoutMs`.
  */
 export async function untilCephAnswers(
   cluster: HasClocks & Pick<MemberContext, "whenCephAnswers">,

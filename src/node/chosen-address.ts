@@ -14,7 +14,10 @@ export function chosenAddress(store: Pick<LocalStore, "get">): unknown {
   return store.get(key);
 }
 
-/** Returns the interfaces with the chosen address marked, if the host still has that address. */
+/**
+ * Returns the interfaces, with `chosen` set on the address that the operator gave with `--microceph-ip`, if the host
+ * still has that address.
+ */
 export function markChosen(
   store: Pick<LocalStore, "get">,
   interfaces: readonly InterfaceFact[],

@@ -40,7 +40,10 @@ const denied = defineCondition<AdmissionPlan["pending"][number]>({
   advice: ({ name }) => say`to admit it, ${mayRun("approveNode", { name })}`,
 });
 
-/** A denied node counts as a conflict: it needs no decision, but it is still on the network. */
+/**
+ * The health conditions for conflicts with discovered nodes. A node that was denied admission gets a condition too: the
+ * operator has nothing left to decide about that node, but the node is still on the network.
+ */
 export function conflictConditions(
   conflicts: readonly Conflict[],
   pending: AdmissionPlan["pending"] = [],

@@ -240,9 +240,10 @@ export class Daemon implements NodeContext {
     duplicates.start();
     if (mayRun) return this.#run(parts);
 
-    // Two clones that boot together must announce themselves to find each other. Other nodes only listen, which
-    // is faster: a duplicate's announcement has the same mDNS name as this node's, and is hidden until the name
-    // conflict is settled.
+    // A node on changed hardware may be a clone. It announces itself during the check for duplicates, because two
+    // clones that boot together could not find each other otherwise. Every other node only listens, which is faster: if
+    // this node announced itself, a duplicate with the same mDNS name would stay hidden until the name conflict was
+    // settled.
     if (duplicates.own.moved) this.#announce();
     await duplicates.whenCheckedOrSlow();
     if (this.#stopped.signal.aborted) return;
@@ -251,7 +252,8 @@ export class Daemon implements NodeContext {
       return this.#run(parts);
     };
     if (duplicates.mayRun) return resume();
-    // The API opens anyway, so that it can explain why this machine does not run as the member.
+    // This machine may not act as the member yet, because a duplicate was found or the check is still running. The API
+    // opens anyway, so that it can explain this to the operator.
     await this.#openApi();
     health.start();
     void duplicates.whenRunning().then(() => {
@@ -307,7 +309,7 @@ export class Daemon implements NodeContext {
   async #stop(): Promise<void> {
     this.#stopped.abort();
     this.#life.close();
-    // Ends the startup check, which the start may be waiting for.
+    // End the startup check for duplicates first, because the daemon's start may still be waiting for that check.
     await this.#parts?.duplicates.stop();
     await this.#starting?.catch(() => undefined);
     const parts = this.#parts;
@@ -375,7 +377,10 @@ export class Daemon implements NodeContext {
     );
   }
 
-  /** Sets the handle with which this node creates a cluster, instead of one derived from its name. */
+  /**
+   * Sets the handle that this node takes if it creates a cluster. By default, the handle is derived from the node's
+   * name.
+   */
   storeHandle(handle: Handle): void {
     storeHandle(this.store, handle);
   }

@@ -3,16 +3,17 @@ import type { JobTools } from "./jobs.ts";
 import type { NodeContext } from "./node-context.ts";
 
 /**
- * A job fails after this long without a quorum. By then, the survivor of two voters would have taken over (see
- * `member/survivor.ts`).
+ * A job fails after this long without a quorum. The time is long enough for a cluster that has lost one of two voters
+ * to recover automatically (see `member/survivor.ts`).
  */
 export const quorumWaitTimeoutMs = 120_000;
 const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";
 const help = "if the unreachable voters are permanently lost, run: microceph cluster recover --dry-run";
 
 /**
- * Lets a job wait for the leader's decision on a request in the document. Without a quorum, it reports the
- * missing quorum and eventually fails the job. The request stays in the document.
+ * Lets a job wait until the leader has decided on a request that is stored in the document. While there is no quorum,
+ * the job's progress text says so, and after `quorumWaitTimeoutMs` the job fails. The request stays in the document
+ * even then.
  */
 export class DecisionWait {
   readonly #daemon: Pick<NodeContext, "cluster" | "events">;
@@ -21,7 +22,7 @@ export class DecisionWait {
   #since: number | null = null;
   #progress = 0;
 
-  /** @param what the operation that continues when the quorum is back, phrased as the subject of a sentence */
+  /** @param what names the operation in the message "<what> continues when a majority is back" */
   constructor(
     daemon: Pick<NodeContext, "cluster" | "events">,
     tools: Pick<JobTools, "signal" | "report">,

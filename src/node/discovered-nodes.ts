@@ -15,8 +15,8 @@ export function discoveredNodes(
 }
 
 /**
- * Resolves an operator's argument to a discovered node. Throws ALREADY_INITIALIZED for a member, which can no
- * longer be approved or denied.
+ * Finds the discovered node that an operator has named on the command line. Throws ALREADY_INITIALIZED if the name
+ * belongs to a member, because a member can no longer be approved or denied.
  */
 export function candidate(cluster: Parameters<typeof currentAdmissionPlan>[0], text: string): DiscoveredNode {
   try {

@@ -16,7 +16,7 @@ import type { ReplicatedSecrets } from "./secret-store.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
 
-/** The daemon's side of one capability. */
+/** Everything that one feature (a directory under `src/features`) contributes to the daemon. */
 export interface Feature<Endpoints> extends AnyFeature {
   readonly endpoints: Endpoints & AnyFeature["endpoints"];
   readonly handlers: HandlersOf<Endpoints>;
@@ -29,11 +29,17 @@ export interface AnyFeature {
   readonly guards?: Guards;
   /** The kinds of daemons that the feature runs. */
   readonly services?: readonly ServiceKind[];
-  /** The kinds of entries that the feature stores in the document, apart from the desired state of its `services`. */
+  /**
+   * The kinds of document entries that the feature stores. The entries for the desired state of the feature's
+   * `services` need not be listed.
+   */
   readonly entries?: readonly EntryKind[];
   /** The feature's secrets that members replicate without a quorum. A backup of the cluster includes them. */
   readonly secrets?: readonly ReplicatedSecrets<object>[];
-  /** The settings by which the feature records its operations. A name that ends with a dot is a prefix. */
+  /**
+   * The names of the document settings in which the feature tracks its operations, such as a cluster shutdown. A name
+   * that ends with a dot matches all settings with that prefix.
+   */
   readonly operationSettings?: readonly string[];
   /** The jobs that the feature starts, and that resume after a crash. */
   readonly jobs?: readonly JobKind<never>[];
@@ -43,7 +49,10 @@ export interface AnyFeature {
   readonly reconcilers?: ReconcilerFactory;
   /** The feature's planners and executors, which run on the leader. */
   readonly decisions?: Decisions;
-  /** Ends the feature's settings for storage that this member has just removed. It runs again after a crash. */
+  /**
+   * Called after this member has deleted a pool or a file system. The feature ends whatever it had configured for that
+   * storage, such as snapshot schedules. The call is repeated after a crash.
+   */
   readonly onStorageRemoved?: (cluster: MemberContext, storage: RemovedStorage) => void;
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
@@ -59,8 +68,8 @@ export interface AnyFeature {
 export type Handler<Name extends keyof Endpoints> = HandlersOf<Endpoints>[Name];
 
 /**
- * The checks that a feature runs before other features' handlers. A guard changes nothing, and throws a coded error to
- * refuse.
+ * Checks, by endpoint, that a feature runs before another feature's handler for that endpoint. A guard changes nothing.
+ * To refuse the request, the guard throws a MicrocephError.
  */
 export type Guards = {
   readonly [Name in keyof Endpoints]?: (input: InputOf<Endpoints[Name]>, call: Call) => void | Promise<void>;

@@ -20,8 +20,8 @@ export function isHostOnlyBridge(name: string, directory = systemDirectory): boo
 }
 
 /**
- * Whether a bridge port can lead to other hosts, unlike a veth or tap interface. That holds for a physical
- * device, an interface stacked on another interface, and any interface with a DEVTYPE (vlan, bond, vxlan …).
+ * Whether a bridge port can lead to other hosts. A veth or tap interface cannot. A physical device can, and so can an
+ * interface that is stacked on another interface, and any interface with a DEVTYPE (vlan, bond, vxlan …).
  */
 function leadsOut(port: string): boolean {
   if (existsSync(join(port, "device"))) return true;

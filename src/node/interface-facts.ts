@@ -8,8 +8,8 @@ import { defaultRouteInterfaces, preferredInterface, readRoutes } from "./kernel
 import { deviceOf, isTunnel, isWireless } from "./link-state.ts";
 
 /**
- * The addresses of this host's interfaces that have a carrier. Link-local addresses are included. Of the loopback
- * interface only routable addresses are included, as hosts that are cabled in a ring have them.
+ * Lists the addresses, including link-local addresses, of this host's interfaces that have a carrier. An address on the
+ * loopback interface is listed only if it is routable. Hosts that are cabled in a ring have such addresses.
  */
 export function interfaceFacts(only?: readonly string[]): InterfaceFact[] {
   const routes = readRoutes();
@@ -19,7 +19,8 @@ export function interfaceFacts(only?: readonly string[]): InterfaceFact[] {
     const entries = list.filter(({ internal, cidr }) => cidr !== null && (!internal || isRoutable(cidr)));
     if (entries.length === 0 || (only && !only.includes(name))) return [];
     const defaultRoute = routed.has(name);
-    // A container host has hundreds of virtual interfaces with only a link-local address, whose kind does not matter.
+    // The checks for Wi-Fi and tunnels are skipped for an interface that has only link-local addresses. A container
+    // host has hundreds of such interfaces, and their type does not matter.
     const isUsable = entries.some(({ cidr }) => isRoutable(cidr ?? ""));
     const kind = {
       ...(!defaultRoute && isHostOnlyBridge(name) && { hostOnly: true }),
@@ -55,8 +56,9 @@ function isRoutable(cidr: string): boolean {
 const freshMs = 100;
 
 /**
- * Returns a function that caches the result of `interfaceFacts` for 100 ms, with `amend` applied to that result. The cache
- * is discarded when the chosen address changes, because the caller of `chooseAddress` writes ceph.conf at once.
+ * Returns a function that reads `interfaceFacts`, applies `amend`, and caches the result for 100 ms. The cache is
+ * discarded as soon as the operator chooses another address (`chooseAddress`), because ceph.conf is written immediately
+ * afterwards and must contain the new address.
  */
 export function recentInterfaceFacts(
   only: readonly string[] | undefined,

@@ -49,7 +49,7 @@ const prefix = "job/";
 const cancelPrefix = "cancelled-job/";
 const maxFinishedJobs = 100;
 
-/** The node's jobs: durable records, one runner per kind. */
+/** Runs this node's jobs and stores their records durably. Each kind of job has one `JobRunner`. */
 export class Jobs {
   readonly #deps: JobsDeps;
   readonly #running = new Map<string, { readonly done: Promise<void>; readonly stop: AbortController }>();
@@ -88,8 +88,8 @@ export class Jobs {
   }
 
   /**
-   * Returns the running job with the same request, or starts a new job. A caller that lost the first reply can
-   * thus safely retry.
+   * Returns the running job with the same kind and request, or starts a new job. A client that did not receive the
+   * reply to its request can therefore safely send the request again.
    */
   join(kind: string, request: Json): JobRecord {
     const serialized = JSON.stringify(request);
@@ -174,8 +174,8 @@ export class Jobs {
         remember: (memory) => update({ memory }),
         // Progress reports stay in memory. No job resumes from them, so they are not worth a synchronous write.
         report: (progress, step) => {
-          // Each report is an event that wakes all waiting jobs, so two jobs that repeated their reports would
-          // wake each other forever.
+          // An unchanged report is dropped. Each report emits an event that wakes all waiting jobs, so two jobs that
+          // repeated their reports would wake each other forever.
           if (current.progress === progress && current.step === step) return;
           change({ progress, step });
           this.#latest.set(job.id, current);

@@ -17,7 +17,7 @@ export function readRoutes(directory = "/proc/net"): KernelRoute[] {
     return routeOf(name, `${Buffer.from(destination, "hex").reverse().join(".")}/${prefix}`, Number(metric));
   });
   const six = rowsOf(`${directory}/ipv6_route`).flatMap(([destination, prefix, , , , metric, , , , name]) => {
-    // The entry that rejects everything without a route is listed at the loopback interface.
+    // Skip the routes of the loopback interface. The kernel lists its catch-all "unreachable" route there.
     if (!name || !destination || !prefix || !metric || name === "lo") return [];
     const cidr = `${destination.match(/.{4}/g)?.join(":")}/${Number.parseInt(prefix, 16)}`;
     return routeOf(name, cidr, Number.parseInt(metric, 16));

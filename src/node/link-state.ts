@@ -10,7 +10,7 @@ const tunnelTypes: readonly string[] = ["512", "65534"];
 /** `off`: the interface is missing, is switched off, or has become a port of a bridge or bond. */
 export type LinkState = "up" | "no-carrier" | "off";
 
-/** The device of an address label: Linux lists an alias as `eth0:1`. */
+/** The device name for an interface name that may be an alias: `eth0:1` gives `eth0`. */
 export function deviceOf(name: string): string {
   return name.split(":")[0] ?? name;
 }

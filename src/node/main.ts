@@ -39,7 +39,8 @@ async function makeStateDir(stateDir: string): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  // Files get the same modes however the daemon was started. Secrets are created with modes of their own.
+  // A fixed umask gives files the same permissions however the daemon was started. Files with secrets are created with
+  // explicit permissions.
   process.umask(0o022);
   const parsed = parseSettings(process.argv.slice(2), process.env, isStoredMember);
   if (parsed === "help") return say(daemonUsage);

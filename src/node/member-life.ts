@@ -20,7 +20,10 @@ const handleKey = "handle";
 /** The longest time that the start of the monitor waits for the other members' journals. */
 const journalWaitMs = 5_000;
 
-/** Stores the handle with which this node creates a cluster, instead of a handle derived from its name. */
+/**
+ * Stores the handle that this node takes if it creates a cluster. By default, the handle is derived from the node's
+ * name.
+ */
 export function storeHandle(store: Pick<LocalStore, "put">, handle: Handle): void {
   store.put(handleKey, handle);
 }
@@ -131,8 +134,8 @@ export class MemberLife {
   }
 
   /**
-   * Removes the cluster's remains from a removed node: its daemons, its keys, and the etcd data, which contains
-   * the cluster's key.
+   * Cleans up a node that was removed from its cluster. Removes the node's Ceph daemons, their keys, and the etcd data,
+   * which contains the cluster's key.
    */
   async retire(): Promise<void> {
     const { lifecycle } = this.#deps.node.membership;
@@ -151,7 +154,8 @@ export class MemberLife {
       const certified = lifecycle.state === "member" ? lifecycle.certificate.handle : undefined;
       const handle =
         lifecycle.state === "removed" ? lifecycle.tombstone.handle : (this.#cluster?.handle ?? certified);
-      // The cluster of a removed node or of a clone still exists, and would admit the fresh node at once.
+      // After the reset of a removed node or of a clone, the join window stays closed. The node's former cluster still
+      // exists, and would otherwise admit the fresh node at once.
       const shut = lifecycle.state === "removed" || isDuplicate(node.duplicates);
       await this.#end();
       if (handle !== undefined) await cephNode(handle).retire();
@@ -160,9 +164,9 @@ export class MemberLife {
   }
 
   /**
-   * Whether this node's monitor may start. It first waits a few seconds at most for the other members'
-   * journals, because a recovery may have dropped this monitor from the cluster. Two dropped monitors could
-   * otherwise form a separate quorum.
+   * Whether this node's monitor may start. A recovery may have removed this monitor while the node was offline, so this
+   * method first waits up to `journalWaitMs` to hear about the other members' journals. Without this check, two removed
+   * monitors could form a separate quorum.
    */
   async mayMonitorJoin(): Promise<boolean> {
     const { node } = this.#deps;

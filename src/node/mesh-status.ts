@@ -6,7 +6,10 @@ import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
 import type { NodeContext } from "./node-context.ts";
 
-/** What a node waits for. A fresh node cannot see other nodes through a wrong `--interface`, so that comes first. */
+/**
+ * A message that says what this node is waiting for, or null. On a fresh node, a problem with `--interface` is
+ * mentioned first, because that problem keeps the node from discovering other nodes.
+ */
 export function waitingFor(
   { settings, duplicates }: Pick<NodeContext, "settings" | "duplicates">,
   membership: { readonly state: string; readonly waitingFor: string | null },

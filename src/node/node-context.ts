@@ -29,20 +29,24 @@ export interface Resident {
    * throws.
    */
   follow(): Promise<void>;
-  /** Runs at boot, after the cluster's only monitor has started here. This node's other Ceph daemons wait for it. */
+  /**
+   * Runs at boot, after this node has started the cluster's only monitor. This node's other Ceph daemons start only
+   * after this check has finished.
+   */
   checkSoleMonitor?(): Promise<void>;
   stop(): Promise<void>;
 }
 export type ResidentKind<One extends Resident = Resident> = new (node: NodeContext) => One;
 
-/** A pool or file system that a job has deleted. No other one has taken its name. */
+/** A pool or file system that a job has deleted, and whose name has not been reused since. */
 export interface RemovedStorage {
   readonly kind: "pool" | "fs";
   readonly name: string;
 }
 
 /**
- * What handlers and jobs may use of this node. The composition root implements it, and none of them imports that class.
+ * The interface through which handlers and jobs access this node. `Daemon` implements the interface, and those callers
+ * never import that class.
  */
 export interface NodeContext {
   /** The kinds of daemons that the features have registered. */
@@ -75,7 +79,7 @@ export interface NodeContext {
   conditions(mesh: MeshStatus): Condition[];
   /** Calls `onStorageRemoved` of all features. Throws NOT_INITIALIZED. */
   notifyStorageRemoved(storage: RemovedStorage): void;
-  /** The PeerIds that mDNS announces on this node's links. */
+  /** The PeerIds of the nodes that this node currently discovers by mDNS. */
   heard(): ReadonlySet<string>;
   now(): number;
   /** Milliseconds of a monotonic clock. */
@@ -84,7 +88,10 @@ export interface NodeContext {
   availableDisks(): Promise<readonly AvailableDisk[]>;
   /** The OSDs that own, or may own, a disk of this node. */
   diskOwners(): Promise<DeviceOwner[]>;
-  /** Sets the handle with which this node creates a cluster, instead of one derived from its name. */
+  /**
+   * Sets the handle that this node takes if it creates a cluster. By default, the handle is derived from the node's
+   * name.
+   */
   storeHandle(handle: Handle): void;
   /** Turns this node into a fresh node with a new key. Throws RESET_REFUSED. */
   reset(options: { readonly keepDisks: boolean }): Promise<void>;

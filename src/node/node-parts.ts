@@ -178,8 +178,8 @@ export async function openParts(
     {
       socketPath: join(settings.stateDir, "control.socket"),
       version: productVersion,
-      // The manager's socket is also opened with `--run-as root`, because a manager that was started earlier
-      // still uses it.
+      // The restricted API socket for Ceph's manager is opened even if the daemons run as root (`--run-as root`),
+      // because a manager that was started before that option was set still uses the socket.
       ...(settings.snap === undefined && {
         restricted: { path: paths.managerSocket, group: daemonUser, routes: managerRoutes },
       }),
@@ -207,7 +207,8 @@ function healthOf(node: NodeContext, features: readonly AnyFeature[]): EventData
   const mesh = meshStatusOf(node);
   const conditions = node.conditions(mesh);
   const health = node.cluster?.cephView.health ?? null;
-  // Incidents can change only HEALTH_OK, and this function runs after every burst of events.
+  // Incidents are computed only if Ceph reports HEALTH_OK, because they cannot change any other status. Skipping them
+  // saves work, as this function runs after every burst of events.
   const incidents =
     health?.status === "HEALTH_OK"
       ? features.flatMap((feature) => feature.incidents?.(node, mesh, conditions) ?? [])

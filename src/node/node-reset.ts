@@ -71,8 +71,8 @@ export async function markReset(
 }
 
 /**
- * Whether the join window stays closed after a reset, until `mesh join`. The cluster that removed this node
- * would otherwise admit it again at once.
+ * Whether the join window is closed after a reset. The window stays closed until an operator runs `mesh join`.
+ * Otherwise the cluster that removed this node would admit the node again at once.
  */
 export async function isShut(stateDir: string): Promise<boolean> {
   return exists(join(stateDir, shutFile));
@@ -103,8 +103,8 @@ export async function finishReset(stateDir: string): Promise<boolean> {
   }
   const etcd = join(stateDir, "etcd");
   const { conf, data, run, gatewayRun, supervisors, rebuild } = paths;
-  // The directory itself is kept, because it is mounted at /etc/ceph and in other snaps. So is metadata.yaml,
-  // which holds the snap's version.
+  // The configuration directory is emptied but not deleted, because it is mounted at /etc/ceph and in other snaps. The
+  // file metadata.yaml is kept too, because it holds the snap's version.
   const configs = (await readdir(conf).catch(() => []))
     .filter((name) => name !== "metadata.yaml")
     .map((name) => join(conf, name));

@@ -43,7 +43,8 @@ async function startCephUnlessClone(
   { startCeph, stopped, log }: PortDeps,
 ): Promise<void> {
   if (duplicates.stage === "starting") {
-    // A clone inherits the program that occupies the port, so its original may be unable to answer a probe.
+    // On changed hardware, the search for a duplicate cannot be trusted. If this machine is a clone, the program that
+    // occupies the port probably runs on the original machine too, and the original could then not answer a probe.
     if (duplicates.own.moved) {
       log.error("this machine might be a clone, so Ceph is not started until microcephd can open its ports");
       return;

@@ -34,6 +34,7 @@ function serving({ reported, host, alive, seen }: OsdFacts): ReportedState {
     return { state: "down", reason: [alive ? "Ceph cannot reach it" : absent, ...isOut].join("; ") };
   }
   if (!seen.in) return { state: "out", reason: isOut.join() };
-  // OSDs keep running without microcephd, so the state that an offline host published is outdated.
+  // Ceph shows the OSD as up and in. OSDs keep running without microcephd, so if the host's microcephd does not answer,
+  // the state that the host last published is outdated and is ignored.
   return alive ? { ...reported, state: "running" } : { state: "running" };
 }

@@ -1,7 +1,7 @@
 import type { Outlook } from "../api/contract/outlook.ts";
 import type { Forecast } from "../ceph/placement/forecast.ts";
 
-/** The part of a forecast that a dry run reports. */
+/** Converts the placement model's forecast into the form that a dry run reports. */
 export function outlookOf({ movedBytes, pools }: Forecast, losses: readonly string[] = []): Outlook {
   return {
     moved_bytes: movedBytes,

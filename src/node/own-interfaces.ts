@@ -31,14 +31,15 @@ export function ownInterfaces(
     try {
       store.put(historyKey, history);
     } catch (error) {
-      // A full disk is reported elsewhere, and the next reading tries again.
+      // The error is logged only at debug level. A full disk is reported elsewhere, and the write is retried the next
+      // time that the interfaces are read.
       log.debug({ error: messageOf(error) }, "could not store this node's addresses");
     }
   }
   return markChosen(store, interfaces);
 }
 
-/** `ownInterfaces` of a recent reading of the interfaces. */
+/** Returns a function that gives the result of `ownInterfaces`, cached briefly (see `recentInterfaceFacts`). */
 export function recentOwnInterfaces(
   only: readonly string[] | undefined,
   steadyNow: () => number,

@@ -12,12 +12,15 @@ export interface NewPools {
   readonly size: number | undefined;
   /** The number of placement groups of each pool; undefined lets the cluster choose. */
   readonly pgNum?: number | undefined;
-  /** The placement group replicas that further new pools need. */
+  /** The number of placement group replicas to leave free for other pools that are about to be created. */
   readonly reserved?: number;
   readonly scope?: Scope;
 }
 
-/** The OSDs of one device class, or all OSDs, and the existing pools that use them. */
+/**
+ * The part of the cluster in which the limit is checked: the OSDs of one device class (all OSDs if `deviceClass` is
+ * null), and the existing pools that use those OSDs.
+ */
 interface Scope {
   readonly deviceClass: string | null;
   readonly pools: readonly string[];

@@ -23,7 +23,8 @@ export class Residents {
       node,
       features.flatMap(({ secrets = [] }) => secrets),
     );
-    // A resident's constructor may use the residents of the features that are listed before its own.
+    // The residents are created in the order of the feature list, so a resident's constructor may use the residents of
+    // earlier features.
     for (const Kind of features.flatMap(({ resident = [] }) => resident)) this.#all.push(new Kind(node));
   }
 

@@ -15,10 +15,14 @@ const shortestPrefix = 6;
 const commonStart = "12D3KooW";
 
 /**
- * Resolves an operator's argument to a node. The argument is a unique name or handle in any letter case, a
- * PeerId, or a PeerId prefix of at least six characters, with or without the start that all PeerIds share. A
- * reinstalled node has the same name as its former identity. Among members with the same name, the only live
- * member is chosen, or the only offline member if `spokenOf` is "dead".
+ * Finds the node that an operator has named on the command line. The text may be:
+ * - a unique name or handle, in any letter case;
+ * - a PeerId;
+ * - a PeerId prefix of at least six characters, with or without the `12D3KooW` that all PeerIds start with.
+ *
+ * Several members can have the same name, because a reinstalled node keeps its name but gets a new identity. If exactly
+ * one of those members is online, that member is chosen. If `spokenOf` is "dead", the only offline member is chosen
+ * instead.
  */
 export function resolveNode<T extends Nameable>(
   text: string,

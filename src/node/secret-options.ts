@@ -1,6 +1,9 @@
 import { fieldsOf, type Json } from "../ids/json.ts";
 
-/** The value of a Ceph option as lists and job results show it. */
+/**
+ * The value of a Ceph option for display in lists and job results: `(hidden)` if the option's name marks it as a
+ * secret.
+ */
 export function hideSecret(key: string, value: string): string {
   return /(?:password|secret|token|encryption_keys?)$/.test(key) ? "(hidden)" : value;
 }

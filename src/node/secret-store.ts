@@ -12,7 +12,7 @@ import { expelledBy } from "./member/expulsions.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { KnowsMembers } from "./member/member-roles.ts";
 
-/** A collection as a feature registers it. */
+/** A collection of secrets that a feature registers, so that the secrets are replicated between members. */
 export interface ReplicatedSecrets<State> extends SecretCollection<State> {
   /** The other members that store a copy. They must be among the `trustedMembers`. */
   peers(member: MemberContext): SecretPeer<State>[];
@@ -25,7 +25,7 @@ export interface SecretStoreDeps {
   steadyNow(): number;
 }
 
-/** The states of all collections, by their names. */
+/** The contents of all collections of secrets, by the collection's name, as a backup stores them. */
 export type SavedSecrets = Readonly<Record<string, unknown>>;
 
 /** The members that may have secrets. A member that is being revoked gets none. */
@@ -59,7 +59,10 @@ export class SecretStore {
     );
   }
 
-  /** The copy of a collection, or of the collection that includes these fields. */
+  /**
+   * This node's copy of the collection of secrets that `fields` describes. If `fields` is only a part of a collection,
+   * returns the copy of the whole collection.
+   */
   replicaOf<State extends object>(fields: SecretFields<State>): Replica<State> {
     const found = this.#replicas.find(({ collection }) =>
       [collection, ...(collection.includes ?? [])].includes(fields),
@@ -68,7 +71,10 @@ export class SecretStore {
     return found as Replica<State>;
   }
 
-  /** Starts to repair what the members have missed. It does not wait, because another member may hang. */
+  /**
+   * Starts to synchronise each collection of secrets with the other members, so that missed updates are delivered. Does
+   * not wait for the result, because another member may hang.
+   */
   reconcile(): void {
     for (const replica of this.#replicas) {
       replica.reconcile().catch((error: unknown) => {
@@ -89,8 +95,9 @@ export class SecretStore {
   }
 
   /**
-   * Validates the collections of a backup, and throws if one is invalid. An earlier backup may lack a collection.
-   * @returns a function that stores the collections for that cluster, and throws DISK_FULL
+   * Validates the collections of secrets in a backup, and throws if a collection is invalid. A missing collection is
+   * allowed, because an older backup may lack it.
+   * @returns a function that stores the collections for the cluster with the given ID, and that may throw DISK_FULL
    */
   prepareRestore(saved: SavedSecrets): (cluster: string) => void {
     const states = this.#replicas.flatMap((replica) => {

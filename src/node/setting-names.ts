@@ -23,8 +23,10 @@ const internalNames: readonly string[] = [
 ];
 
 /**
- * What is wrong with a variable's name, or null. Variables of other programs, such as `https_proxy`, are allowed
- * everywhere. The inherited environment may also hold variables of our own tools, so there only near misses count.
+ * Checks the name of an environment variable, and returns a description of the mistake, or null. Variables of other
+ * programs, such as `https_proxy`, are always allowed. In the settings file, any unknown name that starts with
+ * `MICROCEPH` is a mistake. The inherited environment may also hold variables of our other tools, so there a name is a
+ * mistake only if it looks like a misspelt setting.
  */
 export function nameProblem(name: string, isInFile: boolean): string | null {
   if (settingNames.includes(name) || internalNames.includes(name)) return null;

@@ -12,9 +12,10 @@ export interface SettingsFile {
 }
 
 /**
- * Reads a file like /etc/default/microcephd, which may be missing. systemd reads the file too, but it keeps a
- * trailing comment in the value and skips lines after `export` or a byte-order mark. With systemd's reading, a
- * join window that was meant to be closed could be open.
+ * Reads a settings file such as /etc/default/microcephd. A missing file counts as empty. systemd loads the same file
+ * into the environment, but misreads some lines: it keeps a trailing comment as part of the value, and skips a line
+ * that starts with `export` or a byte-order mark. If microcephd relied on systemd's values, a join window that the
+ * operator meant to close could be open.
  */
 export function readSettingsFile(path: string): SettingsFile {
   let text: string;

@@ -17,7 +17,10 @@ export interface DaemonSettings {
   readonly name: string;
   /** The initial admission mode of a cluster that this node creates. Undefined means `auto` for 24 hours. */
   readonly admission: AdmissionMode | undefined;
-  /** The setting `format` of a cluster founded by this node. Absent: the cluster uses the newest format. */
+  /**
+   * The newest format that a cluster created by this node may use (the initial value of the setting `format`). If
+   * absent, the cluster uses the newest supported format.
+   */
   readonly holdFormat?: number;
   /** The number of fresh nodes that must see each other before they form a cluster automatically. */
   readonly expect: number;
@@ -163,8 +166,11 @@ const typographicQuote = /(?:^|[\s=])[\u00ab\u00bb\u2018-\u201f]/;
 
 /**
  * Parses the command line, the settings file and the environment. Returns `"version"` or `"help"` if only that was
- * requested. Every mistake throws USAGE, with one exception: a member must start its Ceph daemons after a boot, so it
- * ignores mistakes outside the command line, lists them, and falls back to the strict security settings.
+ * requested.
+ *
+ * A mistake throws USAGE, with one exception. A member must start its Ceph daemons after a boot, so on a member,
+ * mistakes in the settings file or the environment are ignored and listed in `mistakes`. To be safe, the join window is
+ * then closed, and the initial admission mode is `approve` unless it was set to `closed`.
  */
 export function parseSettings(
   args: readonly string[],
@@ -186,7 +192,10 @@ export function parseSettings(
       (name) => nameProblem(name, Object.hasOwn(file?.variables ?? {}, name)) ?? [],
     ),
   ];
-  /** Adopts the settings that result from these arguments and variables, or returns what is wrong with them. */
+  /**
+   * Tries to parse these arguments and variables. On success, stores the result in `settings` and returns null.
+   * Otherwise returns a description of the mistake.
+   */
   const attempt = (args: readonly string[], variables: Environment, text: string): string | null => {
     if (typographicQuote.test(text)) return `${text} has typographic quotes; use straight quotes (") or none`;
     try {
@@ -273,10 +282,11 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
     ]),
     daemonsAsRoot:
       oneOf(values["run-as"] ?? "unprivileged", "--run-as", ["unprivileged", "root"]) === "root" ||
-      // A confined snap can neither change its user nor change the owner of a file.
+      // In a snap, the daemons always run as root, because a confined snap can neither switch to another user nor
+      // change the owner of a file.
       environment.MICROCEPH_PROGRAMS === "inherit",
-    // The snap's name alone proves nothing, because a daemon started from another snap's shell inherits that
-    // snap's variables.
+    // SNAP_INSTANCE_NAME alone does not prove that this daemon runs in a snap, because a daemon that is started from
+    // another snap's shell inherits that snap's variables.
     snap: environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined,
     logLevel: oneOf(
       values["log-level"] ?? environment.MICROCEPH_LOG_LEVEL ?? "info",

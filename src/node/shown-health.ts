@@ -1,7 +1,10 @@
 import type { CephHealth } from "../api/contract/health.ts";
 import type { Condition } from "../health/condition.ts";
 
-/** Incidents of a member that Ceph cannot see, and that may have no condition. */
+/**
+ * The codes of incidents that Ceph's own health checks cannot detect, and for which microcephd may raise no health
+ * condition either.
+ */
 const unseenByCeph = new Set(["DISK_FAILING", "SERVICE_DOWN", "VOTERS_STALLED"]);
 
 /** The fields of an incident that affect the reported health. */

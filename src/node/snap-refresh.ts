@@ -20,8 +20,8 @@ export function pendingVersion(text: string): string | null {
 }
 
 /**
- * Polls whether snapd is about to refresh this daemon's snap. A snap cannot see that refreshes are held
- * (`snap refresh --hold`). A held refresh therefore stays pending until an operator acts.
+ * Polls whether snapd is about to refresh this daemon's snap. A snap cannot detect that an operator has put refreshes
+ * on hold (`snap refresh --hold`). A refresh that is on hold is therefore reported as pending until the operator acts.
  */
 export class SnapRefresh extends Poller {
   protected readonly everyMs = everyMs;

@@ -14,8 +14,8 @@ export interface StartupSteps {
 }
 
 /**
- * An existing cluster admits a fresh node within this time after the node's start. The document's warm-up
- * waits, so that it does not delay the admission.
+ * An existing cluster normally admits a fresh node within this time after the node's start. Preloading the document's
+ * code is postponed by this time, so that it does not delay the admission.
  */
 const admittedMs = 2_000;
 
@@ -24,7 +24,7 @@ export function runStartupSteps(steps: StartupSteps): Promise<void> {
   return steps.isFresh() ? startFresh(steps) : startMember(steps);
 }
 
-/** A member can receive forwarded requests from its first moment, so its API opens first. */
+/** A member opens its API first, because other members can forward requests to it as soon as it runs. */
 async function startMember({
   openApi,
   startDiscovery,
@@ -44,10 +44,12 @@ async function startMember({
 async function startFresh(steps: StartupSteps): Promise<void> {
   const { isFresh, openApi, startDiscovery, readProgramVersions, scanDisks, warmUp } = steps;
   await startDiscovery();
-  // Yielding lets the first mDNS probe go out, and the listening period has already begun.
+  // Yield to the event loop, so that the first mDNS probe is sent now. The time for which a fresh node listens for
+  // other nodes is already running.
   await nextTurn();
   await Promise.all([readProgramVersions(), openApi(), scanDisks()]);
-  // `ceph` starts in its own process, so it has loaded by the time that an admitted node receives Ceph's keys.
+  // Start the `ceph` client process in advance. It loads in parallel, and is ready by the time that this node has been
+  // admitted and receives Ceph's keys.
   warmUp.ceph();
   setTimeout(() => isFresh() && warmUp.document(), admittedMs).unref();
 }

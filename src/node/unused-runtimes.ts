@@ -8,7 +8,8 @@ import { activeRuntime, packagedRuntime, runtimesDirectory } from "../process/ru
 const runtimeName = /^\d+-[0-9a-f]{7}(\.deleted)?$/;
 
 /**
- * Delete the runtimes of earlier packages that no process runs from and no supervisor would restart a daemon from.
+ * Deletes the Ceph runtimes that earlier packages installed and that are no longer used. A runtime is still used if a
+ * running process was started from it, or if a supervisor would restart a daemon from it.
  * @returns the deleted directories
  */
 export async function removeUnusedRuntimes(
@@ -16,7 +17,8 @@ export async function removeUnusedRuntimes(
   directory = runtimesDirectory,
 ): Promise<string[]> {
   const names = (await readdir(directory).catch(() => [])).filter((name) => runtimeName.test(name));
-  // The package's runtime is read after the listing, so a runtime that is being installed right now is kept.
+  // Look up the current package's runtime only after listing the directory. A runtime that is being installed right now
+  // is then either missing from the list or recognised as the current one, and is not deleted.
   const packaged = packagedRuntime();
   if (packaged === null) return [];
   const candidates = names

@@ -39,7 +39,7 @@ export interface DuplicateGuardDeps {
   readonly lobbyPort: () => number;
   /** Deletes the node key and restarts the daemon. Returns false if the key could not be deleted. */
   readonly replaceKey: () => boolean;
-  /** The stage or the list of duplicates may have changed. */
+  /** Called when the guard's `stage` or its list of duplicates may have changed. */
   readonly onChange: () => void;
   readonly now: () => number;
   readonly steadyNow: () => number;
@@ -69,7 +69,10 @@ export class DuplicateGuard {
   #record: MachineRecord;
   #isStored: boolean;
   #stage: KeyUsage["stage"];
-  /** A fresh node whose hardware has changed is checked too, but that check only delays the claims of other nodes. */
+  /**
+   * True during the startup check for duplicates. A fresh node whose hardware has changed runs the check too, but there
+   * the check only delays the node's answer to a claim.
+   */
   #isChecking: boolean;
   #startedAt = 0;
   #networkSince: number | null = null;
@@ -144,7 +147,10 @@ export class DuplicateGuard {
     return this.#checked.promise;
   }
 
-  /** Resolves when the startup check has ended, or when it is going to take too long to keep the API closed. */
+  /**
+   * Resolves when the startup check for duplicates has ended. Resolves earlier if the check is slow or the machine has
+   * no network, so that the API does not stay closed for long.
+   */
   whenCheckedOrSlow(): Promise<void> {
     return Promise.race([this.#checked.promise, this.#slow.promise]);
   }
@@ -187,7 +193,11 @@ export class DuplicateGuard {
     this.#endCheck("running");
   }
 
-  /** Answers key probes. Other requests wait for the startup check, and a blocked machine refuses them. */
+  /**
+   * Handles a lobby request. A key probe, which asks whether this machine has the caller's node key, is answered at
+   * once. Every other request waits until the startup check for duplicates has ended, and is refused if this machine
+   * was blocked as a duplicate.
+   */
   async handleLobby(from: LobbyCaller, request: Json, next: LobbyHandler): Promise<Json> {
     const probe = parseKeyProbe(request);
     if (probe === undefined) {
@@ -259,7 +269,8 @@ export class DuplicateGuard {
   #hints(): LobbyAddress[] {
     const { discovery, silentPeers, binding, interfaces, lobbyPort } = this.#deps;
     const { blockedBy } = this.#record;
-    // A clone that booted on an isolated network may be connected to its original's network later.
+    // A member on changed hardware keeps probing its former addresses after the startup check. It may be a clone that
+    // booted on an isolated network, and is connected to the original machine's network later.
     const needsFormer = this.#isChecking || (this.#moved && binding() === "member");
     const announced = discovery
       .discovered()
@@ -278,7 +289,10 @@ export class DuplicateGuard {
     return hints.filter(({ address, port }) => port !== lobbyPort() || !own.has(address.split("%")[0] ?? ""));
   }
 
-  /** The record for this machine's current state. It keeps the former addresses while the network is down. */
+  /**
+   * The `MachineRecord` with this machine's current hardware and addresses. While the network is down, the previously
+   * stored addresses are kept.
+   */
   #currentRecord(): MachineRecord {
     const { interfaces, lobbyPort } = this.#deps;
     const lobbies = this.hasNetwork ? lobbiesOn(interfaces(), lobbyPort()) : this.#record.lobbies;

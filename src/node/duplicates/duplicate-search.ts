@@ -11,7 +11,7 @@ export interface Duplicate extends KeyUsage, LobbyAddress {
 
 interface Candidate {
   readonly lobby: LobbyAddress;
-  /** The last answer from this address. It is cleared after `forgetMs` without an answer. */
+  /** The last answer from a duplicate at this address. Reset to null after `forgetMs` without an answer. */
   holder: KeyUsage | null;
   answeredAt: number;
   probe: Promise<void> | null;
@@ -19,14 +19,20 @@ interface Candidate {
 }
 
 interface SearchDeps {
-  /** Addresses at which a duplicate may be listening, the most trustworthy first. Anyone can forge a hint. */
+  /**
+   * Addresses at which a duplicate may be listening, the most trustworthy first. Some of the addresses come from mDNS
+   * announcements, which anyone can forge.
+   */
   readonly hints: () => readonly LobbyAddress[];
   readonly probe: (lobby: LobbyAddress) => Promise<KeyUsage | null>;
   readonly onDuplicate: (duplicate: Duplicate) => void;
   readonly steadyNow: () => number;
 }
 
-/** These limits bound the work that forged hints can cause. */
+/**
+ * These limits bound the number of addresses to probe, because anyone on the LAN can suggest addresses by forged
+ * announcements or probes.
+ */
 const maxHints = 32;
 const maxCallers = 8;
 const minProbeIntervalMs = 1_000;
@@ -52,19 +58,23 @@ export class DuplicateSearch {
         holder === null ? [] : [{ ...holder, address, port, answers: answeredAt === probedAt }],
       );
     const newest = found.filter((one, index) => found.findIndex(({ run }) => run === one.run) === index);
-    // The address is shown to people, so the choice is stable and prefers IPv4.
+    // A duplicate may answer at several addresses. One address is shown to the operator, so the choice is deterministic
+    // and prefers IPv4.
     return newest.map((one) => {
       const addresses = found.flatMap(({ run, address }) => (run === one.run ? [address] : []));
       return { ...one, address: dialOrder(addresses, [])[0] ?? one.address };
     });
   }
 
-  /** Whether some address has not answered or failed its first probe yet. */
+  /** Whether the first probe of some address is still pending. */
   get hasUntried(): boolean {
     return [...this.#candidates.values()].some(({ probedAt }) => probedAt === null);
   }
 
-  /** Returns whether the lobby is new to the search. */
+  /**
+   * Remembers the lobby of a node that has probed this node, so that the next scan probes it in return. Returns false
+   * if that address is already being probed, or if the list is full.
+   */
   addCaller(lobby: LobbyAddress): boolean {
     const key = keyOf(lobby);
     if (this.#callers.size >= maxCallers || this.#candidates.has(key)) return false;

@@ -65,7 +65,7 @@ export function runningDuplicate(guard: DuplicateGuard): Duplicate | undefined {
   return guard.duplicates.find((other) => isActiveMember(other) && other.stage === "running");
 }
 
-/** Whether another machine is this member too, so that the cluster does not depend on this machine. */
+/** Whether another machine runs as the same member, in which case the cluster does not depend on this machine. */
 export function isDuplicate(guard: DuplicateGuard): boolean {
   return guard.stage === "blocked" || runningDuplicate(guard)?.answers === true;
 }

@@ -12,7 +12,8 @@ export type Hardware = z.infer<typeof hardwareSchema>;
 export function readHardware(sysfs = "/sys"): Hardware {
   const net = join(sysfs, "class/net");
   const names = existsSync(net) ? readdirSync(net) : [];
-  // systemd derives the MAC address of a bridge from the machine ID. A container has only virtual interfaces.
+  // Prefer the MAC addresses of network cards. A bridge's address may survive cloning, because systemd derives it from
+  // the machine ID. Virtual interfaces are used only if there is no card, as in a container.
   const cards = names.filter((name) => existsSync(join(net, name, "device")));
   const macs = (cards.length > 0 ? cards : names)
     .map((name) => readAttribute(join(net, name, "address")))

@@ -10,7 +10,10 @@ const maxAddresses = 8;
 const lobbySchema = z.object({ address: z.string(), port: z.int() });
 export type LobbyAddress = z.infer<typeof lobbySchema>;
 
-/** Where a node key was last used. A clone inherits the record, and so knows the addresses of its original. */
+/**
+ * The hardware and the addresses of the machine that last used this node key. A cloned machine inherits this record,
+ * and so knows the addresses of the machine that it was cloned from.
+ */
 const recordSchema = z.object({
   peer: z.string(),
   hardware: hardwareSchema,
@@ -35,7 +38,10 @@ export function writeMachineRecord(store: Pick<LocalStore, "put">, record: Machi
   store.put(storeKey, record);
 }
 
-/** Includes IPv6 link-local addresses, which still tell two machines apart when they share a static address. */
+/**
+ * This machine's lobby addresses. IPv6 link-local addresses are included, because they still differ between two
+ * machines that have the same static address.
+ */
 export function lobbiesOn(interfaces: readonly InterfaceFact[], port: number): LobbyAddress[] {
   return interfaces
     .filter(({ hostOnly, expiring, outage }) => !hostOnly && !expiring && outage === undefined)

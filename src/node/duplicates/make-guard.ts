@@ -34,7 +34,8 @@ export async function makeDuplicateGuard(
   const cephIsRunning = (await runner.list()).some(
     ({ pid, supervisorPid }) => (pid ?? supervisorPid) !== null,
   );
-  // A member whose state.db was damaged looks like a fresh node, but must keep its key to be admitted again.
+  // A node with Ceph data counts as a member. A member whose state.db was damaged looks like a fresh node, but the
+  // guard must not replace its node key, which the node needs to be admitted again.
   const hasData = await hasCephData(stateDir);
   return new DuplicateGuard(
     { self, name, hardware: readHardware(), cephIsRunning },

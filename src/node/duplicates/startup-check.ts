@@ -7,14 +7,15 @@ export interface StartupFacts {
   readonly elapsedMs: number;
   /** How long this machine has had a routable address; null while it has none. */
   readonly networkMs: number | null;
-  /** Some address has not answered or failed its first probe yet. */
+  /** True while the first probe of some address is still pending. */
   readonly hasUntried: boolean;
 }
 
 /**
- * How long a booting node listens for a duplicate. An mDNS responder may delay an answer for over a second, and
- * two machines that boot together need a few seconds to settle their names. A member on changed hardware is the
- * likeliest clone, so its original gets time to miss several probes under load.
+ * How long a booting node listens for a duplicate. "Moved" means that the node's hardware has changed. An mDNS
+ * responder may delay an answer for over a second, and two machines that boot together need a few seconds to settle
+ * their mDNS names. A member on changed hardware is the most likely to be a clone. It listens longest, so that the
+ * original machine is found even if it is overloaded and misses several probes.
  */
 const listenMs = { sameHardware: 1_250, movedFreshNode: 4_000, movedMember: 12_000 };
 /** On unchanged hardware a duplicate is unlikely, so a missing network delays Ceph only briefly. */
@@ -30,7 +31,8 @@ export function startupCheck({
 }: StartupFacts): "wait" | "complete" {
   if (networkMs === null) return !moved && elapsedMs >= networkTimeoutMs ? "complete" : "wait";
   const movedMs = isMember ? listenMs.movedMember : listenMs.movedFreshNode;
-  // Forged hints can extend the check by one probe timeout, and no further.
+  // Pending probes extend the check by one probe timeout at most, so forged addresses cannot delay the start for
+  // longer.
   const extraMs = hasUntried ? protocolTimes.requestTimeoutMs : 0;
   return networkMs >= (moved ? movedMs : listenMs.sameHardware) + extraMs ? "complete" : "wait";
 }

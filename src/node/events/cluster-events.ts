@@ -18,13 +18,17 @@ export interface ClusterEventsDeps {
 }
 
 const pageRecords = 256;
-/** When this node first receives a journal, only this many of the latest records become events. */
+/**
+ * When this node receives the cluster's journal for the first time, it emits events only for this many of the newest
+ * records.
+ */
 const newsOfNewJournal = 100;
 
 /**
- * Derives events from the state that every member has: the journal, the document, presence, the lease and
- * Ceph's maps. Each member derives them from its own copy, so they need no messages and each appears once.
- * Cursors, which are stored with the events, preserve the position across restarts.
+ * Derives events from the data that every member has: the journal, the document, presence, the lease and Ceph's maps.
+ * Each member derives the events from its own copy of the data, so the events are not sent between members, and each
+ * event appears once in a member's stream. Cursors record how far the data has been processed. They are stored with the
+ * events, so they survive a restart.
  */
 export class ClusterEvents {
   readonly #deps: ClusterEventsDeps;
@@ -77,7 +81,7 @@ export class ClusterEvents {
 
   documentChanged(): void {
     const { document, events } = this.#deps;
-    // The first full fetch of the document produces no events.
+    // No events are emitted while the whole document is being fetched from other members.
     if (document.refetching) return;
     const now = document.view();
     const before = this.#document;

@@ -60,8 +60,8 @@ function nodeEvents(
 }
 
 /**
- * A node's disks, with or without an OSD. Each is the JSON text of its event data, so that the lists can be
- * compared.
+ * Lists a node's disks, with or without an OSD. Each disk is a JSON string with the data of a disk event, so that two
+ * lists can be compared as strings.
  */
 function disksOf(facts: NodeFacts | undefined): string[] {
   if (facts === undefined) return [];

@@ -96,7 +96,10 @@ export class EventLog {
     return { emitted: this.#emitted, lost: this.#lost };
   }
 
-  /** The stored position up to which a source has been turned into events; undefined if the source is new. */
+  /**
+   * The stored position up to which a source of events, such as the journal, has been processed. Undefined if no
+   * position is stored under this name.
+   */
   cursor(name: string): number | undefined {
     return this.#cursors.get(name);
   }
@@ -125,8 +128,8 @@ export class EventLog {
   }
 
   /**
-   * The events after a sequence number that this node relays to other members, and the oldest number that is
-   * still stored.
+   * The events with a sequence number above `after`, limited to the events that this node relays to other members.
+   * `oldest` is the lowest sequence number that is still stored.
    */
   readRelayed(after: number, limit: number): { readonly oldest: number; readonly events: StoredEvent[] } {
     this.flush();
@@ -212,8 +215,8 @@ export class EventLog {
   }
 
   /**
-   * Creates a gap event, which is not stored. Its `seq` is chosen so that a read with `since=seq` continues
-   * after the gap.
+   * Creates an `events.gap` event, which tells a client that some events are not available. The gap event is not
+   * stored. Its `seq` is chosen so that a read with `since=seq` continues after the gap.
    */
   #gap(from: number, to: number, reason: EventData<"events.gap">["reason"], seq: number): MeshEvent {
     const at = new Date(this.#deps.now()).toISOString();

@@ -23,8 +23,8 @@ const relayedEvent = z.object({
 type RelayedEvent = z.infer<typeof relayedEvent>;
 
 /**
- * A gossip message: either an event with the number of the previous relayed event, or only the sender's latest
- * number.
+ * A gossip message of the relay. The first form carries an event, and the sequence number of the sender's previous
+ * relayed event. The second form carries only the sequence number of the sender's newest relayed event.
  */
 const newsSchema = z.union([
   z.looseObject({ v: z.literal(1), event: relayedEvent, previous: sequence }),
@@ -47,15 +47,18 @@ export interface EventRelayDeps {
 }
 
 const pullLimit = 256;
-/** Gossip may lose the last message of a burst, so the latest number is published again after this delay. */
+/**
+ * Gossip may lose the last message of a burst, so the sequence number of the newest event is published again after this
+ * delay.
+ */
 const repeatMs = 3_000;
 /** The longest event that is sent by gossip, in characters. A gossip message holds at most 16 KiB. */
 const longestEvent = 8 * 1024;
 
 /**
- * Relays the events that only one node can observe to the streams of all members, each once and in the origin's
- * order. Events are gossiped with the origin's sequence numbers. When the numbers show a gap, the missing
- * events are pulled from the origin.
+ * Relays the events that only one node (the origin) can observe to the event streams of all members. Each member
+ * receives every event once, in the order in which the origin emitted them. Events are gossiped with the origin's
+ * sequence numbers. When the numbers show a gap, the missing events are pulled from the origin.
  */
 export class EventRelay {
   readonly #deps: EventRelayDeps;
@@ -174,8 +177,9 @@ export class EventRelay {
       const after = seen();
       this.#counters.pulls += 1;
       const reply = pullReply.parse(await this.#deps.pull(peer, { after: after ?? null }, signal));
-      // The past events of a member that is new to this node are skipped. A head below the cursor means that
-      // the member has lost its event log and started again.
+      // Two cases only move the cursor to the member's newest event. If this node has no cursor for the member yet, the
+      // member's past events are skipped. If the newest event is below the cursor, the member has lost its event log
+      // and restarted its numbering.
       if (after === undefined)
         return seen() === undefined ? this.#advanceCursor(peer, reply.head) : undefined;
       if (reply.head < after) return this.#advanceCursor(peer, reply.head);

@@ -13,8 +13,9 @@ export interface ReportedLease {
 }
 
 /**
- * The events for what is new in a quorum report. A member that is not a voter gets its reports from different
- * voters, some of which may lag, so an epoch below the last reported epoch is ignored.
+ * The events for the changes of the quorum and the leader since the last report. A member that is not a voter gets its
+ * reports from different voters, and some voters may lag. A lease epoch below the last reported lease epoch is
+ * therefore ignored.
  */
 export function leaseEvents(
   reported: ReportedLease,
@@ -35,7 +36,7 @@ export function leaseEvents(
     holder = report.holder;
     events.push({ type: "lease.taken", node: holder, data: { holder, epoch } });
   } else if (report.epoch === epoch && report.ok) {
-    // This epoch has already been reported, possibly before this daemon restarted.
+    // `lease.taken` has already been emitted for this lease epoch, possibly before this daemon restarted.
     holder = report.holder;
   }
   return { events, reported: { epoch, holder, quorum: report.ok } };

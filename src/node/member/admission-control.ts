@@ -30,8 +30,8 @@ export interface AdmissionControlDeps {
 }
 
 /**
- * The default delay before a claim is repeated to a node that is still discovering its neighbours. The node may
- * name another delay.
+ * A node that is still discovering its neighbours asks for a claim to be repeated later. This is the delay before the
+ * claim is repeated, unless the node's reply specifies a delay.
  */
 const laterMs = 300;
 
@@ -81,8 +81,9 @@ export class AdmissionControl {
   }
 
   /**
-   * Returns true if the step changed the journal or the cached replies. Changes on the joining node arrive
-   * later, through the lobby reports.
+   * Executes one step of the admission plan. Returns true if the step changed the journal or the cached replies to
+   * claims. A change on the joining node does not count: the leader learns of it later, from the members' lobby
+   * reports.
    */
   async #runStep(step: AdmissionPlan["steps"][number], epoch: number): Promise<boolean> {
     const { writer } = this.#deps;
@@ -111,8 +112,8 @@ export class AdmissionControl {
         if (outcome.outcome === "refused") {
           this.#refusals.set(step.peer, { code: outcome.code, at: this.#deps.steadyNow() });
         }
-        // An unchanged reply leads to the same plan, so planning again at once would repeat the claim in an
-        // endless loop.
+        // Report a change only if the reply to the claim differs from the previous reply. The same reply leads to the
+        // same plan, so planning again at once would repeat the claim in an endless loop.
         return outcome.outcome !== "unreachable" && outcome.outcome !== before;
       }
       case "close": {
@@ -122,8 +123,8 @@ export class AdmissionControl {
         await writer.close(entry, "done", { result, reason: `${handle} is a member` });
         this.#outcomes.delete(entry);
         if (step.admitVia !== undefined) {
-          // Until its next lobby report, the node looks like a member whose claim was released, and would be
-          // claimed again.
+          // Delay any further claim. Until the next lobby report about the node arrives, the node looks like a member
+          // whose claim was released, and the plan would claim it again.
           this.#notBefore.set(entry, this.#deps.steadyNow() + laterMs);
           await this.#deps.admit(step.admitVia, peer);
         }

@@ -115,7 +115,7 @@ export function admissionFacts(
       mode: view.admission.mode,
       until: view.admission.until === null ? null : Date.parse(view.admission.until),
     },
-    // An operator's verdict on a node overrides a token that the node has presented.
+    // If an operator has approved or denied a node, that verdict overrides any join token that the node has presented.
     verdicts: new Map<PeerId, Verdict>([
       ...tokenVerdicts(document, deps.now(), entries),
       ...Object.entries(view.approvals).map(

@@ -8,7 +8,7 @@ const requestTimeoutMs = 5_000;
 /** How long a request waits for a new leader. A new leader usually has the lease within three seconds. */
 const leaderWaitMs = 6_000;
 const pauseMs = 300;
-/** The errors that end once a new leader has the lease. */
+/** The errors that can occur during a change of leader, and after which the request is retried. */
 const transientCodes: readonly ErrorCode[] = ["NO_QUORUM", "LEASE_LOST", "NOT_READY", "PEER_UNREACHABLE"];
 
 /** A request from a member that the leader turns into a decision immediately, without a planner. */

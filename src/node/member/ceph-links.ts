@@ -3,7 +3,10 @@ import type { CephLink } from "../../state/document/cluster-document.ts";
 import { factLimits } from "../../state/document/entry-schemas.ts";
 import { addressIn } from "../interface-facts.ts";
 
-/** The addresses in Ceph's networks that an operator must know about: those with an outage, and those on Wi-Fi. */
+/**
+ * This host's addresses in Ceph's networks that an operator should be warned about: the addresses that have an outage,
+ * and the addresses on Wi-Fi.
+ */
 export function cephLinks(interfaces: readonly InterfaceFact[], publicNetwork: string | null): CephLink[] {
   const isPublic = (address: string): boolean =>
     publicNetwork !== null && addressIn([address], publicNetwork) !== null;

@@ -74,7 +74,8 @@ export class CertificateRenewal {
     if (this.#renewing !== null || this.#stop.signal.aborted || certificate === null) return;
     if (!isRenewalDue(certificate, keyInUse(), now())) return;
     const able = voters();
-    // Each attempt uses another voter, because a voter of an earlier release does not support the request.
+    // The attempts rotate through the voters, because a voter that runs an earlier release does not support the
+    // request.
     const voter = able[this.#turn++ % able.length];
     if (voter === undefined) return;
     this.#renewing = this.#renew(voter).finally(() => {

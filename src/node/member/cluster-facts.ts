@@ -88,8 +88,8 @@ export function everyVoter(entries: readonly Entry[]): ReadonlySet<PeerId> {
 }
 
 /**
- * The networks that Ceph uses now. A network change or a renumbering of the monitors overrides the networks of
- * the founding.
+ * The networks that Ceph uses now. These are the networks that were chosen when the cluster was created, unless a later
+ * decision has changed them or has renumbered the monitors.
  */
 export function networksOf(
   entries: readonly Entry[],
@@ -118,8 +118,8 @@ export function recoveryOf(entries: readonly Entry[]): z.infer<typeof recoveredB
 }
 
 /**
- * The decisions about voters, in the order in which they were executed. A decision that was open during a
- * recovery is renumbered, so it sorts after the recovery although it was opened earlier.
+ * The decisions about voters, in the order in which they were executed. A decision that was open during a recovery gets
+ * a new decision number, so it sorts after the recovery although it was opened earlier.
  */
 function voteEntries(entries: readonly Entry[]): Entry[] {
   const about: readonly string[] = [kinds.voter, kinds.voterOut, recoveredKind];
@@ -168,7 +168,8 @@ export function votersOf(entries: readonly Entry[]): PeerId[] {
   const founder = foundingOf(entries)?.founder;
   const voters = new Set<PeerId>(founder === undefined ? [] : [founder]);
   for (const { kind, state, body } of voteEntries(entries)) {
-    // If adding a voter was abandoned, that member is no longer in etcd, even if it was a voter before.
+    // An abandoned decision to add a voter counts as a removal: that member is no longer in etcd, even if it was a
+    // voter before the decision.
     const hasEnded = state === "done" || (state === "abandoned" && kind === kinds.voter);
     const named = hasEnded ? voterNamed.safeParse(body).data : undefined;
     if (named === undefined) continue;

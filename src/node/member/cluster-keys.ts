@@ -71,8 +71,8 @@ export class ClusterKeys {
           this.#reading = null;
         });
     }
-    // This does not wait for the new key. A member renews a certificate that was signed with the old key in the
-    // meantime.
+    // Only the cluster's first key is required, and not the successor key. A certificate that is signed before the
+    // successor key has been read has only the old signature, and its member renews it later.
     return this.#first !== null;
   }
 
@@ -85,13 +85,15 @@ export class ClusterKeys {
     const replacement = keyReplacementOf(this.#member.journal.entries());
     if (replacement === null) this.#successor = null;
     else if (this.#successor?.entry !== replacement.entry || this.#successor.pair === null) {
-      // A missing key is read again, because the voter that derived it may have put it back.
+      // If the successor key was missing at the last read, it is read again. The voter that derived the key may have
+      // written it back to etcd since then.
       const { entry, publicKey } = replacement;
       const name = successorSecret(entry);
       const stored = await this.#secrets.getSecret(name);
       const pair =
         stored === undefined ? this.#derive(entry) : keyPairSchema.parse(verifiedKey(name, stored));
-      // Without the new key, decisions can still be signed. Only certificates then lack the new key's signature.
+      // A missing successor key is only logged, because decisions can still be signed with the first key. Certificates
+      // then lack the successor key's signature.
       if (pair.publicKey !== publicKey && this.#successor?.entry !== entry)
         this.#member.deps.log.error({ entry }, "the cluster's new key is missing from the secret store");
       this.#successor = { entry, pair: pair.publicKey === publicKey ? pair : null };
@@ -124,8 +126,9 @@ export class ClusterKeys {
   }
 
   /**
-   * A new key is derived from the leader's own private key, which no other member and no backup has. If that leader's
-   * host is rolled back to a time before the replacement, it can therefore derive the same key again.
+   * Derives the successor key for one key replacement from this node's private key, which no other member and no backup
+   * has. The derivation is deterministic. If the leader that created the successor key is rolled back to a time before
+   * the replacement, that node can therefore derive the same key again.
    */
   #derive(entry: EntryId): KeyPair {
     const { options, journal } = this.#member;

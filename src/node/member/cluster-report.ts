@@ -75,7 +75,8 @@ export function leaseStatus(
   const { holder, epoch, ok } = runtime.quorum.report();
   const { lostSince } = runtime.quorum;
   const head = runtime.journal.last();
-  // A new member does not know the voters yet, and a founder has no etcd yet. Neither case counts as a lost quorum.
+  // The quorum is "none", and not "lost", on a new member that does not know the voters yet, and on a founder that has
+  // no etcd yet.
   const quorum = runtime.voters().length === 0 || head === null ? "none" : ok ? "ok" : "lost";
   return {
     holder,
@@ -214,8 +215,9 @@ export function osdsOf(runtime: KnowsMembers, peer: PeerId): NodeFacts["osds"] {
 }
 
 /**
- * The host of each OSD, by the OSD's UUID. Two members can list the same OSD after its disk was moved. A live
- * member then takes precedence, and otherwise the member with the newer facts.
+ * The host of each OSD, by the OSD's UUID. Two members can list the same OSD after its disk was moved. In that case an
+ * online member wins over an offline member. If both are online or both are offline, the member that published its
+ * facts more recently wins.
  */
 export function osdHosts(runtime: KnowsMembers): Map<string, PeerId> {
   const { nodes } = runtime.document.view();

@@ -132,7 +132,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     });
     this.quorum = quorumOf(this, this.voter, (report) => {
       this.clusterEvents.leaseChanged(report);
-      // Members that are not voters cannot watch the lease themselves.
+      // The leader gossips a hint about the lease, because members that are not voters cannot watch the lease in etcd.
       if (report.holder === this.self) this.#news.hint("lease");
       this.wake("quorum");
     });
@@ -272,16 +272,16 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /**
-   * Reports a node that has presented a certificate of this cluster in a lobby. The journal decides whether the
-   * node is a member, but the local copy may be behind.
+   * Notes that a node has presented a certificate of this cluster in a lobby. Only the journal decides whether the node
+   * is a member, but this node's copy of the journal may be out of date (see `Introductions`).
    */
   introduce(introduced: IntroducedMember): void {
     this.#links.introduce(introduced);
   }
 
   /**
-   * Whether the mesh admits a peer, according to the journal or, until the journal has arrived, to the provisional
-   * list.
+   * Whether the mesh accepts a peer as a member. The journal decides. Until the journal has arrived, the contacts that
+   * this node received with its admission count as members.
    */
   isMember(peer: PeerId): boolean {
     return this.#links.members.includes(peer);
@@ -292,7 +292,10 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     return forwardTo(this, peer, request, options);
   }
 
-  /** The access data for Ceph, from etcd's secrets if possible. Other members request it while they have none. */
+  /**
+   * Ceph's access data, read from the secrets in etcd if possible, and otherwise from this node's own configuration.
+   * Members that lack the access data request it through this method.
+   */
   async cephAccess(signal: AbortSignal): Promise<CephAccess | null> {
     const own = await this.voter.access(signal).catch(() => null);
     return own ?? this.deps.cephNode.access;
@@ -344,8 +347,9 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.relay.onConnect(peer);
     } else {
       this.documentSync.onDisconnect(peer);
-      // The peer is down, or has disconnected this node. Contacting its lobby now shows which, and gives this
-      // node its tombstone if it was removed.
+      // Either the peer is down, or it has disconnected this node on purpose. A request to the peer's lobby
+      // distinguishes the two cases. If this node was removed from the cluster, the reply also carries this node's
+      // tombstone.
       this.deps.membership.pollNow(peer);
     }
     this.#links.connectionChanged();
@@ -373,8 +377,9 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /**
-   * Every voter announces each decision. A member fetches it from a directly connected voter if it has one,
-   * which spreads the requests over the voters.
+   * Handles the gossip that announces a new decision. Every voter sends such an announcement. If this member has a
+   * direct connection to a voter, it ignores the announcements of voters that are not directly connected. That spreads
+   * the members' requests for the decision over the voters.
    */
   #headReceived(from: PeerId, body: Json): void {
     const linked = new Set(this.mesh.connected());

@@ -7,8 +7,8 @@ import { methods } from "./member-rpc.ts";
 const confirmMs = 5_000;
 
 /**
- * Whether a decision is still open under this number, according to a linearizable read from the etcd of this
- * node or of another voter.
+ * Whether a decision is still open and still has the given decision number. The answer comes from a linearizable read
+ * in the etcd of this node or of another voter.
  */
 export async function confirmSomewhere(
   member: KnowsMembers & Pick<MemberContext, "mesh" | "presence" | "voter">,
@@ -18,13 +18,14 @@ export async function confirmSomewhere(
   const { self, mesh, voter } = member;
   const body = { entry: id, number: { ...number } };
   let failure: unknown = new MicrocephError("NO_QUORUM", "no voter can be reached to confirm the decision");
-  // The local etcd is tried first. It cannot answer if it is still a learner or is cut off, so the other voters
-  // follow.
+  // Normally the local etcd is asked first. It cannot answer while it is a learner or is cut off from the other voters,
+  // so the other voters are asked next.
   const linked = new Set(mesh.connected());
   const unreached = member.presence.unreached();
   const others = member.voters().filter((peer) => mesh.reaches(peer) && !unreached.includes(peer));
   others.sort((a, b) => Number(linked.has(b)) - Number(linked.has(a)));
-  // If the broken link leads to etcd's leader, every read from this node's etcd would wait for its timeout.
+  // If this node cannot reach some member, the local etcd is asked last. That member may be etcd's leader, and every
+  // read from the local etcd would then wait for its timeout.
   for (const peer of unreached.length === 0 ? [self, ...others] : [...others, self]) {
     try {
       if (peer === self) {

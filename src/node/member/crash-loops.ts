@@ -6,21 +6,21 @@ import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import { StableCause, withoutNumbers } from "../../process/stable-cause.ts";
 
-/** How much longer than its failed attempts a daemon must run before it no longer counts as failing. */
+/** A restarted daemon no longer counts as failing once it has run this much longer than its longest failed run. */
 const probationMs = 10_000;
 /**
- * Once a daemon has completed its start and has run for this long, it counts as settled and its earlier exits
- * are forgotten. Its supervisor does the same.
+ * A daemon counts as settled once it has completed its start and has run for this long. Its earlier exits are then
+ * forgotten. The daemon's supervisor forgets them too.
  */
 const settledMs = 60_000;
 /**
- * The supervisor restarts a daemon that had been running steadily after one second. Only a longer wait, or a
- * second exit, counts as a failure.
+ * If a settled daemon exits, its supervisor restarts it after one second. Such an exit counts as a failure only if the
+ * restart takes longer than this, or if the daemon exits a second time.
  */
 const quickRestartMs = 3_000;
 /**
- * If the causes alternate, the reported cause changes to an earlier cause only after this many attempts in
- * which the reported cause did not recur.
+ * Keeps the reported cause of a crash loop stable when several causes alternate. A cause that was seen before replaces
+ * the reported cause only after this many consecutive restarts without the reported cause.
  */
 const attemptsPerCause = 3;
 
@@ -35,14 +35,14 @@ export interface CrashLoopDeps {
 interface Series {
   exits: number;
   /**
-   * The number of runs that completed their start and then exited. For such a daemon, a completed start does
-   * not prove a recovery.
+   * The number of times that the daemon completed its start and then exited. If that happens repeatedly, another
+   * completed start does not prove that the daemon has recovered.
    */
   relapses: number;
   longestRunMs: number;
   /** Whether the current run has completed its start. */
   hasServed: boolean;
-  /** Whether the run before the series is known to have been settled (see `settledMs`). */
+  /** True if the daemon is known to have been settled (see `settledMs`) before the first exit of this series. */
   readonly wasSettled: boolean;
   readonly causes: StableCause<ProcessReport>;
   failure: ProcessReport | null;
@@ -54,8 +54,9 @@ interface History {
 }
 
 /**
- * Reports a daemon in a crash loop as `waiting`, with one cause, until it has recovered. Its supervisor reports two
- * changes for each attempt, and every change of a member's facts is sent to all members and stored there.
+ * Reports a daemon in a crash loop as `waiting`, with one stable cause, until the daemon has recovered. The supervisor
+ * reports two changes of state for each restart. Publishing them all would be expensive, because every change of a
+ * member's facts is sent to all members and stored there.
  */
 export class CrashLoops {
   readonly #deps: CrashLoopDeps;
@@ -77,7 +78,7 @@ export class CrashLoops {
   async #follow(unit: UnitStatus, now: number): Promise<Series | null> {
     if (unit.state !== "running" && unit.state !== "waiting") return null;
     const known = this.#histories.get(unit.unit);
-    // A different supervisor means a restart on request, which does not count as a crash.
+    // If the supervisor's process ID has changed, the unit was restarted on purpose, which does not count as a crash.
     const before = known?.last.supervisorPid === unit.supervisorPid ? known : undefined;
     const ranMs = unit.state === "running" ? Math.abs(now - unit.since) : 0;
     let series = before?.series ?? null;
@@ -124,7 +125,7 @@ function reportOf({ last: { unit, state, reason, since }, series }: History, now
   if (exits === 1 || elapsedMs >= longestRunMs + probationMs) return running;
   if (!hasServed) return failure;
   if (relapses >= failureLimit) return elapsedMs >= settledMs ? running : failure;
-  // Only an OSD reports reliably that its start is complete.
+  // Only an OSD reports reliably that its start is complete. Any other daemon must also have run for `probationMs`.
   return unit.startsWith("osd.") || elapsedMs >= probationMs ? running : failure;
 }
 

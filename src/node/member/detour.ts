@@ -12,8 +12,8 @@ export interface DetourDeps {
   /** The OSDs of this node. */
   readonly osds: () => Promise<readonly OsdId[]>;
   /**
-   * Whether Ceph last showed a temporary primary affinity on one of this node's OSDs. The OSD may have brought
-   * it from another host.
+   * Whether one of this node's OSDs had a temporary primary affinity in Ceph's last status. A detour on another host
+   * may have set that affinity before the OSD's disk was moved here.
    */
   readonly isBypassed: () => boolean;
   /** The members that this node cannot reach although other members can. */
@@ -32,29 +32,31 @@ export interface DetourDeps {
 }
 
 /**
- * The store keys for the changes that this node may have made in Ceph. Each key is written before its change,
- * and deleted after the change is reverted.
+ * Keys in the local store that record which changes this node may have made in Ceph. Each key is written before the
+ * change is made, and is deleted after the change has been reverted.
  */
 const keys = {
-  /** The unreachable members because of which this node's OSDs are avoided as primaries. */
+  /** The members that this node could not reach. While this key is set, Ceph avoids this node's OSDs as primaries. */
   missed: "detour/missed",
-  /** Set while its OSDs are preferred as primaries, because two other members cannot reach each other. */
+  /** Set while Ceph prefers this node's OSDs as primaries, because two other members cannot reach each other. */
   preferred: "detour/preferred",
   elections: "detour/elections",
 };
 /**
- * How long links must work before a detour ends. `here` applies to this host's links and its OSDs, which retry
- * a connection at least every 15 s. `anywhere` applies to all links and the election strategy. It is longer, so
- * that the election does not coincide with the peering.
+ * How long the network links must have worked before a detour ends.
+ * - `here`: after this host's own links have worked for this long, its OSDs get their primary affinity back. The OSDs
+ *   retry a connection at least every 15 s.
+ * - `anywhere`: after all links in the cluster have worked for this long, the monitors' election strategy is restored.
+ *   This time is longer, so that the resulting election does not coincide with the OSDs' peering.
  */
 const calmMs = { here: 20_000, anywhere: 60_000 };
 const callMs = 10_000;
 
 /**
- * Routes Ceph's I/O around a broken link between this host and another live host. Ceph marks neither host down,
- * so without a detour, writes block for as long as the link is broken. Each end handles its own daemons. A
- * detour removes no replica and no monitor, so it needs no decision, and a false alarm costs only one round of
- * peering.
+ * Routes Ceph's I/O around a broken network link between this host and another live host. Ceph marks neither host down,
+ * so without a detour, writes block for as long as the link is broken. Each of the two hosts adjusts its own daemons. A
+ * detour needs no decision by the leader, because it removes no replica and no monitor. An unnecessary detour costs
+ * only one round of peering.
  */
 export class Detour {
   readonly #deps: DetourDeps;
@@ -75,8 +77,9 @@ export class Detour {
     const { store, steadyNow, mayBeCutOff } = this.#deps;
     const unreached = this.#deps.unreached();
     const missed = store.get<PeerId[]>(keys.missed);
-    // Without a third member, or without the peer's microcephd, the link's state is unknown. Only an answer
-    // proves that the link works.
+    // A link that was broken counts as broken until the peer answers again or is known to be down. A silent peer proves
+    // nothing about the link: the peer's microcephd may have stopped, or there may be no third member to confirm that
+    // the peer is alive.
     const here = unreached.length > 0 || (missed?.some(mayBeCutOff) ?? false);
     const [was, is] = [this.#was, { here, elsewhere: this.#deps.isBrokenElsewhere() }];
     this.#was = is;
@@ -84,7 +87,8 @@ export class Detour {
     if (was.here || is.here || was.elsewhere || is.elsewhere) this.#brokenAt.anywhere = steadyNow();
     const ceph = this.#deps.ceph();
     if (ceph === null) return;
-    // The regular `ceph` process may be connected to a monitor over the broken link.
+    // While a link is broken, the commands are sent as `urgent`, so that they can use a spare `ceph` process. The
+    // regular `ceph` process may be connected to a monitor over the broken link.
     const call = { deadlineMs: callMs, signal, urgent: is.here || is.elsewhere };
     if (unreached.length > 0) {
       const all = [...new Set([...(missed ?? []), ...unreached])];
@@ -117,8 +121,9 @@ export class Detour {
   }
 
   /**
-   * If two other hosts cannot reach each other, this host is the way around. When Ceph passes over an OSD here because
-   * of a low affinity, it falls back to the first OSD of the placement group, which may be on one of those two hosts.
+   * Makes this host's OSDs preferred primaries. If two other hosts cannot reach each other, I/O must pass through this
+   * host. The OSDs here must not keep a low primary affinity: when Ceph skips an OSD because of its affinity, Ceph
+   * falls back to the first OSD of the placement group, which may be on one of the two disconnected hosts.
    */
   async #preferPrimaries(ceph: Ceph, call: CallOptions): Promise<void> {
     const { store, log } = this.#deps;
@@ -135,7 +140,7 @@ export class Detour {
   #isRestoreDue(): boolean {
     const { store } = this.#deps;
     if (store.get(keys.missed) !== undefined) return this.#isCalm("here");
-    // The two other hosts restore their own affinities first.
+    // The longer wait lets the two hosts at the ends of the broken link restore their OSDs' affinities first.
     if (store.get(keys.preferred) !== undefined) return this.#isCalm("anywhere");
     return this.#deps.isBypassed() && this.#isCalm("here");
   }

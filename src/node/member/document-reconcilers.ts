@@ -3,11 +3,14 @@ import type { MemberContext } from "./member-context.ts";
 import { formatOf } from "./member-format.ts";
 import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";
 
-/** A history with this many changes takes about 100 MB, which only a restart of the process releases. */
+/**
+ * A document history with this many changes takes about 100 MB of memory. After the history has been discarded, only a
+ * restart of the process releases that memory.
+ */
 const changesWorthRestart = 5_000;
 /**
- * The voters restart in turns of this length, by the wall clock, so that they keep their quorum. A restart
- * begins only in the first half of a turn.
+ * To keep their quorum, the voters restart one at a time. The wall clock is divided into time slots of this length,
+ * which are assigned to the voters in rotation. A voter begins a restart only in the first half of its slot.
  */
 const turnMs = 30_000;
 
@@ -33,7 +36,10 @@ function convertDocument(member: MemberContext): Reconciler {
   };
 }
 
-/** Restarts the daemon once after a long history was discarded, at a moment when the cluster can spare it. */
+/**
+ * Restarts microcephd once to release memory after a long document history was discarded. The restart waits until no
+ * decision is open and all voters are alive.
+ */
 function releaseMemory(member: MemberContext): Reconciler {
   return {
     triggers: [],

@@ -35,8 +35,8 @@ export function electorateOf(entries: readonly Entry[]): ReadonlySet<PeerId> | n
 }
 
 /**
- * Throws WISH_CONFLICT if one of the members is not allowed to be a voter, because a request for its monitor
- * would wait forever.
+ * Throws WISH_CONFLICT if one of these members is not allowed to be a voter. Such a member can never run a monitor, so
+ * a request to place a monitor there would wait forever.
  */
 export function requireElectable(
   { journal }: ReadsJournal,

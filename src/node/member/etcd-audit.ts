@@ -27,14 +27,18 @@ export interface EtcdAuditDeps {
   readonly onChange: () => void;
 }
 
-/** Only a restore reads old records and closed entries, so they are checked rarely, and before each backup. */
+/**
+ * The interval between full audits, which also check old journal records and finished decisions. Only a restore reads
+ * those values, so a long interval is enough. A full audit also runs before each backup.
+ */
 const fullAuditEveryMs = 6 * 3_600_000;
 const mostNamedKeys = 5;
 
 /**
- * Finds damaged values in this voter's etcd, and rewrites those whose right value is known. A database that has changed
- * one value may have changed more than the audit can see, so the voter then resigns and asks to be replaced, unless that
- * would put the quorum at risk. Its etcd keeps voting until the leader has removed it.
+ * Finds damaged values in this voter's etcd, and rewrites each value whose correct content is known. A database that
+ * has corrupted one value may have more damage than the audit can detect. After any damage, the voter therefore gives
+ * up the lease and asks to be replaced, unless that would put the quorum at risk. The voter's etcd keeps voting until
+ * the leader has removed it.
  */
 export class EtcdAudit extends Poller {
   protected readonly everyMs = 10_000;
@@ -132,8 +136,8 @@ export class EtcdAudit extends Poller {
     }
     if (found.some(({ repair }) => repair !== null)) found = await this.#find(isFull, signal);
     this.#unrepaired = found.map(({ key }) => key);
-    // The full audit counts as done only if no repair is pending. A new decision can overtake a repair, and
-    // only another full audit would find the old record again.
+    // The full audit counts as done only if no repair is pending. A repair can fail because a new decision was written
+    // in the meantime, and only another full audit would find the damaged old record again.
     if (isFull && found.every(({ repair }) => repair === null)) this.#fullAuditAt = steadyNow();
   }
 
@@ -142,8 +146,9 @@ export class EtcdAudit extends Poller {
     const { journal, options } = this.#member;
     const { etcd, keys } = this.#deps;
     const { damage, isSuccessorLost } = await this.#secrets.check(signal);
-    // If the previous key was lost, it could not sign its replacement, so the members do not accept the
-    // replacement's signatures.
+    // The cluster's key also counts as lost if the chain of successor keys is broken. Each successor key must be signed
+    // by the key before it. If that earlier key was lost, the signature is missing, and members do not accept what the
+    // successor key signs.
     const steps = successionOf(journal.entries());
     this.#isKeyLost =
       isSuccessorLost || steps.slice(1).some(({ before }, index) => before !== steps[index]?.key);
@@ -152,22 +157,26 @@ export class EtcdAudit extends Poller {
     const [lease] = (await etcd.range(leaseKey, { signal })).kvs;
     const cluster = options.cluster.id;
     const records = await auditJournal({ cluster, etcd, copy: journal, signRecord, signal }, isFull);
-    // After the audit, the local journal includes the decision that made the lease holder a voter, unless a
-    // damaged record still blocks it.
+    // The lease holder must be a member that has been a voter. After the audit above, the local journal includes the
+    // decision that made the holder a voter, unless a damaged record keeps that decision from arriving. While any
+    // record is damaged, every holder is therefore accepted.
     const isVoter = (peer: PeerId): boolean =>
       peer === this.#member.self || records.length > 0 || everyVoter(journal.entries()).has(peer);
     if (lease === undefined || isLeaseIntact(lease, isVoter)) return [...damage, ...records];
-    // Ending a lease early is always safe, and the next leader writes a new value.
+    // A damaged lease value is repaired by revoking the lease. That is always safe, and the next leader writes a new
+    // value.
     return [...damage, ...records, { key: leaseKey, repair: () => etcd.leaseRevoke(lease.lease) }];
   }
 
   #shouldBeReplaced(): boolean {
     const others = this.#otherVoters();
-    // A repaired voter is replaced only as a precaution, so two healthy voters must remain meanwhile.
+    // If all damage was repaired, the replacement is only a precaution. It is then requested only if at least two other
+    // voters exist and all of them are healthy.
     if (this.#unrepaired.length === 0)
       return others.length >= 2 && others.every((peer) => this.#canLead(peer));
-    // etcd refuses to remove a running member while another member is down, and that open decision would block
-    // all other changes of voters.
+    // Request the replacement only while all other voters are voting. etcd refuses to remove a running member while
+    // another member is down. The decision to replace this voter would then stay open, and block all other changes of
+    // voters.
     const { presence, lostVoters } = this.#member;
     const isVoting = (peer: PeerId): boolean =>
       presence.stateOf(peer) === "alive" && (!lostVoters.has(peer) || this.#reportsDamage(peer));

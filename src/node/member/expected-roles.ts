@@ -76,7 +76,8 @@ function rolesAfter(cluster: KnowsMembers, ranks: number, change: MemberChange):
   const monitors = bestQuorum(willing.length >= target ? willing : electable, target, present);
   return {
     monitors: { hosts: monitors.map(({ handle }) => handle), needed: majorityOf(monitors.length) },
-    // The leader adds metadata servers on any of these hosts until the loss of one host or zone leaves enough.
+    // All eligible hosts are listed, because the leader keeps adding metadata servers on these hosts until enough
+    // servers would survive the loss of one host or zone.
     metadataServers: {
       hosts: members.filter(({ peer }) => !mds.off.includes(peer)).map(({ handle }) => handle),
       needed: ranks,

@@ -20,7 +20,7 @@ export const spareKind = "member.spare";
 
 const expulsionSchema = z.object({
   peer: z.custom<PeerId>(isPeerId, "not a PeerId"),
-  /** How the member leaves; null cancels the expulsion. */
+  /** `moving` if the expelled member still works, and `dead` if it is permanently lost. Null cancels the expulsion. */
   leaving: z.enum(["moving", "dead"]).nullable(),
 });
 export type Expulsion = z.infer<typeof expulsionSchema>;
@@ -82,8 +82,8 @@ export async function handleExpulsion(
         ? `the removal of ${member.handle} was cancelled by ${by}`
         : `the removal of ${member.handle} was requested by ${by}`,
   };
-  // The invitations of all members are withdrawn, because the expelled member could have requested a token from
-  // any of them.
+  // All unused join tokens and approvals are withdrawn, whichever member issued them, because the expelled member could
+  // have requested a token from any member.
   if (before === null) {
     withdrawInvitations(runtime, () => true);
     endAutomaticAdmission(runtime);

@@ -1,22 +1,25 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { initialFormat } from "../../version/formats.ts";
 
-/** The setting that delays a switch: `auto`, or the number of the newest format that the cluster may use. */
+/**
+ * The name of the setting that holds back the switch to a new format. Its value is `auto`, or the number of the newest
+ * format that the cluster may use.
+ */
 export const formatSetting = "format";
 
 export interface FormatFacts {
   readonly inForce: number;
   /** The newest format that this member supports. */
   readonly newest: number;
-  /** The value of `formatSetting`. */
+  /** The value of the setting `format`, which limits the newest format that the cluster may use. */
   readonly hold: string | undefined;
   readonly members: readonly {
     readonly name: string;
     readonly isOnline: boolean;
-    /** The newest format that the member has published support for. */
+    /** The newest format that the member supports, according to its published facts. */
     readonly format: number;
   }[];
-  /** Whether a node is on its way into the cluster, so that it has not published its support yet. */
+  /** Whether a node is being admitted. Such a node has not yet published which formats it supports. */
   readonly isAdmitting: boolean;
 }
 
@@ -51,7 +54,10 @@ export function checkFormatSetting(value: string, inForce: number): void {
   );
 }
 
-/** The cluster switches one format at a time. An offline member delays that, because it may have been downgraded. */
+/**
+ * Determines the next format, and what prevents the switch to it. The cluster advances one format at a time. An offline
+ * member delays the switch, because that member may have been downgraded while it was offline.
+ */
 export function planFormat({ inForce, newest, hold, members, isAdmitting }: FormatFacts): FormatPlan {
   const next = inForce + 1;
   if (next > newest) return { next: null, obstacles: [] };

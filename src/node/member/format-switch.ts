@@ -20,11 +20,17 @@ type Leader = KnowsMembers & HasClocks & Pick<MemberContext, "mesh">;
 const requestTimeoutMs = 5_000;
 const withFormat = z.object({ format: z.int().min(1) });
 const switchBody = withFormat.extend({
-  /** A member already uses the format, because the journal has lost the original decision. */
+  /**
+   * True if a member already uses this format. The switch is then only recorded again, because a restore or a recovery
+   * has removed the original decision from the journal.
+   */
   inUse: z.boolean().optional(),
 });
 
-/** A member's answer to the leader: the newest format that its version and its copy of the setting allow. */
+/**
+ * A member's answer when the leader asks which format it can switch to. The answer is the newest format that the
+ * member's version supports and that the member's copy of the setting `format` allows.
+ */
 export function allowedFormat({ document }: ReadsDocument): { format: number } {
   return { format: Math.min(newestFormat, formatLimit(document.view().settings[formatSetting])) };
 }
@@ -49,8 +55,8 @@ export function formatPlanner(leader: Leader, explain: (reasons: readonly string
 }
 
 /**
- * Checks the obstacles again before the switch, because a decision can stay open indefinitely while a leader of
- * an earlier version ignores it.
+ * Executes a format switch, but first checks again that nothing prevents the switch. The decision may be old, because a
+ * leader that runs an earlier version ignores it and leaves it open.
  */
 export function formatExecutor(leader: Leader): Executor {
   return async ({ body }, signal) => {
@@ -95,8 +101,8 @@ async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal):
 }
 
 /**
- * A restore or a recovery can remove a switch from the journal. A member whose state is already in the newer format
- * cannot go back, so it has the leader record the switch again.
+ * The reconciler that asks the leader to record a format switch again. A restore or a recovery can remove a switch from
+ * the journal, but a member whose local data is already in the newer format cannot go back.
  */
 export const reportFormatInUse: ReconcilerFactory = (member) => [
   {

@@ -40,7 +40,10 @@ const firstMonitor = bootstrapBody
   .pick({ address: true, publicNetwork: true, clusterNetwork: true })
   .extend({ peer: z.custom<PeerId>(isPeerId), v2Only: z.boolean() });
 export type FirstMonitor = z.infer<typeof firstMonitor>;
-/** The document entry that says which member bootstraps a deferred Ceph, and with which options. */
+/**
+ * If the cluster was created without Ceph, this document entry names the member that bootstraps Ceph later, and the
+ * bootstrap options.
+ */
 export const firstMonitorEntry = new EntryKind<FirstMonitor>({
   key: "first-monitor",
   schema: firstMonitor,
@@ -54,9 +57,9 @@ function specOf(runtime: Pick<MemberContext, "deps">): z.infer<typeof foundingRe
 }
 
 /**
- * The founder's first steps: it stores the cluster's key in etcd, and records the founding and its own
- * admission in the journal. `bootstrapPlanner` then bootstraps Ceph. Each step is recorded, so the planner
- * continues where it stopped after a crash.
+ * The planner for the founder's first steps. The founder stores the cluster's key in etcd, and records the cluster's
+ * creation and its own admission in the journal. `bootstrapPlanner` then bootstraps Ceph. Each step is recorded, so
+ * after a crash this planner continues where it stopped.
  */
 export function genesisPlanner(
   runtime: MemberContext,
@@ -95,7 +98,7 @@ export function genesisPlanner(
       };
       await decider.open(draft, { epoch });
     }
-    // This is a separate step, because a crash may have left the entry open.
+    // The decision that creates the cluster is closed in a separate step, because a crash may have left it open.
     const founding = runtime.journal.openEntries().find(({ kind }) => kind === foundKind);
     if (founding !== undefined) await decider.close(founding.id, "done", { reason: "founded" });
     if (signal.aborted) return [];
@@ -109,15 +112,16 @@ export function genesisPlanner(
       clusterName: cluster.name,
       contacts: contactsOf(runtime),
     });
-    // Ceph's bootstrap and the admission of other nodes wait for this step, and their planners may have just run.
+    // Run the planners again. The planners for Ceph's bootstrap and for the admission of other nodes do nothing until
+    // the founder is a member, and they may have run just before this step.
     runtime.wake("admitted");
     return [];
   };
 }
 
 /**
- * Proposes Ceph's bootstrap, once. Any leader does so, in case the founder stopped first. On the founder, this
- * planner also writes the initial admission mode to the document.
+ * Proposes Ceph's bootstrap, once. This planner runs on any leader, because the founder may have stopped before it
+ * proposed the bootstrap. On the founder, this planner also writes the initial admission mode to the document.
  */
 export function bootstrapPlanner(runtime: MemberContext): Planner {
   return async () => {
@@ -129,8 +133,8 @@ export function bootstrapPlanner(runtime: MemberContext): Planner {
 }
 
 /**
- * Chooses the new cluster's format. The value of `--hold-format` is stored first, so that no format switch can
- * follow the founding.
+ * Chooses the new cluster's format. The value of `--hold-format` is written to the document first. Otherwise the leader
+ * could switch to a newer format right after the cluster is created.
  */
 function firstFormat(
   { deps, document, options }: Pick<MemberContext, "deps" | "document" | "options">,

@@ -3,7 +3,8 @@ import { virtualAddresses } from "../../control/services/virtual-addresses.ts";
 import type { HeldVirtualIp } from "../../state/document/cluster-document.ts";
 
 /**
- * The virtual IPs that keepalived has assigned to this host. An address that the host already held keeps its `since`.
+ * The virtual IPs that keepalived has assigned to this host. An address that is already listed in `before` keeps its
+ * `since` timestamp.
  */
 export function heldVirtualIps(
   memory: { get(key: string): unknown },

@@ -7,14 +7,14 @@ const mostRemembered = 64;
 export const strandedMs = 60_000;
 
 /**
- * The nodes that have presented a certificate of this cluster in a lobby. A certificate does not prove
- * membership, because a removed voter can still sign certificates. Normally it only supplies an address for a
- * member that the journal lists, and a reason to pull the journal.
+ * Remembers the nodes that have presented a certificate of this cluster in a lobby. A certificate does not prove
+ * membership, because a removed voter can still sign certificates. Normally a certificate has only two effects: it
+ * supplies an address for a member that the journal lists, and it prompts this node to pull the journal.
  *
- * A member that has been without a majority of the voters for a minute is "stranded", and accepts these nodes,
- * because no decision could reach it otherwise. The cluster may have been restored from a backup, or all
- * members may have been replaced while this node was off. Even then, the certificate must lead back to the key
- * that this member knows as current.
+ * The exception is a "stranded" member, which has not reached a majority of the voters for a minute. A stranded member
+ * accepts these nodes as peers, because it could not receive new decisions otherwise. For example, the cluster may have
+ * been restored from a backup, or all other members may have been replaced while this node was off. Even a stranded
+ * member requires that the certificate leads back to the cluster key that this member knows as current.
  */
 export class Introductions {
   readonly #now: () => number;
@@ -27,7 +27,7 @@ export class Introductions {
     this.#strandedSince = now();
   }
 
-  /** Records a node. `keys` are the public keys that vouch for its certificate. */
+  /** Remembers a node. `keys` are the cluster's public keys that the node's certificate leads back to. */
   note(contact: Contact, keys: ReadonlySet<string>): void {
     this.#heard.delete(contact.peer);
     this.#heard.set(contact.peer, { contact, keys });

@@ -28,8 +28,9 @@ export function hasJoined({ journal }: ReadsJournal, peer: PeerId): boolean {
 }
 
 /**
- * Switch `auto` admission to `approve`. Otherwise a revoked machine could reset itself and be admitted as a new node.
- * The mode is always written: `auto` may only seem to have ended by this clock, or may not have arrived here yet.
+ * Switches the admission mode to `approve`, unless it is `closed`. In the mode `auto`, a revoked machine could reset
+ * itself and be admitted as a new node. The mode is written even if it does not seem to be `auto` here: the `auto`
+ * period may have ended only by this node's clock, or a change to `auto` may not have reached this node yet.
  */
 export function endAutomaticAdmission({ document }: Pick<MemberContext, "document">): void {
   document.setAdmission(document.view().admission.mode === "closed" ? "closed" : "approve", null);

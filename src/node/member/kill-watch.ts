@@ -33,7 +33,8 @@ function nextHistory(before: History | undefined, unit: Unit, now: number): Hist
   if (before === undefined) return fresh;
   // A different supervisor means a restart on request, which resets the count.
   if (before.last.supervisorPid !== unit.supervisorPid) return fresh;
-  // Only the last exit is known, so the other restarts since the last sample are assumed to have the same cause.
+  // The supervisor reports only the cause of the last exit. If the unit has restarted several times since the last
+  // check, all those exits are assumed to have that cause.
   const count = unit.lastExit === killedExit ? unit.restarts - before.last.restarts : 0;
   const added = Array.from({ length: Math.min(count, killLimit) }, () => now);
   const kills = [...before.kills.filter((at) => now - at < windowMs), ...added];

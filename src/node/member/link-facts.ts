@@ -5,9 +5,9 @@ import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /**
- * Whether a member that does not answer may still be running behind a broken link. That is possible even if it
- * counts as failed, as long as its OSDs are up: only its microcephd may have stopped, or no third member could
- * confirm that it is alive.
+ * Whether a member that does not answer may still be running behind a broken network link. Even a member whose presence
+ * is `failed` may be running, as long as Ceph shows its OSDs as up. Perhaps only its microcephd has stopped, or no
+ * third member could confirm that the member is alive.
  */
 export function mayBeCutOff(
   { journal, presence, document, cephView }: KnowsMembers & Pick<MemberContext, "cephView">,

@@ -16,12 +16,15 @@ import { SoonestTimer } from "./soonest-timer.ts";
 
 /** The delay before a detour that Ceph did not accept is tried again. */
 const retryMs = 1_000;
-/** The time that two other members need for their detour, which commits one OSD map for each of their OSDs. */
+/**
+ * How long two other members need to route Ceph's I/O around a broken link between them (see `Detour`). They change the
+ * primary affinity of each of their OSDs, and each change commits a new OSD map.
+ */
 const detourMs = 20_000;
 
 /**
- * Passes on to this node's Ceph daemons what the mesh detects before Ceph does: that a member has stopped
- * answering, is unreachable only from this node, or is back.
+ * The mesh detects some network changes before Ceph does, and this class passes them on to this node's Ceph daemons.
+ * The changes are: a member has stopped answering, a member is unreachable from this node only, or a member is back.
  */
 export class LinkReconciler {
   readonly #member: MemberContext;
@@ -29,8 +32,8 @@ export class LinkReconciler {
   readonly #timer = new SoonestTimer(() => this.reconcile());
   readonly #stop = new AbortController();
   /**
-   * The members that have stopped answering. Each controller ends the shortened monitor elections that were
-   * started for that member.
+   * The members that have stopped answering. When a member goes silent, this node speeds up the monitors' elections.
+   * Aborting the member's AbortController ends that speed-up.
    */
   readonly #silent = new Map<PeerId, AbortController>();
   /** The members that have come back since the last check for stuck connections. */
@@ -92,8 +95,8 @@ export class LinkReconciler {
   }
 
   /**
-   * Makes the monitors elect without the member's monitor, if it has one that does not answer either. A
-   * needless election does no harm.
+   * Called when a member has stopped answering. If that member has a monitor that does not answer either, this method
+   * makes the remaining monitors hold an election without it. An unnecessary election does no harm.
    */
   memberSilent(peer: PeerId): void {
     const { journal, presence, handle } = this.#member;
@@ -126,7 +129,10 @@ export class LinkReconciler {
     void this.#resetSoon();
   }
 
-  /** Shortens the Paxos interval once whenever a link between two other members breaks, to speed up their detour. */
+  /**
+   * When a link between two other members breaks, temporarily shortens the Paxos interval of this node's monitor. The
+   * OSD maps with which those members route around the link are then committed sooner. This is done once per break.
+   */
   #shortenIntervalForOthers(signal: AbortSignal): void {
     const { journal, handle, deps } = this.#member;
     const was = this.#wasBrokenElsewhere;
@@ -159,9 +165,9 @@ export class LinkReconciler {
   }
 
   /**
-   * Whether the monitors need the `connectivity` election strategy. Until the strategy has changed, the
-   * lower-ranked of two conflicting monitors ends its elections early while the other one waits. That gives the
-   * few seconds of quorum that the change needs.
+   * Whether the monitors need the `connectivity` election strategy, because two monitors that cannot reach each other
+   * keep restarting each other's elections. Changing the strategy needs a few seconds of quorum. To create that quorum,
+   * this method also makes the monitor with the lower rank end its elections early, while the other monitor waits.
    */
   async #needsConnectivity(): Promise<boolean> {
     const { journal, presence, handle, deps } = this.#member;

@@ -97,8 +97,8 @@ export class MemberLinks {
   }
 
   /**
-   * Whether this node can learn of new decisions: it reaches a majority of the voters or, until it knows the
-   * voters, a contact from its admission.
+   * Whether this node can learn of new decisions, which requires that it reaches a majority of the voters. A new member
+   * that does not know the voters yet only needs to reach one of the contacts that it received with its admission.
    */
   #reachesMajority(): boolean {
     const { self, mesh, options } = this.#member;

@@ -17,7 +17,9 @@ export interface LobbyExchangeDeps {
 /** An unchanged report is repeated every `repeatMs`. A report that is not repeated expires after `forgetMs`. */
 const repeatMs = 5_000;
 const forgetMs = 20_000;
-/** A report of this age should have been repeated, so its gossip has probably been lost. */
+/**
+ * A member repeats its lobby report every `repeatMs`. If the last report is this old, the repetition was probably lost.
+ */
 const overdueMs = 7_000;
 
 /**

@@ -38,9 +38,9 @@ export interface LossesDeps {
 }
 
 /**
- * Tracks which members have been offline, and which monitors out of quorum, for longer than the grace period,
- * as seen from this node. The times count from this daemon's start at the earliest, so a restart never causes
- * an early replacement.
+ * Tracks, from this node's point of view, which members have been offline for longer than the grace period, and which
+ * monitors have been out of quorum for longer than the grace period. No absence is counted from before this daemon's
+ * start, so a restart of the daemon never causes an early replacement.
  */
 export class Losses {
   readonly #deps: LossesDeps;
@@ -79,7 +79,10 @@ export class Losses {
     return this.#isOver(this.#monitors.awayFor(name, this.#deps.now()), "monitor");
   }
 
-  /** The setting is read only for an offline member, because this runs for every member in each planning round. */
+  /**
+   * Whether an absence has outlasted its grace period. The grace setting is read only if `awayMs` is positive, because
+   * this method runs for every member in each planning round.
+   */
   #isOver(awayMs: number, kind: Graced): boolean {
     return awayMs > 0 && awayMs >= graceOf(kind, this.#deps.setting(graceSettings[kind])) * 1000;
   }

@@ -7,7 +7,10 @@ export interface Settings {
   setSetting(name: string, value: string | null): void;
 }
 
-/** What maintenance has changed for a member, so that the changes can be reverted when it ends. */
+/**
+ * The changes that were made when a member entered maintenance. They are stored so that they can be reverted when the
+ * maintenance ends.
+ */
 const schema = z.object({
   /** When the maintenance began, in ISO 8601; empty if the record is unreadable. */
   at: z.string(),

@@ -10,7 +10,7 @@ import { confirmSomewhere } from "./confirm.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const service = "osd-maps";
-/** `decisionWaitMs` is how long this node waits for the rebuild decision to reach its copy of the journal. */
+/** How long this node waits until the decision to rebuild the monitors appears in its copy of the journal. */
 const decisionWaitMs = 15_000;
 const keepaliveIntervalMs = 10_000;
 
@@ -30,8 +30,8 @@ const replySchema = z.discriminatedUnion("ok", [
 ]);
 
 /**
- * Returns a function that adds the maps from one host's OSDs to a new monitor store. The store is sent to that
- * host and back.
+ * Returns a function that adds the OSD maps stored on one host's OSDs to a monitor database that is being rebuilt. The
+ * database is sent to that host, which adds its maps and sends the database back.
  */
 export function mapGatherer(runtime: Pick<MemberContext, "deps" | "mesh" | "self">): GatherMaps {
   return async (peer, entry, store, signal) => {

@@ -19,8 +19,8 @@ export function certificateFor(
 }
 
 /**
- * The key that, according to this certificate, also signs the journal's records; null if the certificate makes
- * no such statement.
+ * The successor key that seals the journal's records, according to this certificate. Null if the certificate does not
+ * state that the journal is sealed.
  */
 export function trustedSealKeyOf({ sealsJournal, seal }: MemberCertificate): string | null {
   return sealsJournal === true ? (seal?.key ?? null) : null;

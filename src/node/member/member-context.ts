@@ -44,7 +44,9 @@ export interface ClusterOptions {
   readonly settings: DaemonSettings;
   readonly cluster: { readonly id: ClusterId; readonly name: string; readonly publicKey: string };
   readonly handle: Handle;
-  /** Set on a founder until it is a member. */
+  /**
+   * The data of the cluster that this node is creating. Set only on a founder, until the founder has become a member.
+   */
   readonly founded: Founded | null;
   /** Where to find the other members until the journal and the document have arrived. */
   readonly contacts: readonly Contact[];
@@ -59,7 +61,7 @@ export interface ClusterDeps {
   readonly versions: ProgramVersions;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly disks: () => Json;
-  /** Scans this node's disks again, because one of our OSDs has been removed from them. */
+  /** Scans this node's disks again. Called after an OSD has been removed from one of the disks. */
   readonly onDisks: () => Promise<unknown>;
   /** Passes a request that another member has forwarded to this node's own API. */
   readonly inject: (request: ForwardRequest) => Promise<Json>;
@@ -79,8 +81,8 @@ export interface ClusterDeps {
 }
 
 /**
- * What handlers, jobs and planners may use of a member. `ClusterRuntime` implements it, and none of them imports that
- * class.
+ * The interface through which handlers, jobs and planners access a member. `ClusterRuntime` implements the interface,
+ * and those callers never import that class.
  */
 export interface MemberContext {
   readonly self: PeerId;
@@ -107,13 +109,19 @@ export interface MemberContext {
   readonly lostVoters: ReadonlySet<PeerId>;
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: number;
-  /** Whether this node's monitor should join the others, as far as this node knows. */
+  /**
+   * False if this node's copy of the journal shows that this node's monitor was removed. The monitor must not start
+   * then.
+   */
   readonly mayHaveMonitor: boolean;
   /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void;
   /** Publishes whether this voter has lost its etcd data. */
   publishVoteLoss(lost: boolean): void;
-  /** The current state of what this member gossips about itself, for members that pull it. */
+  /**
+   * The information that this member gossips about itself (see `MemberNews.own`). Other members poll it in case they
+   * have missed the gossip.
+   */
   ownNews(): Json;
   /** The voters according to the journal. Until the journal has arrived, only a founder lists itself. */
   voters(): PeerId[];
@@ -132,15 +140,18 @@ export interface MemberContext {
   whenCephAnswers(onWait: () => void, signal: AbortSignal): Promise<Fsid>;
   /** Forwards an API request to another member. */
   forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply>;
-  /** The access data for Ceph, from etcd's secrets if possible. Other members request it while they have none. */
+  /**
+   * Ceph's access data, read from the secrets in etcd if possible, and otherwise from this node's own configuration.
+   * Members that lack the access data request it through this method.
+   */
   cephAccess(signal: AbortSignal): Promise<CephAccess | null>;
 }
 
-/** What other code may use of this member's voter role. */
+/** The interface through which other code accesses this member's voter role. */
 export interface VoterContext {
   /** Whether this member is a voter and its etcd is running. */
   readonly votes: boolean;
-  /** The lowest generation in which this voter decides. It is above 1 after a recovery. */
+  /** The lowest generation that this voter uses in the numbers of its decisions. It is 1 until a recovery raises it. */
   readonly generation: number;
   /** Why this voter runs without its etcd; null if its etcd is intact. */
   readonly lost: string | null;
@@ -148,7 +159,7 @@ export interface VoterContext {
   readonly refused: string | null;
   /** What is wrong in this voter's etcd and could not be repaired. */
   readonly etcdFacts: EtcdFacts | undefined;
-  /** The reasons of this voter's planners, by subject. */
+  /** The explanations that this voter's planners have given for their current plans, by the subject of the plan. */
   reasons(): ReadonlyMap<string, readonly string[]>;
   /** The error of the last attempt of each open decision. */
   troubles(): ReadonlyMap<EntryId, string>;
@@ -157,8 +168,8 @@ export interface VoterContext {
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
   decide(draft: Draft): Promise<void>;
   /**
-   * Whether a decision is open under this number. This method and the next two throw NO_QUORUM unless this member is a
-   * voter.
+   * Whether a decision is still open and still has the given decision number. `confirm`, `certify` and `secrets` throw
+   * NO_QUORUM unless this member is a voter.
    */
   confirm(question: { entry: string; number: DecisionNumber }): Promise<boolean>;
   /** Issues a new certificate for a member. */
@@ -171,19 +182,21 @@ export interface VoterContext {
   recover(generation: number): Promise<void>;
 }
 
-/** What other code may use of a member's reconcilers. */
+/** The interface through which other code accesses a member's reconcilers. */
 export interface ReconcilersContext {
   /** Publishes this node's facts again. */
   publishFacts(): void;
   /** Like `publishFacts`, but resolves once the facts have been published. */
   settleFacts(): Promise<void>;
-  /** Publishes that a local service fails its probe; null withdraws that. */
+  /**
+   * Publishes in this node's facts that a local service fails its health probe. A `failure` of null clears the report.
+   */
   reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void;
   /** Publishes how this node divides its memory. */
   reportMemory(memory: MemoryFacts): void;
 }
 
-/** What planners and executors may use of the leader. */
+/** The interface through which planners and executors access the leader. */
 export interface LeaderContext extends PlannerDeps {
   /** The handles of etcd's members, including learners, from a linearizable read. */
   readonly etcd: () => Promise<readonly string[]>;

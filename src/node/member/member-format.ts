@@ -10,22 +10,25 @@ import type { MemberContext } from "./member-context.ts";
 import type { HasClocks, KnowsMembers, ReadsJournal, UsesLocalStore, WritesLog } from "./member-roles.ts";
 
 /**
- * The format that this member uses. Unlike the journal's format it never decreases, not even when the cluster is
- * restored from a backup that was made before a switch.
+ * The format that this member uses. The format in the journal goes down if the cluster is restored from a backup that
+ * was made before a format switch. The member's own format never goes down.
  */
 export function formatOf({ journal, deps }: ReadsJournal & UsesLocalStore): number {
   return Math.max(formatInForce(journal.entries()), deps.store.requiredFormat());
 }
 
-/** Prevents versions that lack this member's format from connecting to this member and from opening its local state. */
+/**
+ * Locks out versions of microcephd that do not support this member's format. Such a version can neither connect to this
+ * member nor open this member's local store.
+ */
 export function enforceFormat(
   member: ReadsJournal & UsesLocalStore & WritesLog & Pick<MemberContext, "mesh">,
 ): void {
   const format = formatOf(member);
   member.mesh.requireFormat(format);
   try {
-    // The stored format is capped at what this version supports, so that an outdated version can still start
-    // itself and Ceph.
+    // The format in the local store is capped at the newest format that this version supports. Otherwise an outdated
+    // version would lock itself out of the store, and could start neither itself nor Ceph.
     member.deps.store.requireFormat(Math.min(format, newestFormat));
   } catch (error) {
     member.deps.log.warn({ format, error: messageOf(error) }, "could not store the cluster's format yet");
@@ -49,7 +52,10 @@ export function formatPlanOf(member: KnowsMembers & HasClocks): FormatPlan {
   });
 }
 
-/** The nodes that agreed to create the cluster count as joining before their admissions are opened. */
+/**
+ * Whether a node is being admitted. Just after the cluster is created, the nodes that agreed to form the cluster count
+ * too, even before the leader has opened their admissions.
+ */
 function isAdmitting({ journal, self, deps }: KnowsMembers & HasClocks): boolean {
   const entries = journal.entries();
   if (!journal.members().has(self)) return true;

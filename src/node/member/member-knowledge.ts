@@ -56,7 +56,10 @@ export abstract class MemberKnowledge {
     return others.every((peer) => this.journalSync.hasHeard(peer));
   }
 
-  /** Whether this node's monitor should join the others, as far as this node knows. */
+  /**
+   * False if this node's copy of the journal shows that this node's monitor was removed. The monitor must not start
+   * then.
+   */
   get mayHaveMonitor(): boolean {
     return monitorOutBy(this.journal.entries(), this.handle) === null;
   }

@@ -9,8 +9,9 @@ export function leavingOf(label: string | undefined): Leaving | null {
 }
 
 /**
- * Returns a function that gives the way in which a member is leaving, or null. An expulsion in the journal
- * overrides the label, which any member can write.
+ * Returns a function that tells how a member is being removed (`moving` or `dead`), or null if the member is staying.
+ * An expulsion in the journal overrides the member's label `leaving` in the document, because any member can change
+ * that label.
  */
 export function leavingNow({ journal, document }: KnowsMembers): (peer: PeerId) => Leaving | null {
   const expelled = expelledBy(journal.entries());

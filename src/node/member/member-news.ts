@@ -12,8 +12,8 @@ type Hint = "ceph" | "lease";
 export class MemberNews {
   readonly #member: MemberContext;
   /**
-   * Each member that has reported the loss of its etcd data, with the decision that had last made it a voter at
-   * that time.
+   * The members that have reported the loss of their etcd data. The value is the latest decision that had made the
+   * member a voter when the report arrived.
    */
   readonly #losses = new Map<PeerId, EntryId | undefined>();
   #cephEpochs: string | undefined;
@@ -24,9 +24,9 @@ export class MemberNews {
   }
 
   /**
-   * The voters that have reported the loss of their etcd data. A report expires once the journal shows that the
-   * voter's etcd was replaced. Otherwise a lost withdrawal of the report would make the leader replace the new
-   * etcd too.
+   * The voters that have reported the loss of their etcd data. A report expires once the journal shows that the voter's
+   * etcd was replaced. The voter also withdraws its report by gossip, but that message can be lost. Without the expiry,
+   * the leader would then replace the new etcd too.
    */
   get lostVoters(): ReadonlySet<PeerId> {
     return new Set([...this.#losses.keys()].filter((peer) => this.#isLost(peer)));
@@ -42,14 +42,20 @@ export class MemberNews {
     this.#member.wake("ceph");
   }
 
-  /** Ceph's status was read. A new epoch counts as a change, because the hint that announced it may have been lost. */
+  /**
+   * Called with the map epochs after each read of Ceph's status. A new epoch counts as a change in Ceph, because the
+   * gossip message that announced the change may have been lost.
+   */
   epochsSeen({ monitors, osds }: CephStatus["epochs"]): void {
     const before = this.#cephEpochs;
     this.#cephEpochs = `${monitors} ${osds}`;
     if (before !== undefined && before !== this.#cephEpochs) this.cephChanged();
   }
 
-  /** This member's own news, which other members poll in case they have missed its gossip. */
+  /**
+   * The information that this member gossips about itself: whether it has lost its etcd data, the nodes in its lobby,
+   * and the number of its newest relayed event. Other members poll this in case they have missed the gossip.
+   */
   own(): Json {
     const { self, lobby, relay } = this.#member;
     return { lost: this.#losses.has(self), neighbours: lobby.answer(), eventHead: relay.head };

@@ -82,7 +82,7 @@ export function documentOf(member: MemberContext): DocumentStore {
           { error: messageOf(error) },
           "the library that holds the cluster's shared configuration has aborted",
         );
-        // Everything is on disk, and the service manager starts the daemon again.
+        // Exiting is safe: all data is on disk, and the service manager starts the daemon again.
         process.exit(1);
       },
     },

@@ -37,14 +37,20 @@ import { RollbackWatch } from "./rollback-watch.ts";
 import { slowLinks } from "./slow-links.ts";
 
 const periodMs = 10_000;
-/** Healthy daemons are read only once in this many periods, because the runner and the disk watch report changes. */
+/**
+ * While all Ceph daemons are healthy, their status is read only once in this many periods (`periodMs`). That is enough,
+ * because the daemons' runner and the disk watcher report changes.
+ */
 const daemonsEvery = 6;
 /** The minimum time between two reads of the daemons. When many OSDs start, each reports several changes. */
 const factsGapMs = 400;
 const callMs = 15_000;
 /** After this long without a decision, the cluster's setup counts as finished. */
 const builtMs = 30_000;
-/** In a cluster with more OSDs than this, the OSDs are not prompted for extra reports. */
+/**
+ * While a cluster is being set up, OSDs are prompted to report their placement groups early. That is done only in
+ * clusters with at most this many OSDs.
+ */
 const maxFastReportingOsds = 32;
 
 /**
@@ -59,8 +65,8 @@ export class MemberReconcilers {
   #timer: NodeJS.Timeout | undefined;
   #isApplying = false;
   /**
-   * The epoch of the monitor map that ceph.conf reflects. It is cleared in every period, in case the file was
-   * changed.
+   * The epoch of the monitor map from which ceph.conf was last updated. The epoch is reset to null on every periodic
+   * run, so that ceph.conf is updated again in case someone has edited the file.
    */
   #appliedEpoch: number | null = null;
   #monitorsDecided = 0;
@@ -71,7 +77,7 @@ export class MemberReconcilers {
   readonly #rollback: RollbackWatch;
   #stop = new AbortController();
   #daemons: DaemonFacts | null = null;
-  /** The number of periods since the daemons were last read. */
+  /** The number of periodic runs since the status of the Ceph daemons was last read. */
   #daemonsAge = 0;
   #virtualIps: readonly HeldVirtualIp[] = [];
   #memory: MemoryFacts | undefined;
@@ -113,7 +119,8 @@ export class MemberReconcilers {
         const restored = await Promise.all(
           (["mon", "mgr"] as const).map((type) => restoreTimers(paths, type, runtime.handle)),
         );
-        // An OSD still has short timers if microcephd was killed while it waited for that OSD to come up.
+        // An OSD's timers are shortened while microcephd waits for the OSD to come up. If microcephd was killed during
+        // that wait, the timers are still short.
         for (const { osd } of await listLocalOsds({ paths })) await restoreTimers(paths, "osd", String(osd));
         await restoreMgrPriority(cephNode.deps, runtime.handle);
         if (restored.includes(true))
@@ -164,8 +171,8 @@ export class MemberReconcilers {
 
   reconcile(): void {
     this.#appliedEpoch = null;
-    // The facts are published in every period: addresses change without an event, and an older update may have
-    // overwritten a newer one.
+    // The facts are published on every periodic run, for two reasons. Addresses change without an event, and an older
+    // update of the facts may have overwritten a newer update.
     this.#daemonsAge += 1;
     this.#publishSoon();
     this.links.reconcile();
@@ -173,8 +180,8 @@ export class MemberReconcilers {
   }
 
   /**
-   * Called when the set of members that only this node cannot reach has changed. Publishes the set, and updates
-   * Ceph's detour.
+   * Called when there is a change in which members this node cannot reach although other members can. Publishes the
+   * list of those members, and updates the routing of Ceph's I/O around the broken links.
    */
   unreachedChanged(): void {
     void this.settleFacts();
@@ -235,8 +242,8 @@ export class MemberReconcilers {
   }
 
   /**
-   * Updates ceph.conf from the monitor map. It does nothing while an update is running, or if the epoch `seen`
-   * is already applied.
+   * Updates ceph.conf from the monitor map. `seen` is the map's epoch, if the caller knows it. Does nothing if
+   * ceph.conf already reflects that epoch, or if another update is running.
    */
   applyMonMap(seen: number | null = null): void {
     const { commands } = this.#runtime.deps.cephNode;
@@ -272,9 +279,10 @@ export class MemberReconcilers {
     const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
     const networks = networksOf(this.#runtime.journal.entries());
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
-    // After a restart, the last published budget stays until the first new one is known.
+    // After a restart, the memory budget that was last published is kept until a new budget has been computed.
     const published = this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
-    // Each start of a failing monitor makes its memory target `pending` for a moment, which is not worth publishing.
+    // Each restart of a crashing monitor makes its memory target `pending` for a moment. That short-lived change is not
+    // published.
     const isTransient =
       this.#daemons.facts.failing?.includes("mon") &&
       this.#memory?.daemons.some(({ source }) => source === "pending");

@@ -7,8 +7,8 @@ import { nearestFirst } from "../interface-facts.ts";
 export interface MeshMembersFacts {
   readonly self: PeerId;
   /**
-   * The contacts that this node received with its admission. They count as members until its copy of the
-   * journal includes that admission.
+   * The members whose addresses this node received with its admission. The mesh accepts them as members until this
+   * node's copy of the journal includes this node's own admission.
    */
   readonly contacts: readonly Contact[];
   /** The nodes that have presented a certificate in the lobby. */
@@ -36,7 +36,8 @@ export function meshMembers(facts: MeshMembersFacts): {
   const named = new Set(facts.members);
   const add = (peer: PeerId, addresses: readonly string[], port: number | null): void => {
     if (peer === self) return;
-    // A member of an earlier version may list the addresses of a dozen local bridges first.
+    // If the list is longer than `maxEndpoints`, move the addresses in the public network to the front. A member that
+    // runs an earlier version may list the addresses of a dozen local bridges first.
     const ordered = addresses.length > maxEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
     members.set(peer, { peer, addresses: ordered, port });
   };

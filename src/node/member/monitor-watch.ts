@@ -24,8 +24,9 @@ export interface MonitorCounts {
 }
 
 /**
- * Compares the monitors in quorum with the desired number. Ceph only counts the monitors in its map, so it
- * reports one of one as healthy.
+ * Compares the number of monitors in quorum with the number that the cluster should have. Ceph cannot make this check,
+ * because it knows only the monitors in its map. Ceph reports a single monitor as healthy even if the cluster should
+ * have three.
  */
 export class MonitorWatch {
   readonly #deps: MonitorWatchDeps;

@@ -8,7 +8,10 @@ import type { MemberNews } from "./member-news.ts";
 import { methods } from "./member-rpc.ts";
 
 const deadlineMs = 5_000;
-/** These limits keep the cost of a round independent of the cluster's size. */
+/**
+ * How many members one polling round asks in rotation, and how many overdue lobby reports it fetches at most. These
+ * limits keep the cost of a round independent of the cluster's size.
+ */
 const membersInTurn = 4;
 const mostRenewedReports = 8;
 
@@ -19,8 +22,8 @@ const newsSchema = z.looseObject({
 });
 
 /**
- * Pulls what other members otherwise only gossip: the loss of their etcd data, the nodes in their lobby, and the number
- * of their latest event. `MemberNews.own` is the answer.
+ * Polls other members for the information that they gossip, in case the gossip was lost. Each member answers with
+ * `MemberNews.own`: whether it has lost its etcd data, the nodes in its lobby, and the number of its newest event.
  */
 export class NewsPoll extends Poller {
   protected readonly everyMs = 10_000;
@@ -70,7 +73,8 @@ export class NewsPoll extends Poller {
       lobby.receive(peer, neighbours);
       relay.receive(peer, { v: 1, head: eventHead });
     } catch (error) {
-      // An older member offers only its events for pulling. It repeats its other news by gossip.
+      // A member that runs an earlier version does not support this request, so only its events are pulled. Such a
+      // member repeats the other information by gossip.
       if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) relay.onConnect(peer);
       else deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
     }

@@ -3,9 +3,9 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /**
- * In an adopted or deferred cluster, the members that have not published support for such clusters. As the
- * leader, such an older member would bootstrap Ceph whenever the journal has no bootstrap, and the journal of
- * an adopted Ceph never has one.
+ * The members whose version cannot handle a cluster that has adopted an existing Ceph, or that was created without
+ * Ceph. The list is empty in any other cluster. If such a member became the leader, it would bootstrap a new Ceph,
+ * because it would find no bootstrap in the journal. The journal of an adopted Ceph never contains a bootstrap.
  */
 export function olderMembers({ journal, document, self }: KnowsMembers): PeerId[] {
   const entries = journal.entries();

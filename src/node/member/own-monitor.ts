@@ -33,7 +33,8 @@ export const dropMonitor: ReconcilerFactory = (member) => [
       const entries = member.journal.entries();
       const out = monitorOutBy(entries, member.handle);
       if (out === null) return;
-      // The store is kept unless a quorum removed the monitor, because it may be one of the last copies.
+      // If the monitor was removed without a quorum of monitors, or by a rebuild, its database is kept. That database
+      // may be one of the last copies.
       const keepsStore = entries.some(
         ({ kind, number, body }) =>
           number.revision === out.revision &&

@@ -20,7 +20,8 @@ export function plannedMembers(
   const declared = lostForGood(journal.entries());
   const leaving = leavingNow(member);
   const electorate = electorateOf(journal.entries());
-  // An older member that is already a voter stays one, because a rolling upgrade must not move monitors.
+  // Members whose version is too old for this cluster (see `olderMembers`) may not become voters. If such a member is
+  // already a voter, it keeps the role, because a rolling upgrade must not move monitors.
   const tooOld = new Set(olderMembers(member).filter((peer) => !member.voters().includes(peer)));
   const mayVote = (peer: PeerId): boolean => (electorate?.has(peer) ?? true) && !tooOld.has(peer);
   return [...journal.members()].map(([peer, { handle, certificate }]) => {
@@ -52,7 +53,10 @@ export function plannedMembers(
   });
 }
 
-/** Hosts with this much spare memory count as equal, so memory affects a placement only where it is scarce. */
+/**
+ * All hosts with at least this much spare memory rank equally, so memory affects the placement of a daemon only where
+ * memory is scarce.
+ */
 const spareBytes = 2 ** 30;
 
 function memoryShortfall(memory: MemoryFacts | undefined): number {
@@ -71,7 +75,10 @@ export function ownerOf(
   return owner === undefined ? null : { peer: owner.peer, handle: owner.handle };
 }
 
-/** Members and former members by the name of their host bucket, with their zones. */
+/**
+ * The zone of each member, and the list of former members. Both use the member's handle, which is also the name of its
+ * host bucket in the CRUSH map.
+ */
 export function zonesOf({ journal, document }: KnowsMembers): ReturnType<PlannerDeps["zones"]> {
   const { labels } = document.view();
   const members = [...journal.members()].map(

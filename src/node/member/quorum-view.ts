@@ -32,8 +32,8 @@ export interface QuorumViewDeps {
 
 const pollTimeoutMs = 1_500;
 /**
- * The timeout of a routine check with one voter, which answers from memory. After the timeout, all voters are
- * asked.
+ * The timeout when a member asks a single voter to confirm the known leader. The voter answers from memory, so the
+ * timeout is short. After a timeout, the member asks all voters.
  */
 const confirmMs = 250;
 /**
@@ -125,7 +125,8 @@ export class QuorumView {
   /** Called for each new journal record. It triggers a poll, unless the record is from the known leader. */
   decidedBy({ by, epoch }: Pick<JournalRecord, "by" | "epoch">): void {
     const known = this.#report;
-    // A running poll may still fail because of a stall that has already ended, so another poll must follow it.
+    // Poll again if a poll is running now. The new record shows that there is a quorum, but the running poll may still
+    // fail because of a stall that has just ended.
     const isSure = known.ok && this.#polling === null && this.#silentPolls === 0;
     if (!isSure || known.holder !== by || known.epoch !== epoch) this.refresh();
   }
@@ -159,8 +160,8 @@ export class QuorumView {
   }
 
   /**
-   * The routine check of a member that is not a voter. It asks one voter at a time, in rotation. All voters are
-   * asked only if that voter disagrees.
+   * The routine poll of a member that is not a voter. Asks one voter, a different one each time, and returns true if
+   * that voter confirms the known lease epoch. Only if the result is false does the caller ask all voters.
    */
   async #isConfirmed(): Promise<boolean> {
     const { isVoter, voters, isLinked, isReachable } = this.#deps;

@@ -17,7 +17,10 @@ export const recoveryRequest = z.object({
   lost: z.array(z.custom<PeerId>(isPeerId)).max(1000),
   /** The number of members that agreed to an automatic recovery; null if an operator requested the recovery. */
   agreed: z.int().min(1).nullable().default(null),
-  /** The voter was rolled back, and restores the journal in its etcd from its copy. */
+  /**
+   * True if the voter's etcd was rolled back to an earlier state. The voter then restores the journal in etcd from its
+   * local copy of the journal.
+   */
   fromCopy: z.boolean().default(false),
 });
 export type RecoveryRequest = z.infer<typeof recoveryRequest>;
@@ -29,7 +32,8 @@ export function putRecoveryRequest(store: Store, request: z.input<typeof recover
 }
 
 export function dropRecoveryRequest(store: Store): void {
-  // This runs in every planning round, and even a write that changes nothing would be synced to disk.
+  // Delete the request only if it exists. This function runs in every planning round, and even a deletion that changes
+  // nothing would be synced to disk.
   if (store.get(specKey) !== undefined) store.delete(specKey);
 }
 
@@ -41,8 +45,8 @@ export function recoveryRequestOf({ deps, journal }: ReadsJournal & UsesLocalSto
 }
 
 /**
- * Proposes the first decision after a recovery. It names the only remaining voter, so that a returning voter
- * learns that it has lost its role.
+ * Proposes the first decision after a recovery. The decision names the only remaining voter, so that a former voter
+ * that comes back online learns that it has lost its role.
  */
 export function recoveryPlanner(
   runtime: KnowsMembers & UsesLocalStore & Pick<MemberContext, "voter">,
@@ -55,8 +59,8 @@ export function recoveryPlanner(
     }
     const { generation, lost, agreed } = request;
     const { self, handle, voter } = runtime;
-    // Wait until etcd runs alone. While the lost voters are still its members, the decision could reach their
-    // journal too.
+    // Wait until etcd has become a single-member cluster. While the lost voters are still members of etcd, the decision
+    // could be replicated to their journals too.
     if (voter.generation < generation) return [];
     const body = { peer: self, generation, lost: [...lost] } as unknown as Json;
     const who = agreed === null ? "an operator declared" : `a majority of ${agreed} members declared`;

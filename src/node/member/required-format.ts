@@ -9,11 +9,13 @@ import type { KnowsMembers, KnowsServices } from "./member-roles.ts";
 const followerFormat = 3;
 
 /**
- * The format that a new member must support. Until its first switch, a cluster also admits the versions from before the
- * initial format, unless it has used a service that they lack. The journal keeps the entries of a disabled service.
+ * The format that a new member must support. Until its first format switch, a cluster also admits versions of
+ * microcephd that predate `initialFormat`. The exception is a cluster that has ever used a service that those versions
+ * do not know. A service that is now disabled counts too, because its decisions remain in the journal.
  */
 export function requiredFormat({ deps, document, journal }: KnowsMembers & KnowsServices): number {
-  // A switch that is still open counts, because its check of the members may already have passed.
+  // A format switch that is still open counts too, because the leader may already have checked the members' versions
+  // for that switch.
   const switched = formatInForce(journal.entries(), { includeOpen: true });
   if (switched > initialFormat) return switched;
   const { services } = document.view();
@@ -23,8 +25,8 @@ export function requiredFormat({ deps, document, journal }: KnowsMembers & Knows
   const formats = deps.cephNode.kinds.services.flatMap(({ type, minimumFormat }) =>
     minimumFormat !== undefined && isUsed(type) ? minimumFormat : [],
   );
-  // Earlier versions do not publish that they hold the virtual IP, so a gateway that runs on the virtual IP's
-  // host could not move to them.
+  // Some gateways must run on the host that holds the virtual IP. Earlier versions do not publish that they hold the
+  // virtual IP, so such a gateway could not move to a member that runs an earlier version.
   const hasFollower = deps.cephNode.kinds.services.some((kind) => {
     const spec = desiredSpec(kind, services);
     return spec !== null && kind.followsVirtualIp?.(spec) === true;

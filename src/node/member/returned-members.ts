@@ -7,8 +7,8 @@ import { leavingNow, leavingOf } from "./member-labels.ts";
 import type { KnowsMembers, WritesDocument } from "./member-roles.ts";
 
 /**
- * The members that were declared dead but are online. Their removal is cancelled, because the operator agreed
- * to give up data that was lost, and not data that still exists.
+ * The members that an operator has declared dead, but that are online again. Their removal is cancelled: the operator
+ * agreed to give up their data only on the assumption that the data was lost.
  */
 export function returnedMembers(runtime: KnowsMembers): PeerId[] {
   const leaving = leavingNow(runtime);

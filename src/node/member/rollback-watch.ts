@@ -11,9 +11,10 @@ type Member = Pick<
 >;
 
 /**
- * Finds evidence that a monitor or the only voter was restored to an earlier state. OSDs receive only maps that the
- * monitors have committed, and a copy of the journal only records that etcd has committed, so neither can be ahead
- * otherwise.
+ * Finds evidence that a monitor or the only voter was rolled back to an earlier state, for example from a VM snapshot.
+ * Two findings count as evidence, because neither can occur without a rollback:
+ * - An OSD has a newer map than the monitors. OSDs receive only maps that the monitors have committed.
+ * - The local copy of the journal has a record that etcd lacks. The copy receives only records that etcd has committed.
  */
 export class RollbackWatch {
   readonly #member: Member;
@@ -31,8 +32,8 @@ export class RollbackWatch {
   }
 
   /**
-   * The evidence of a rollback; undefined if there is none. Evidence from before a restart counts until it can
-   * be checked again.
+   * The evidence of a rollback; undefined if there is none. After a restart of the daemon, the previously published
+   * evidence is returned until the check has run again.
    */
   get facts(): RollbackFacts | undefined {
     const { document, self } = this.#member;
@@ -64,7 +65,8 @@ export class RollbackWatch {
     const { access, commands, deps: cephDeps } = deps.cephNode;
     const osds = document.view().nodes[self]?.osds ?? [];
     const epochs = await newestMapEpochs(cephDeps.paths, access?.fsid, osds, { signal });
-    // An OSD that has stopped still has the maps that it reported.
+    // An OSD that does not answer has the epoch 0 here. It still has the maps that it reported earlier, so the epoch
+    // from the earlier evidence is kept.
     const stored = epochs.includes(0) ? (this.facts?.osdMaps?.osdEpoch ?? 0) : 0;
     const osdEpoch = Math.max(stored, ...epochs);
     if (commands === null || osdEpoch <= knownEpoch) return undefined;

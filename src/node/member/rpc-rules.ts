@@ -1,12 +1,13 @@
 import type { methods } from "./member-rpc.ts";
 
 /**
- * Who may call a method. The mesh lets only members connect, but a member that is being removed with `--revoke` stays
- * connected until it has handed over its data and roles.
+ * Which members may call an RPC method. Only members can connect to the mesh, but not every member is trusted: a member
+ * that is being removed with `--revoke` stays connected until it has handed over its data and roles.
  *
- * - `member`: every member, because the method only reads, or reports the caller's own presence.
+ * - `member`: every member. The method only reads data, or reports the caller's own presence.
  * - `trusted`: every member that is not being removed with `--revoke`.
- * - `decided`: the member that the journal names as the author of that very decision. The handler checks this.
+ * - `decided`: the request refers to a decision, and the caller must be the member that the journal names as the author
+ *   of that decision. The method's handler checks this.
  */
 export type RpcRule = "member" | "trusted" | "decided";
 

@@ -42,7 +42,8 @@ export class SecretAudit {
   }
 
   async check(signal: AbortSignal): Promise<SecretFindings> {
-    // A secret is written before the record that needs it, so the journal is read first.
+    // Read the journal before the secrets. A secret is always written before the journal record that needs it, so in
+    // this order a new secret cannot appear to be missing.
     const entries = this.#member.journal.entries();
     const { kvs } = await this.#etcd.range(secretPrefix, { prefix: true, signal });
     const stored = new Map(kvs.map((kv) => [kv.key.slice(secretPrefix.length), kv]));
@@ -73,7 +74,7 @@ export class SecretAudit {
       damage.push({ key, repair: value === null ? null : () => this.#put(key, value, kv) });
     }
     if (successor === null || stored.has(successor)) return { damage, isSuccessorLost: false };
-    // The new key is missing from etcd, because a rollback has removed it.
+    // The successor key is missing from etcd, because etcd was rolled back. Write the key back if this node knows it.
     const derived = this.#fromMemory(successor);
     if (derived !== null) await this.#put(secretKey(successor), derived, undefined);
     return { damage, isSuccessorLost: derived === null };
@@ -85,8 +86,9 @@ export class SecretAudit {
   }
 
   /**
-   * Writes a secret, provided that the stored value is unchanged. A missing secret needs no such check, because
-   * only signing keys are put back, and they never change.
+   * Writes a secret to etcd, provided that the stored value has not changed since `kv` was read. If the secret was
+   * missing (`kv` is undefined), the write is unconditional. That is safe, because the only missing secrets that are
+   * written back are signing keys, which never change.
    */
   #put(key: string, value: string, kv: Kv | undefined): Promise<unknown> {
     return this.#etcd.txn({
@@ -97,8 +99,9 @@ export class SecretAudit {
   }
 
   /**
-   * Earlier versions stored Ceph's keys without a checksum. This adds the checksum if the stored keys equal the keys
-   * with which this node connects to Ceph. If the stored keys differ by one bit, it returns the corrected value.
+   * Checks Ceph's keys in etcd, which earlier versions stored without a checksum, against the keys with which this node
+   * connects to Ceph. If the keys are equal, adds the checksum to the stored secret. If they differ by one bit, returns
+   * the corrected value.
    */
   async #compareWithCeph(kv: Kv, signal: AbortSignal): Promise<string | undefined> {
     const { deps, handle, journal } = this.#member;
@@ -129,7 +132,8 @@ function originalOf(name: string, text: string): string | null {
   const isProven = (candidate: string): boolean => {
     const secret = decodeSecret(candidate);
     if (secret === undefined) return false;
-    // A flip in the name of the checksum's field hides the checksum, but leaves the key intact.
+    // A signing key counts as intact even without a checksum, if the parts of the key match. A flipped bit in the name
+    // of the checksum field hides the checksum, but does not damage the key.
     return secret.hasChecksum || (isSigningKey && isIntactKey(name, secret.value));
   };
   if (isProven(text)) return text;

@@ -110,8 +110,8 @@ export function serveMembers(runtime: MemberContext): void {
 }
 
 /**
- * The outcome `unreachable` makes the sender retry. The decision that made it a voter may not have arrived here
- * yet.
+ * The reply to an admission request from a member that this node does not know as a voter. The decision that made the
+ * sender a voter may not have arrived here yet, so the outcome is `unreachable`, which makes the sender retry.
  */
 const notDecided = { outcome: "unreachable", detail: "only voters decide who is admitted" };
 

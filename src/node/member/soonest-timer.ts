@@ -1,4 +1,7 @@
-/** A timer that fires once, at the earliest of the requested times. Its callback must handle all requests. */
+/**
+ * A timer that accepts several requests, and fires only once, at the earliest requested time. The later requests are
+ * dropped, so the callback must do the work for all requests.
+ */
 export class SoonestTimer {
   readonly #wake: () => void;
   #next: { readonly at: number; readonly timer: NodeJS.Timeout } | null = null;

@@ -10,10 +10,11 @@ export interface OwnEtcd {
 }
 
 /**
- * Returns the other one of two voters if this voter may continue without it, and otherwise null. This voter
- * must have been the Raft leader in the last term, so that it has every decision. A term has one leader, and a
- * later term would need both votes. The condition therefore holds for at most one of the two voters, and the
- * other voter can decide nothing alone.
+ * In a cluster with two voters, returns the other voter if this voter may continue without it. Otherwise returns null.
+ *
+ * This voter may continue only if it was the Raft leader in the latest term, because it then has every decision. A term
+ * has one leader, and electing a leader for a later term would need the votes of both voters. At most one of the two
+ * voters therefore meets the condition, and the other voter cannot decide anything alone.
  */
 export function lostPartner(
   self: PeerId,

@@ -26,8 +26,8 @@ export interface SurvivorDeps {
   readonly generation: () => number;
   readonly ask: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
   /**
-   * Continues as the only voter in the given generation, provided that `isStill` holds after this node's etcd
-   * has been isolated.
+   * Makes this node the only voter, and starts the given generation. After this node's etcd has been isolated from the
+   * other voter, `isStill` checks again that continuing alone is safe. If it returns false, nothing is changed.
    */
   readonly continueAlone: (spec: {
     readonly generation: number;
@@ -49,9 +49,9 @@ const requestTimeoutMs = 3_000;
 export const goneMs = 30_000;
 
 /**
- * Lets the survivor of two voters continue alone, if that is safe. A cluster that grows from one voter to three
- * has two voters for a moment. If one of them is lost just then, there would be no quorum although nearly all
- * members are online.
+ * If one of exactly two voters is lost, lets the remaining voter continue alone, provided that this is safe. A cluster
+ * that grows from one voter to three has two voters for a moment. Without this class, losing a voter at that moment
+ * would leave the cluster without a quorum, although nearly all members are online.
  */
 export class Survivor extends Poller {
   protected readonly everyMs = 5_000;

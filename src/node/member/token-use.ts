@@ -12,9 +12,9 @@ import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /**
- * The node to which a token is bound: the first node that the journal admits with that token. Presenting the
- * token does not bind it, because several nodes can present it at once to members that are cut off from each
- * other.
+ * The node to which a join token is bound: the first node whose admission in the journal names the token. Merely
+ * presenting a token does not bind it, because several nodes can present the same token at the same time, to members
+ * that cannot reach each other.
  */
 export function tokenHolder(
   id: string,
@@ -109,9 +109,9 @@ export interface TokenVerdict {
 }
 
 /**
- * The nodes that may join with a token. If several nodes used the same token at once, the node that the journal
- * has bound it to wins, and otherwise the earliest. Like an approval, a use that leads to no admission expires
- * after a day.
+ * The nodes that may join because they have presented a join token. If several nodes presented the same token, the
+ * token counts for the node whose admission in the journal names it. Without such an admission, the token counts for
+ * the node that presented it first. The permission expires after a day, as an operator's approval does.
  */
 export function tokenVerdicts(
   document: Pick<DocumentStore, "view">,

@@ -236,11 +236,15 @@ export class VoterControl {
       return [{ kind: kinds.voter, body, agent: peer, reason, lane: lanes.votes }];
     });
     if (proposals.length === 0 || journal.openEntries().some(({ kind }) => kind === kinds.voter)) return [];
-    // The other voter may have the only intact copy of a secret that is damaged here.
+    // Replace another voter's etcd only if this voter's etcd is intact. The other voter may have the only intact copy
+    // of a secret that is damaged here.
     return (await this.#deps.isIntact()) ? proposals : [];
   }
 
-  /** The planners' reasons, by subject. They cover only what this voter has planned as the leader. */
+  /**
+   * The explanations that the planners have given for their plans, by the subject of the plan. They cover only the
+   * plans that this voter has made as the leader.
+   */
   reasons(): ReadonlyMap<string, readonly string[]> {
     return this.#reasons;
   }
@@ -286,8 +290,8 @@ export class VoterControl {
     // The journal does not track the monitors of an adopted Ceph.
     const seen = map ?? (isGuest(entries) ? (deps.cephNode.access ?? originOf(entries).adopted) : undefined);
     const monitors = plainMonitors(seen?.monitors ?? placedMonitors(entries));
-    // The networks are read after the waits above, so that this result does not revert a change that was decided
-    // meanwhile.
+    // The networks are read from the journal only after the `await`s above. A network change may have been decided in
+    // the meantime, and a member that received the old networks would revert that change.
     const networks = networksOf(journal.entries());
     if (networks === null) return null;
     const { publicNetwork, clusterNetwork } = networks;

@@ -83,7 +83,8 @@ export async function openParts(
       log,
     },
   );
-  // Sockets are needed for the voters from the time when this node became a voter, and for those added since.
+  // etcd needs a socket for each member that was a voter when this node became a voter (`record.members`), and for each
+  // voter that was added later.
   await sockets.start([...record.members, ...otherVoters(runtime)]);
   const closeTunnel = mesh.offerTunnel(tunnelService, (from) => sockets.connectOwn(from));
   const client = new EtcdClient({ socketPath: etcd.clientSocket });
@@ -102,8 +103,8 @@ export async function openParts(
     { self: runtime.self, ttlSeconds: options.settings.leaseTtlSeconds },
     { etcd: client, now: () => performance.now(), mayLead: () => audit.mayLead, log },
   );
-  // A leader whose disk is full resigns. etcd may keep running in its preallocated space, but the leader plans
-  // from its copy of the journal, which can no longer be written.
+  // A leader whose disk is full resigns. Its etcd may keep running in preallocated space, but the leader makes its
+  // plans from its local copy of the journal, and that copy can no longer be updated.
   const onFull = (): void => {
     if (hasOtherLiveVoter(runtime)) lease.resign();
   };
@@ -157,8 +158,8 @@ export async function openParts(
       runtime.quorum.refresh();
     }),
     lease.on("holder", () => runtime.quorum.refresh()),
-    // The lease is `shaky` after half a TTL without a renewal, or after a clock jump. Running actions must end
-    // before the state is read again.
+    // The lease is `shaky`, which means possibly expired, after half a TTL without a renewal or after a clock jump. The
+    // controller treats that as a lost lease, because its running actions must end before it plans again.
     lease.on("shaky", () => controller.leaseLost()),
     lease.on("steady", () => controller.wake()),
     runtime.journal.on("change", () => {
@@ -187,7 +188,10 @@ export async function ownEtcd({ journal }: KnowsMembers, client: EtcdClient): Pr
   return { voters: votersAmong(members, journal.members()), term, leads: member === leader };
 }
 
-/** Completes a restore or a recovery that the voter's record marks as pending. */
+/**
+ * Prepares etcd's data directory before etcd starts. Completes a restore from a backup, or a recovery, if the
+ * `VoterRecord` marks one as pending.
+ */
 async function prepareData(runtime: MemberContext, record: VoterRecord, dir: string): Promise<void> {
   const { store } = runtime.deps;
   await mkdir(dir, { recursive: true, mode: 0o700 });

@@ -24,8 +24,8 @@ export type VoterRecord = z.infer<typeof recordSchema>;
 export const recordKey = "voter-seat";
 
 /**
- * Records that this node, once it is a member, becomes the only voter, with the data that was restored next to
- * etcd's directory.
+ * Records that this node becomes the only voter as soon as it is a member. Its etcd will start from the data that was
+ * restored from a backup into a directory next to etcd's own.
  */
 export function voteRestored(
   store: LocalStore,

@@ -51,12 +51,12 @@ export class Voter {
     return this.#parts !== null;
   }
 
-  /** The lowest generation in which this voter decides. It is above 1 after a recovery. */
+  /** The lowest generation that this voter uses in the numbers of its decisions. It is 1 until a recovery raises it. */
   get generation(): number {
     return recordSchema.safeParse(this.#runtime.deps.store.get(recordKey)).data?.generation ?? 1;
   }
 
-  /** Why this voter runs without its etcd; null if its etcd is intact. */
+  /** The reason why this voter's etcd data was lost; null if the data is intact. */
   get lost(): string | null {
     const reason = this.#runtime.deps.store.get(lostKey);
     return typeof reason === "string" ? reason : null;
@@ -144,7 +144,8 @@ export class Voter {
 
   async lacksDecisions(signal: AbortSignal): Promise<boolean> {
     const head = this.#runtime.journal.head();
-    // The first decision of a later generation replaces what etcd lacks.
+    // After a recovery, decisions of an earlier generation that are missing from etcd do not count. The first decision
+    // of the new generation supersedes them.
     if (!this.#parts || head === null || head.generation < this.generation) return false;
     return (await this.#parts.client.range(journalKey(head.revision), { signal })).kvs.length === 0;
   }
@@ -167,8 +168,8 @@ export class Voter {
   }
 
   /**
-   * Issues a new certificate for a member. Throws NOT_FOUND, and NO_QUORUM without a quorum, because this voter
-   * might then have missed the member's removal.
+   * Issues a new certificate for a member. Throws NOT_FOUND if the peer is not a member. Throws NO_QUORUM if there is
+   * no quorum, because this voter might then have missed the member's removal.
    */
   async certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
@@ -193,7 +194,10 @@ export class Voter {
     return this.#parts?.control.access(signal) ?? null;
   }
 
-  /** The reasons of this voter's planners, by subject. The subject `seats` covers voters and monitors. */
+  /**
+   * The explanations that this voter's planners have given for their current plans, by the subject of the plan. The
+   * subject `seats` covers the placement of voters and monitors.
+   */
   reasons(): ReadonlyMap<string, readonly string[]> {
     if (!this.#parts) return new Map();
     const { control, controller } = this.#parts;
@@ -248,8 +252,8 @@ export class Voter {
   }
 
   /**
-   * Starts etcd. If its data is damaged, the node keeps running as a member, and the leader makes it a voter
-   * again.
+   * Starts etcd. If etcd's data is damaged, this node gives up the voter role but keeps running as a member. The leader
+   * later makes the node a voter again.
    */
   #voteOrGiveUp(record: VoterRecord): Promise<void> {
     const begun = this.#beginVoting(record).catch(async (error) => {
@@ -261,17 +265,21 @@ export class Voter {
       if (!isMicrocephError(error, "STATE_CORRUPT")) throw error;
       await this.#giveUp(messageOf(error));
     });
-    // A task to become a voter again must wait until the old data has been set aside.
+    // If the leader asks this node to become a voter again, that task waits for this promise, so that the damaged data
+    // has been set aside first.
     this.#beginning = begun.catch(() => undefined);
     return begun;
   }
 
   /**
-   * Continues with this voter's data as the only member of etcd, and numbers further decisions with the given
-   * generation. Both an operator's recovery and the survivor of two voters use this. The survivor passes
-   * `isStill`, which must hold once etcd is isolated, and `remember`, which runs in the transaction that stores
-   * the new voter record. After a crash, calling it again completes it. Throws NOT_READY, without changing
-   * anything, if this node is not a voter or `isStill` fails.
+   * Makes this voter the only member of etcd, with its current data. Later decisions are numbered with the given
+   * generation. This method serves both a recovery by an operator and the automatic recovery in `survivor.ts`. After a
+   * crash, a second call completes the recovery.
+   *
+   * The automatic recovery passes two callbacks. `isStill` must return true once etcd is isolated from the other voter.
+   * `remember` runs in the transaction that stores the new voter record.
+   *
+   * Throws NOT_READY, without changing anything, if this node is not a voter or if `isStill` returns false.
    */
   async recover(
     generation: number,
@@ -320,7 +328,8 @@ export class Voter {
   /** Ends the voter role if the journal has removed it. */
   applyJournal(): void {
     const { journal, self, deps } = this.#runtime;
-    // A pending recovery on this node is about to supersede the journal's decisions about voters.
+    // Ignore the journal's decisions about voters while a recovery is pending on this node, because the recovery will
+    // supersede them.
     if (recoveryRequestOf(this.#runtime) !== null) return;
     const isVoter = deps.store.get(recordKey) !== undefined || this.lost !== null;
     if (isVoter && !this.#runtime.voters().includes(self) && hasLostVoterRole(journal.entries(), self)) {
@@ -331,8 +340,8 @@ export class Voter {
   /** Ends the voter role, because etcd has exited permanently or is no longer needed. */
   #endVoting(reason: string): void {
     this.#ending = this.#ending
-      // Wait for a start in progress. Its components are not registered yet, so they would keep running while
-      // their data is removed.
+      // If etcd is being started, wait for the start to finish. `#stopParts` does not know the new components until
+      // then, so they would keep running while their data is removed.
       .then(() => this.#beginning)
       .then(() => this.#stopParts())
       .then(() => this.#giveUp(reason))

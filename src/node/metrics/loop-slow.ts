@@ -6,8 +6,8 @@ export interface LoopDelay {
 }
 
 /**
- * Whether the event loop counts as slow. `against` is the number of consecutive windows that contradict that
- * verdict.
+ * `slow` says whether the event loop currently counts as slow. `against` counts the consecutive measuring windows whose
+ * delay contradicts `slow`.
  */
 export interface LoopState {
   readonly slow: boolean;
@@ -22,7 +22,10 @@ export const initialLoopState: LoopState = { slow: false, against: 0 };
  */
 const badSeconds = 0.25;
 const goodSeconds = 0.1;
-/** The number of consecutive windows that change the verdict, so that one burst of work raises no condition. */
+/**
+ * `slow` changes only after this many consecutive measuring windows have contradicted it, so that one burst of work
+ * raises no health condition.
+ */
 const needed = 3;
 
 export function nextLoopState(state: LoopState, { p99 }: LoopDelay): LoopState {

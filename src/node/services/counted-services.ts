@@ -138,7 +138,8 @@ function checkMonitorsWithout(cluster: KnowsMembers, excluded: readonly PeerId[]
 }
 
 /**
- * The desired number of monitors. Throws DAEMON_NEEDED if that is one, because a pin does not move the only monitor.
+ * The number of monitors that the cluster should have. Throws DAEMON_NEEDED if that number is 1, because pinning a
+ * monitor to a member cannot move the cluster's only monitor.
  */
 function pinnableMonitors(cluster: KnowsMembers): number {
   const monitorCount = quorumSize(stayingMembers(cluster).length);
@@ -173,8 +174,8 @@ const without = (peers: readonly PeerId[], excluded: readonly PeerId[]): PeerId[
 
 function put(cluster: WritesDocument, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
   const sorted = (peers: PeerId[]): PeerId[] => [...new Set(peers)].sort();
-  // An empty entry is stored instead of being deleted, because a deletion would override concurrent changes for
-  // other members.
+  // The document entry is written even if both lists are empty. Deleting the entry would override concurrent changes
+  // that enable or disable the daemon on other members.
   countedEntry(type).put(cluster.document, { targets: sorted(targets), off: sorted(off) });
   cluster.wake(type);
 }
@@ -247,7 +248,8 @@ export async function waitForCounted(
     return namedMembers(cluster).filter(({ id, handle, alive }) => {
       if (!peers.includes(id) || !alive) return false;
       if (isWanted) return placed.get(handle)?.open !== false;
-      // The voter role is removed after the monitor.
+      // A member whose monitor is being disabled also stays pending until it has lost its voter role, which is removed
+      // after the monitor.
       return placed.has(handle) || (isTiedToVoter(cluster, service) && cluster.voters().includes(id));
     });
   };

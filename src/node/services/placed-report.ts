@@ -99,7 +99,10 @@ export function virtualIpHolders(cluster: KnowsMembers): PeerId[] {
   return namedMembers(cluster).flatMap(({ id, alive }) => (alive && nodes[id]?.virtualIps?.length ? id : []));
 }
 
-/** The online members that could take over the virtual IP together with the gateways that follow it. */
+/**
+ * The online members that could take over the virtual IP, and could also run the gateways that must be on the virtual
+ * IP's host.
+ */
 export function virtualIpCandidates(cluster: KnowsMembers & KnowsServices): NamedMember[] {
   const { nodes } = cluster.document.view();
   return cluster.deps.cephNode.kinds.services

@@ -12,7 +12,10 @@ import { namesOf, specOf } from "./placed-report.ts";
 import { serviceEntry } from "./service-entries.ts";
 import type { ServiceWait } from "./service-wait.ts";
 
-/** The placement fields of a service's desired state after a request. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE. */
+/**
+ * Applies a request to a service's current placement (`before`), and returns the new target members, count and zone.
+ * Throws NOT_FOUND, AMBIGUOUS_NODE or USAGE.
+ */
 export function placementAfter(
   cluster: KnowsMembers,
   request: PlacementRequest,
@@ -26,10 +29,13 @@ export function placementAfter(
 }
 
 /**
- * The members that were named in this request or in earlier ones. As in MicroCeph, a request without targets or a count
- * means this node. A count without targets leaves all choices to the cluster, so it drops the earlier names. A count
- * with targets drops them only if there are too many. Throws USAGE if the request itself names more members than its
- * count.
+ * The members on which a service is enabled by name after this request. Normally these are the request's targets plus
+ * the targets of earlier requests. There are three special cases:
+ * - No targets and no count: the request names this node, as in MicroCeph, unless the service already has a count.
+ * - A count without targets: the cluster chooses all members, so the earlier targets are dropped.
+ * - A count with targets: the earlier targets are dropped only if the total would exceed the count.
+ *
+ * Throws USAGE if the request itself names more members than its count.
  */
 export function targetsOf(
   cluster: KnowsMembers,
@@ -47,7 +53,10 @@ export function targetsOf(
   return count !== undefined && all.length > count ? named.sort() : all;
 }
 
-/** The zone of the automatically placed daemons. It is unchanged if the request has none, and "*" means any zone. */
+/**
+ * The zone to which a service's automatically placed daemons are restricted. If the request names no zone, the previous
+ * zone is kept. The zone "*" removes the restriction.
+ */
 export function zoneOf(request: string | undefined, before: string | undefined): { zone?: string } {
   const zone = request ?? before;
   return zone === undefined || zone === "*" ? {} : { zone };
@@ -65,8 +74,9 @@ export function refuseOwnPorts(daemon: NodeContext, ...ports: readonly (number |
 }
 
 /**
- * Disables a service on some members or on all. Throws NOT_FOUND for a member on which it was not enabled by name, and
- * USAGE if a count would keep the daemon there.
+ * Disables a service on the named members, or on all members. Throws NOT_FOUND if the service was not explicitly
+ * enabled on a named member. Throws USAGE if the cluster would keep the daemon on that member in order to reach the
+ * service's configured count.
  */
 export function disablePlaced(
   daemon: NodeContext,
@@ -108,7 +118,8 @@ export function disablePlaced(
   }
   const count = Math.min(before.count, targets.length);
   const followed = putSpec(cluster, kind, targets.length > 0 ? { ...before, targets, count } : null);
-  // The remaining daemons may be blocked for unrelated reasons, so the job waits only for the removals.
+  // The job waits only until the disabled daemons are gone. It does not wait for the service's remaining daemons, which
+  // may be blocked for unrelated reasons.
   return { ...followed, off: gone.map(({ id }) => id) };
 }
 

@@ -7,7 +7,10 @@ import { byProperty, type Fields } from "../../state/document/merge-rule.ts";
 
 export const countedTypes = ["mon", "mgr", "mds"] as const;
 
-/** The members on which a monitor, manager or metadata server is enabled or disabled. Each member is a field. */
+/**
+ * The document entry that lists the members on which a monitor, manager or metadata server is enabled or disabled. Each
+ * member has its own field in the entry, so that concurrent changes for different members are merged.
+ */
 export function countedEntry(type: (typeof countedTypes)[number]): EntryKind<CountedSpec> {
   const membersThatAre = (state: string, fields: Fields): PeerId[] =>
     Object.keys(fields).filter((peer) => fields[peer] === state) as PeerId[];

@@ -46,9 +46,9 @@ const programsReply = z.object({ missing_packages: z.array(z.string()).default([
 const requestTimeoutMs = 5_000;
 
 /**
- * Checks, before anything is changed, that the hosts of a service have its packages: all named members, and enough
- * other members to reach the count. A member that does not answer is assumed to have them. Throws MISSING_PROGRAM, and
- * the errors of `targetsOf`.
+ * Checks, before anything is changed, that a service's packages are installed where the service will run. All named
+ * members must have the packages, and so must enough other members to reach the service's count. A member that does not
+ * answer is assumed to have the packages. Throws MISSING_PROGRAM, and the errors of `targetsOf`.
  */
 export async function assertPackages(
   cluster: KnowsMembers & CallsMembers,

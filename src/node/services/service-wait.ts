@@ -84,7 +84,10 @@ export async function waitForService(
   return placedReport(cluster, kind);
 }
 
-/** Why a deployment to an online member was abandoned after that revision; null if none was. */
+/**
+ * The reason why a deployment of this service to an online member was abandoned; null if there is no such deployment.
+ * Only decisions that were opened after the journal revision `after` count.
+ */
 function refusalSince(cluster: KnowsMembers, kind: ServiceKind, after: number): string | null {
   for (const { kind: decision, state, openedNumber, body, reason, agent } of cluster.journal.entries()) {
     if (decision !== kinds.daemon || state !== "abandoned" || openedNumber.revision <= after) continue;
