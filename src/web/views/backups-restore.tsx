@@ -37,7 +37,7 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
   const restore = async (fields: Fields, report: Report): Promise<Outcome> => {
     const request = { name, id, sources: [fields.raw("source")], as: fields.text("as") };
     const { result } = await finish(await call("restoreBackup", request), report);
-    const { restored, skipped } = result as unknown as RestoreResult;
+    const { restored, skipped, omissions = [] } = result as unknown as RestoreResult;
     if (restored[0] === undefined)
       throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
     return (
@@ -49,6 +49,9 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
           <Notice key={reason} tone="warning">
             {reason}.
           </Notice>
+        ))}
+        {omissions.map((sentence) => (
+          <p key={sentence}>{sentence}</p>
         ))}
       </Dialog>
     );

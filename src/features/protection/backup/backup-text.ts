@@ -117,8 +117,15 @@ export function contentsTable({ sources, failures }: BackupContents): Table {
   };
 }
 
-export function backedUpText({ id, sources, bytes: total, added_bytes: added }: BackupResult): string {
-  return `Stored the backup ${id}: ${counted(sources, "source")} with ${size(total)}, of which ${size(added)} was new.\n`;
+export function backedUpText({
+  id,
+  sources,
+  bytes: total,
+  added_bytes: added,
+  omissions = [],
+}: BackupResult): string {
+  const stored = `Stored the backup ${id}: ${counted(sources, "source")} with ${size(total)}, of which ${size(added)} was new.`;
+  return `${[stored, ...omissions].join("\n")}\n`;
 }
 
 export function verifiedText({ id, samples, read }: VerifyResult): string {
@@ -126,11 +133,12 @@ export function verifiedText({ id, samples, read }: VerifyResult): string {
   return `No errors were found. The check read ${part}, and restored and compared ${counted(samples, "sample")} of the backup ${id}.\n`;
 }
 
-export function restoredText({ id, at, restored, skipped }: RestoreResult): string {
+export function restoredText({ id, at, omissions = [], restored, skipped }: RestoreResult): string {
   const lines = [
     `${restored.length === 0 ? "Nothing was restored" : "Restored"} from the backup ${id} of ${utc(at)}:`,
     ...restored.map(({ source, to }) => `  ${source}${to === source ? "" : ` to ${to}`}`),
     ...skipped.map(({ source, reason }) => `  Note on ${source}: ${reason}.`),
+    ...omissions,
   ];
   if (skipped.some(({ reason }) => reason.includes("already")))
     lines.push(

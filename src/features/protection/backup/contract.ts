@@ -125,6 +125,8 @@ export interface BackupResult {
   readonly sources: number;
   readonly bytes: number;
   readonly added_bytes: number;
+  /** Sentences that say what the backup does not contain. Earlier versions do not report them. */
+  readonly omissions?: readonly string[];
 }
 export interface VerifyResult {
   readonly id: string;
@@ -139,6 +141,8 @@ export interface PassphraseResult {
 export interface RestoreResult {
   readonly id: string;
   readonly at: string;
+  /** Sentences that say what the restored sources lack. Earlier versions do not report them. */
+  readonly omissions?: readonly string[];
   readonly restored: readonly { readonly source: string; readonly to: string }[];
   readonly skipped: readonly { readonly source: string; readonly reason: string }[];
 }
@@ -177,7 +181,7 @@ export const dataBackupEndpoints = {
     body: z.strictObject({ passphrase: credentials.shape.passphrase, origin }),
   },
   runBackup: {
-    summary: "Back up to a target now; the job's result: {id, sources, bytes, added_bytes}",
+    summary: "Back up to a target now; the job's result: {id, sources, bytes, added_bytes, omissions}",
     params: targetParams,
     body: z.strictObject({ origin }),
   },
@@ -199,13 +203,13 @@ export const dataBackupEndpoints = {
   },
   restoreBackup: {
     summary:
-      "Restore from a backup target without overwriting anything; the job's result: {id, at, restored, skipped}",
+      "Restore from a backup target without overwriting anything; the job's result: {id, at, omissions, restored, skipped}",
     params: targetParams,
     body: z.strictObject({ ...restoreSelection.shape, origin }),
   },
   restoreRepository: {
     summary:
-      "Restore from a repository that has not been added as a backup target; the job's result: {id, at, restored, skipped}",
+      "Restore from a repository that has not been added as a backup target; the job's result: {id, at, omissions, restored, skipped}",
     body: z.strictObject({ ...repositoryFields, ...restoreSelection.shape }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -3,7 +3,8 @@ import { tolerate } from "../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
 import { createPool } from "../../storage/pools/new-pools.ts";
 import { holdsOn, type KnowsHolds } from "../snapshots/holds.ts";
@@ -100,7 +101,15 @@ function imageBackup(
     save: async (saving) => {
       const frozen = await frozenState(node, image, owner.signal);
       if (frozen === null)
-        return withSnapshot(snapshotStore(node, image), owner, (name) => saveFrom(`${spec}@${name}`, saving));
+        return withSnapshot(snapshotStore(node, image), owner, (name) =>
+          saveFrom(`${spec}@${name}`, saving),
+        ).catch((error: unknown) => {
+          if (!isMicrocephError(error, "REPLICATION_CONFLICT")) throw error;
+          throw new MicrocephError(
+            "BACKUP_INCOMPLETE",
+            `the image is a read-only copy of another site's image. Back it up at that site, and change the plan with --exclude ${shellWord(`image:${spec}`)}`,
+          );
+        });
       const saved = await saveFrom(spec, saving);
       await confirmFrozen(node, image, frozen, owner.signal);
       return saved;

@@ -6,6 +6,7 @@ import { announceRestore, isBeingRestoredFrom } from "./active-restores.ts";
 import { type BackupResult, type RestoreResult, restoreSelection, type VerifyResult } from "./contract.ts";
 import { inventoryOf } from "./inventory.ts";
 import { backupProgress, deleteExpired, makeBackup } from "./make-backup.ts";
+import { omissionsOf } from "./omissions.ts";
 import { BackupTurns, operate } from "./operations.ts";
 import { shareTimes } from "./protection.ts";
 import { failureText, restoreBackup } from "./restore-backup.ts";
@@ -71,7 +72,7 @@ export const backupJob = defineJob({
       if (catalog.failures.length > 0)
         throw new MicrocephError("BACKUP_INCOMPLETE", `could not back up ${failureText(catalog.failures)}`);
       const bytes = current.reduce((sum, entry) => sum + entry.bytes, 0);
-      return { id, sources: current.length, bytes, added_bytes: addedBytes };
+      return { id, sources: current.length, bytes, added_bytes: addedBytes, omissions: omissionsOf(current) };
     }),
 });
 

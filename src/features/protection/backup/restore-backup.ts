@@ -15,6 +15,7 @@ import {
 import type { RestoreResult, RestoreSelection, SourceFailure } from "./contract.ts";
 import { restoreFileSystem, restoreShare } from "./file-sources.ts";
 import { restoreImage } from "./image-sources.ts";
+import { omissionsOf } from "./omissions.ts";
 import { recordRestoredShare } from "./protection.ts";
 import type { Repository } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
@@ -107,7 +108,8 @@ export async function restoreBackup(
         "restic has copied or repaired this backup. If it was repaired, the damaged data is missing from what was restored",
     }));
   const skipped = [...progress.skipped, ...rewritten, ...(wanted.isEverything ? gapsOf(catalog) : [])];
-  return { id, at: catalog.at, restored: progress.restored, skipped };
+  const omissions = selection.path === undefined ? omissionsOf(progress.restored) : [];
+  return { id, at: catalog.at, omissions, restored: progress.restored, skipped };
 }
 
 /** The sources that a restore of everything leaves out, or has only from an earlier day. */

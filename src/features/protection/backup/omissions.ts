@@ -1,0 +1,17 @@
+/** What a backup does not contain, by the kind of source. The manual's page on backups lists the same. */
+const omissions = {
+  share:
+    "A backup of a share omits its snapshots, its snapshot policy, and the quotas and layouts of its subdirectories.",
+  fs: "A backup of a file system omits its snapshots, its snapshot policy, its NFS exports, and the quotas and layouts of its directories and subvolumes.",
+  image:
+    "A backup of an image omits its snapshots, snapshot policy, features, striping, metadata, data pool, mirroring and link to a template.",
+  bucket:
+    "A backup of a bucket omits earlier versions, object lock, bucket policies, ACLs, tags, lifecycle and CORS rules, and the objects' times and ETags.",
+};
+
+/** One sentence for each kind of source in the list. */
+export function omissionsOf(sources: readonly { readonly source: string }[]): string[] {
+  return Object.entries(omissions)
+    .filter(([kind]) => sources.some(({ source }) => source.startsWith(`${kind}:`)))
+    .map(([, sentence]) => sentence);
+}
