@@ -158,7 +158,7 @@ labSuite("snapshots", () => {
     await cluster.ceph("n1", "fs", "snap-schedule", "deactivate", subvolume("photos"), "--fs=shares");
     expect(await schedulesOf(subvolume("photos"))).toMatchObject([{ active: false }]);
     const mounts = (): unknown[] =>
-      lab.processes("n1").filter(({ args }) => args.includes("microceph-files-write"));
+      lab.processes("n1").filter(({ args }) => args.includes("microceph-files-layout"));
     await until("the private mount to end", async () => mounts().length === 0);
     expect(await inShare("photos", "ls")).not.toContain("again");
     await lab.start("n1");
@@ -202,7 +202,7 @@ labSuite("snapshots", () => {
     await run("share", "set", "ticking", "--nfs", "true", "--client", "*");
     await run("connect", "linux", "laptop", "--fs", "shares");
     const entities =
-      (await cluster.ceph("n1", "auth", "ls")).match(/^client\.\S*(?:smb|nfs|laptop|files-write)\S*$/gm) ??
+      (await cluster.ceph("n1", "auth", "ls")).match(/^client\.\S*(?:smb|nfs|laptop|files-layout)\S*$/gm) ??
       [];
     expect(entities).toHaveLength(4);
     for (const entity of entities) {

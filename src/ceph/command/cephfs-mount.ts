@@ -15,11 +15,12 @@ export interface CephFsDirectory {
 
 /**
  * The capabilities for each kind of access. Each kind has its own Ceph user. Only the `snapshot` user can create and
- * remove snapshots, and the flag `f` lets it do so even in a full cluster.
+ * remove snapshots, and the flag `f` lets it do so even in a full cluster. The flag `p` allows setting layouts.
  */
 const capabilities = {
   read: { mon: "allow r", mds: "allow r", osd: "allow r tag cephfs data=*" },
   write: { mon: "allow r", mds: "allow rw", osd: "allow rw tag cephfs data=*" },
+  layout: { mon: "allow r", mds: "allow rwp", osd: "allow rw tag cephfs data=*" },
   snapshot: { mon: "allow r", mds: "allow rwfs", osd: "allow r tag cephfs data=*" },
 } as const;
 export type MountAccess = keyof typeof capabilities;
@@ -31,6 +32,7 @@ export type MountAccess = keyof typeof capabilities;
 export const mountUsers: Readonly<Record<MountAccess, string>> = {
   read: "microceph-files-read",
   write: "microceph-files-write",
+  layout: "microceph-files-layout",
   snapshot: "microceph-files-snapshot2",
 };
 

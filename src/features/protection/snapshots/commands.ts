@@ -6,7 +6,8 @@ import { defaultKeep } from "./default-keep.ts";
 import { freedText, purgedSentences } from "./purge-text.ts";
 import { filesText, policyTable, policyText, restoredText, snapshotsText } from "./snapshot-text.ts";
 
-const targetHelp = "name of a share, fs:NAME for a file system, or image:POOL/NAME for a block image";
+const targetHelp =
+  "name of a share, fs:NAME for a file system, or image:POOL/[NAMESPACE/]NAME for a block image";
 
 export const commands: CliCommand[] = [
   command("snapshot", "Keep earlier states of shares, file systems and images, and restore from them"),

@@ -1,10 +1,11 @@
 import type { Feature } from "../../../node/feature.ts";
+import { formatOf } from "../../../node/member/member-format.ts";
 import { unawareMembers } from "../../../node/services/known-kinds.ts";
 import { smbKind } from "../../access/smb/kind.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";
-import { endPoliciesOn, removePolicy, setPolicy } from "./policies.ts";
+import { endPoliciesOn, removePolicy, requireFormatFor, setPolicy } from "./policies.ts";
 import { purgeJob } from "./purge-job.ts";
 import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
 import { restoreJob } from "./restore-job.ts";
@@ -77,8 +78,10 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       const { services } = cluster.document.view();
       return policiesOf(services).flatMap((policy) => policyRow(services, policy) ?? []);
     },
-    setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) =>
-      setPolicy(cluster, parseTarget(target), request, signal),
+    setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) => {
+      requireFormatFor(parseTarget(target), formatOf(cluster));
+      return setPolicy(cluster, parseTarget(target), request, signal);
+    },
     removeSnapshotPolicy: (request, { cluster }) => {
       const target = parseTarget(request.target);
       removePolicy(cluster, target);

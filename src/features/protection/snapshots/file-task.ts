@@ -63,10 +63,10 @@ const accessFor: Readonly<Record<FileTask["action"], MountAccess>> = {
   measure: "read",
   create: "snapshot",
   remove: "snapshot",
-  stage: "write",
-  publish: "write",
+  stage: "layout",
+  publish: "layout",
   discard: "write",
-  replace: "write",
+  replace: "layout",
 };
 
 const errorCode = z.enum([

@@ -12,7 +12,7 @@ import { originOf } from "./names.ts";
 import { refuseLoss, refuseTooMany } from "./policy-checks.ts";
 import { formatKeep, intervalOf, parseKeep } from "./retention.ts";
 import { areSchedulesBlocked, type KnowsPools } from "./source-pools.ts";
-import { cephOf, resolveSource } from "./sources.ts";
+import { cephOf, refuseReadOnlyCopy, resolveSource } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import {
   findPolicy,
@@ -22,9 +22,22 @@ import {
   policyEntry,
   targetId,
 } from "./stored-policies.ts";
-import { parseTarget, type Target, targetText, targetTitle } from "./target.ts";
+import { parseTarget, poolOf, type Target, targetText, targetTitle } from "./target.ts";
 
 // These functions only change the document. The leader's scheduler applies it to Ceph.
+
+/** A leader that lacks this format would ignore the policy of an image in a namespace. */
+const namespacesFormat = 4;
+
+/** Throws MEMBERS_NOT_UPGRADED. */
+export function requireFormatFor(target: Target, format: number): void {
+  if (target.kind !== "image" || poolOf(target) === target.pool || format >= namespacesFormat) return;
+  throw new MicrocephError(
+    "MEMBERS_NOT_UPGRADED",
+    `a policy for an image in a namespace needs the cluster's format ${namespacesFormat}, but the cluster uses format ${format}`,
+    { hint: "Run `microceph mesh status` to see what the switch of the format is waiting for." },
+  );
+}
 
 type Writer = Pick<WritesDocument, "document">;
 
@@ -32,7 +45,7 @@ function store(cluster: Writer, target: Target, policy: Omit<Policy, "target">):
   policyEntry.put(cluster.document, { ...policy, target: targetText(target) }, targetId(target));
 }
 
-/** Throws NOT_FOUND, SNAPSHOT_LIMIT, DATA_LOSS_UNCONFIRMED, SNAPSHOT_SCHEDULE_CONFLICT. */
+/** Throws NOT_FOUND, SNAPSHOT_LIMIT, DATA_LOSS_UNCONFIRMED, SNAPSHOT_SCHEDULE_CONFLICT, REPLICATION_CONFLICT. */
 export async function setPolicy(
   cluster: Writer & KnowsPools,
   requested: Target,
@@ -43,6 +56,7 @@ export async function setPolicy(
   const { target } = source;
   const keep = parseKeep(request.keep);
   if (source.kind === "files") refuseTooMany(cluster.document.view().services, source, keep);
+  else await refuseReadOnlyCopy(cluster.deps.cephNode, source, signal);
   if (!request.confirmed) {
     const names = await snapshotStore(cluster.deps.cephNode, source).names(signal);
     refuseLoss(names, findPolicy(cluster.document.view().services, target), keep);

@@ -9,6 +9,7 @@ import { runProgram } from "../../../process/run-program.ts";
 import type { MeasuredSpace, WritableBytes } from "./restore-space.ts";
 import { copyTimeoutMs, type RestoreWork } from "./restore-work.ts";
 import { hasImage, type ImageSource, type SnapshotNode } from "./sources.ts";
+import { poolOf } from "./target.ts";
 
 /** An `rbd` that was killed counts as a user of its image until its watch times out, by default after 30 seconds. */
 const staleWatchMs = 60_000;
@@ -100,7 +101,7 @@ export async function measureImage(
 ): Promise<MeasuredSpace> {
   const { node, signal } = work;
   const from = `${source.pool}/${source.name}@${snapshot}`;
-  const { size, data_pool: pool = source.pool } = await imageInfo(from, work);
+  const { size, data_pool: pool = poolOf(source) } = await imageInfo(from, work);
   const free = writable[pool] ?? Infinity;
   if (size <= free) return { shortage: null, extra: 0 };
   let needed = 0;
@@ -129,12 +130,13 @@ async function imageInfo(spec: string, { node, signal }: RestoreWork): Promise<z
 /** Creates an independent, sparse copy of a snapshot. A mere clone would keep the snapshot from being freed. */
 async function copySnapshot(from: string, to: string, work: RestoreWork): Promise<void> {
   const info = await imageInfo(from, work);
-  const dataPool = info.data_pool === undefined ? [] : [`--data-pool=${info.data_pool}`];
+  // Without this option, the pool's default data pool would apply.
+  const dataPool = `--data-pool=${info.data_pool ?? poolOf({ pool: from })}`;
   const step = "copying the snapshot";
-  if (info.parent === undefined) return runWithProgress(["cp", ...dataPool, from, to], step, work);
+  if (info.parent === undefined) return runWithProgress(["cp", dataPool, from, to], step, work);
   // `rbd cp` skips the objects that the image's own object map lacks, and so loses what a clone reads from its parents.
   // Clone format 2 needs no protected snapshot.
-  await runWithProgress(["clone", "--rbd-default-clone-format=2", ...dataPool, from, to], step, work);
+  await runWithProgress(["clone", "--rbd-default-clone-format=2", dataPool, from, to], step, work);
   await runWithProgress(["flatten", to], step, work);
 }
 

@@ -18,6 +18,7 @@ import {
   hasImage,
   type ImageSource,
   type ReachesSources,
+  refuseReadOnlyCopy,
   resolveSource,
   type Source,
 } from "./sources.ts";
@@ -99,6 +100,7 @@ async function planImage(
       `--to must be the name of a new image in the pool ${source.pool}; leave out the name of the pool`,
     );
   }
+  if (request.in_place) await refuseReadOnlyCopy(node, source, signal);
   if (request.in_place) await refuseMappedImage(node, source, signal);
   else if (await hasImage(node, `${source.pool}/${to}`, signal)) {
     throw new MicrocephError("NAME_TAKEN", `the image ${source.pool}/${to} already exists`, {

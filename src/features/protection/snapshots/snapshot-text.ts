@@ -63,6 +63,11 @@ export function restoredText(restored: Restored): string {
   const unlisted = restored.skipped_count - skipped.length;
   return [
     `Restored ${what} to ${place}.`,
+    ...(target.startsWith("image:") && safety === null
+      ? [
+          "The new image does not inherit the original's snapshots, snapshot policy, mirroring or link to a template.",
+        ]
+      : []),
     ...(restored.deleted ? [`Deleted ${counted(restored.deleted, "file")} that the snapshot lacks.`] : []),
     ...(safety === null
       ? []

@@ -6,7 +6,7 @@ import os
 import stat
 from collections.abc import Callable
 
-from snapshot_entries import CopyEvents, Entry, copy_metadata, create_copy, is_identical
+from snapshot_entries import QUOTAS, CopyEvents, Entry, copy_ceph_attributes, copy_metadata, create_copy, is_identical
 from snapshot_guard import Guard
 from snapshot_names import FORK_PREFIX, Match, Naming
 from snapshot_pairs import Live, fork_of, pair
@@ -79,11 +79,19 @@ class TreeCopy:
                 self._move_aside(live, name)
             os.mkdir(name, 0o700, dir_fd=live.descriptor)
         with opened(*source) as reader, live.child(name) as child:
+            # A directory that existed before the restore keeps its settings, and the root's settings belong to the
+            # share or file system.
+            is_created = child.before is None and source.name != "."
+            if is_created:
+                copy_ceph_attributes(reader, child.descriptor, "dir.layout")
             self._remove_unfinished(child)
             for match in pair(self._naming, reader, child.descriptor)[0]:
                 self._restore(Entry(reader, match.name), child, match)
             if self._guard is not None:
                 self._guard.require_snapshots()
+            # The quota comes last, because the files may exceed it.
+            if is_created:
+                copy_ceph_attributes(reader, child.descriptor, *QUOTAS)
             copy_metadata(Entry(reader, "."), status, child.entry("."), child.descriptor)
 
     def _copy_file(self, source: Entry, status: os.stat_result, live: Live, name: str) -> None:

@@ -11,12 +11,14 @@ from functools import partial
 from typing import NamedTuple
 
 from snapshot_paths import opened, status_of
+from snapshot_space import ceph_attribute
 
 # The size of a CephFS object.
 BLOCK_BYTES = 4 * 1024 * 1024
 # Ceph takes some seconds for each level of directories until a deleted file no longer counts towards a quota.
 QUOTA_PATIENCE_SECONDS = 60
 QUOTA_POLL_SECONDS = 0.25
+QUOTAS = ("quota.max_bytes", "quota.max_files")
 
 
 class Entry(NamedTuple):
@@ -59,6 +61,14 @@ def copy_metadata(source: Entry, status: os.stat_result, target: Entry, descript
     os.utime(where, ns=(status.st_atime_ns, status.st_mtime_ns), follow_symlinks=follow)
 
 
+def copy_ceph_attributes(source: int, target: int, *names: str) -> None:
+    """Copies layouts and quotas, which Ceph does not list. A layout applies only to data that is written later."""
+    for name in names:
+        value = ceph_attribute(source, name)
+        if value is not None and value not in ("0", ceph_attribute(target, name)):
+            os.setxattr(target, f"ceph.{name}", value.encode())
+
+
 class CopyEvents(NamedTuple):
     on_bytes: Callable[[int], None]
     # Called before a write that the quota has refused is tried again.
@@ -69,6 +79,7 @@ def create_copy(source: Entry, status: os.stat_result, target: Entry, events: Co
     """Copies anything but a directory to a name that does not exist. A file is durable when this returns."""
     if stat.S_ISREG(status.st_mode):
         with opened(*source, os.O_RDONLY) as reader, opened(*target, os.O_WRONLY | os.O_CREAT | os.O_EXCL) as writer:
+            copy_ceph_attributes(reader, writer, "file.layout")
             copy_data(reader, writer, status.st_size, events)
             copy_metadata(source, status, target, writer)
             os.fsync(writer)

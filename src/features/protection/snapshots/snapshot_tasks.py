@@ -18,7 +18,7 @@ from functools import partial
 from typing import Any, NoReturn
 
 from snapshot_copy import TreeCopy, rename
-from snapshot_entries import Entry, copy_metadata
+from snapshot_entries import QUOTAS, Entry, copy_ceph_attributes, copy_metadata
 from snapshot_guard import Guard
 from snapshot_names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming, ambiguity
 from snapshot_need import Need, OutOfTime
@@ -234,7 +234,10 @@ class Tasks:
                 # An earlier run may have copied a part.
                 parent, match = stack.enter_context(walked(found[-1], [self._temporary])), Match(STAGED, STAGED, [])
                 tree = None
-            pool = pool_of([one for one in (*found, tree) if one is not None])
+            # Restored files keep their layouts, so the snapshot's directories take precedence.
+            top, names = stack.enter_context(self._files_in(self._snapshot)), self._path
+            stored = [stack.enter_context(walked(top, names[:depth])) for depth in range(len(names) + 1)]
+            pool = pool_of([one for one in (*found, tree, *stored) if one is not None])
             above = found[:-1] if match.current == "." else found
             for is_thorough in (False, True):
                 need = Need(self._naming, self._request["deletes"], is_thorough, end)
@@ -274,7 +277,7 @@ class Tasks:
             for depth, name in enumerate(names):
                 with required(live, names[:depth], moved) as parent, walked(top, path[: depth + 1]) as former:
                     if status_of(parent, name) is None:
-                        create_like(Entry(parent, name), parent if former is None else former)
+                        create_like(Entry(parent, name), former)
             with required(live, names, moved) as parent:
                 yield parent
 
@@ -308,10 +311,13 @@ def taken(path: list[str]) -> Refusal:
     return Refusal("NAME_TAKEN", f"{'/'.join(path)} already exists; choose another name with --to")
 
 
-def create_like(directory: Entry, model: int) -> None:
-    """Creates a directory with the owner and attributes of another one."""
+def create_like(directory: Entry, former: int | None) -> None:
+    """Creates a directory as it is in the snapshot, or else with the owner and attributes of its parent."""
+    model = directory.directory if former is None else former
     os.mkdir(directory.name, 0o755, dir_fd=directory.directory)
     with opened(*directory) as created:
+        if former is not None:
+            copy_ceph_attributes(former, created, "dir.layout", *QUOTAS)
         copy_metadata(Entry(model, "."), os.fstat(model), Entry(created, "."), created)
 
 

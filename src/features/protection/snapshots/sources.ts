@@ -11,7 +11,7 @@ import type { ReadsDocument } from "../../../node/member/member-roles.ts";
 import { type FileNaming, fileNamingOf } from "../../access/shares/file-naming.ts";
 import type { Share } from "../../access/shares/share-schema.ts";
 import { findShare } from "../../access/shares/stored-shares.ts";
-import type { Target } from "./target.ts";
+import { poolOf, type Target, targetTitle } from "./target.ts";
 
 /** A share or a file system. */
 export interface FileSource {
@@ -111,8 +111,30 @@ export async function describeImage(
 ): Promise<{ id: string; dataPool: string }> {
   const answer = await CephProgram.own(node.deps.paths).json("rbd", ["info", `${pool}/${name}`], { signal });
   const info = parseAnswer("rbd info", imageInfo, answer);
-  // `pool` may end with a namespace.
-  return { id: info.block_name_prefix, dataPool: info.data_pool ?? pool.replace(/\/.*/, "") };
+  return { id: info.block_name_prefix, dataPool: info.data_pool ?? poolOf({ pool }) };
+}
+
+const mirroringInfo = z.object({ mirroring: z.object({ primary: z.boolean().optional() }).optional() });
+
+/** Ceph refuses every change of a mirrored image that is not primary, including changes of its snapshots. */
+export function readOnlyCopyError({ target }: Pick<ImageSource, "target">): MicrocephError {
+  return new MicrocephError(
+    "REPLICATION_CONFLICT",
+    `${targetTitle(target)} is a read-only copy of another site's image, so only that site can take, restore and remove its snapshots`,
+    { hint: "Run the command at the primary site. Mirroring copies the image's snapshots to this site." },
+  );
+}
+
+/** Throws REPLICATION_CONFLICT. */
+export async function refuseReadOnlyCopy(
+  node: SnapshotNode,
+  image: ImageSource,
+  signal: AbortSignal,
+): Promise<void> {
+  const spec = `${image.pool}/${image.name}`;
+  const answer = await CephProgram.own(node.deps.paths).json("rbd", ["info", spec], { signal });
+  if (parseAnswer("rbd info", mirroringInfo, answer).mirroring?.primary === false)
+    throw readOnlyCopyError(image);
 }
 
 /** The files of a share or file system in a snapshot, or the current ones if `snapshot` is null. */

@@ -10,7 +10,14 @@ import {
   subvolumeSnapshots,
 } from "../../access/shares/subvolumes.ts";
 import { runFileTask } from "./file-task.ts";
-import { cephOf, type FileSource, type ImageSource, type SnapshotNode, type Source } from "./sources.ts";
+import {
+  cephOf,
+  type FileSource,
+  type ImageSource,
+  readOnlyCopyError,
+  type SnapshotNode,
+  type Source,
+} from "./sources.ts";
 import { targetTitle } from "./target.ts";
 
 export interface StoredSnapshot {
@@ -80,10 +87,14 @@ const imageSnapshots = z.array(z.object({ name: z.string(), timestamp: z.string(
 function imageStore(node: SnapshotNode, { pool, name: image, target }: ImageSource): SnapshotStore {
   const rbd = CephProgram.own(node.deps.paths);
   const change = (verb: string, name: string, signal: AbortSignal): Promise<string> =>
-    rbd.text("rbd", ["snap", verb, "--no-progress", `${pool}/${image}@${name}`], {
-      deadlineMs: imageTimeoutMs,
-      signal,
-    });
+    rbd
+      .text("rbd", ["snap", verb, "--no-progress", `${pool}/${image}@${name}`], {
+        deadlineMs: imageTimeoutMs,
+        signal,
+      })
+      .catch((error: unknown) => {
+        throw isRefusal(error, "EROFS") ? readOnlyCopyError({ target }) : error;
+      });
   const list = async (signal: AbortSignal): Promise<StoredSnapshot[]> => {
     const answer = await rbd.json("rbd", ["snap", "ls", `${pool}/${image}`], { signal });
     // `rbd` prints local time, and no time for a snapshot that is older than Ceph 12.

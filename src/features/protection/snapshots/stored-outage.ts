@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { intervalOf, intervals, type Keep } from "./retention.ts";
-import { parseTarget } from "./target.ts";
+import { parseTarget, poolOf } from "./target.ts";
 
 export const slowerInterval = z.enum(["day", "week"]);
 export type SlowerInterval = z.output<typeof slowerInterval>;
@@ -41,7 +41,7 @@ export function slowedTo(
   const target = parseTarget(policy.target);
   const isAffected =
     target.kind === "image"
-      ? outage.pools.includes(target.pool)
+      ? outage.pools.includes(poolOf(target))
       : outage.fileSystems.includes(policy.fs ?? "");
   return isAffected ? outage.every : null;
 }

@@ -6,6 +6,7 @@ import { fileSystemName, shareName } from "../../access/shares/names.ts";
 export type Target =
   | { readonly kind: "share"; readonly name: string }
   | { readonly kind: "fs"; readonly name: string }
+  /** `pool` is `POOL` or `POOL/NAMESPACE`, as `rbd` takes it. */
   | { readonly kind: "image"; readonly pool: string; readonly name: string };
 
 /** The name of a pool or an image. `rbd` reads `/` and `@` as separators, and a leading `-` as an option. */
@@ -27,8 +28,14 @@ function readTarget(text: string): Target | undefined {
   if (kind === "fs") {
     return fileSystemName.safeParse(rest).success && !rest.startsWith("-") ? { kind, name: rest } : undefined;
   }
-  const [pool, name] = z.tuple([rbdName, rbdName]).safeParse(rest.split("/")).data ?? [];
-  return kind === "image" && pool !== undefined && name !== undefined ? { kind, pool, name } : undefined;
+  const names = z.array(rbdName).min(2).max(3).safeParse(rest.split("/")).data ?? [];
+  const name = names.pop();
+  return kind === "image" && name !== undefined ? { kind, pool: names.join("/"), name } : undefined;
+}
+
+/** The name of an image's pool, without the namespace. */
+export function poolOf({ pool }: { readonly pool: string }): string {
+  return pool.replace(/\/.*/, "");
 }
 
 /** A target as users write it. */
@@ -36,7 +43,7 @@ export const snapshotTarget = z
   .string()
   .max(420)
   .refine((text) => readTarget(text) !== undefined, rule)
-  .describe("share:NAME or only NAME, fs:NAME, or image:POOL/NAME");
+  .describe("share:NAME or only NAME, fs:NAME, image:POOL/NAME, or image:POOL/NAMESPACE/NAME");
 
 /** Throws USAGE. */
 export function parseTarget(text: string): Target {

@@ -17,6 +17,7 @@ describe("targets", () => {
     ["share:Grüße & Co", "share:Grüße & Co"],
     ["fs:main", "fs:main"],
     ["image:vms/disk 1", "image:vms/disk 1"],
+    ["image:vms/team/disk", "image:vms/team/disk"],
   ])("reads %s", (text, canonical) => expect(targetText(parseTarget(text))).toBe(canonical));
 
   it.each([
@@ -25,7 +26,8 @@ describe("targets", () => {
     "fs:-x",
     "vms/disk",
     "image:disk",
-    "image:a/b/c",
+    "image:a/b/c/d",
+    "image:a//c",
     "image:a/b@c",
     "image:-p/b",
     "bucket:x",

@@ -5,6 +5,7 @@ import { snapshotRecommendations } from "../../../../../src/features/monitoring/
 import { scheduleConditions } from "../../../../../src/features/protection/snapshots/conditions.ts";
 import {
   removePolicy,
+  requireFormatFor,
   setDefaultPolicy,
   setPolicy,
 } from "../../../../../src/features/protection/snapshots/policies.ts";
@@ -50,6 +51,13 @@ describe("the schedule of a share", () => {
     expect(await setPolicy(member, target, { keep: "1h", confirmed: true }, signal)).toMatchObject({
       keep: "1h",
     });
+  });
+
+  it("is refused for an image in a namespace while an older leader could ignore it", () => {
+    const image = { kind: "image", pool: "vms/team", name: "disk" } as const;
+    expect(() => requireFormatFor(image, 3)).toThrow("needs the cluster's format 4");
+    expect(() => requireFormatFor(image, 4)).not.toThrow();
+    expect(() => requireFormatFor({ ...image, pool: "vms" }, 3)).not.toThrow();
   });
 
   it("shares Ceph's limit with the policy of its file system", async () => {
