@@ -138,10 +138,11 @@ export class DataKinds {
     await this.#sh(
       [
         ...(owners.length > 0 ? ["microceph enable rgw"] : []),
-        ...owners.map((owner) => `microceph s3 user create '${owner}'`),
+        ...owners.map((owner) => `microceph s3 user key '${owner}' || microceph s3 user create '${owner}'`),
         ...kinds.flatMap((kind) => preparations[kind] ?? []),
       ].join("\n"),
     );
+    for (const owner of owners) this.#s3Access.delete(owner);
     const all = withTemplate(kinds);
     if (all.includes("mapped")) await this.#map();
     await this.#write("create", all);
