@@ -330,7 +330,11 @@ const removals: Operation[] = [
       return `pool remove ${place.type === "image" ? place.pool.replace(/\/.*/, "") : dataPoolOf(kind)} ${confirm}`;
     },
     cells: cells(
-      { image: removed, files: refused("POOL_NEEDED", /file system/), bucket: refused("POOL_NEEDED", /S3 gateways|object lock/) },
+      {
+        image: removed,
+        files: refused("POOL_NEEDED", /file system/),
+        bucket: refused("POOL_NEEDED", /S3 gateways/),
+      },
       {
         template: refused("POOL_NEEDED", /vms\/cloned/),
         erasureCoded: refused("POOL_NEEDED", /vms\/borrowing/),

@@ -91,7 +91,7 @@ export function endPolicy(cluster: Writer, target: Target): boolean {
 export function endPoliciesOn(cluster: Writer, { kind, name }: RemovedStorage): void {
   for (const policy of policiesOf(cluster.document.view().services)) {
     const target = parseTarget(policy.target);
-    const isInside = kind === "fs" ? policy.fs === name : target.kind === "image" && target.pool === name;
+    const isInside = kind === "fs" ? policy.fs === name : target.kind === "image" && poolOf(target) === name;
     if (isInside) endPolicy(cluster, target);
   }
 }

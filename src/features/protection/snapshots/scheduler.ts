@@ -24,7 +24,7 @@ import {
   problemEntry,
   targetId,
 } from "./stored-policies.ts";
-import { parseTarget, type Target } from "./target.ts";
+import { parseTarget, poolOf, type Target } from "./target.ts";
 
 export type SchedulerDeps = KnowsPools &
   WritesDocument &
@@ -106,7 +106,7 @@ export class Scheduler {
     ];
     const full = fullPools(this.#cluster).map(({ id }) => id);
     const { maps, stamp } = this.#cluster.cephView;
-    const pool = target.kind === "image" && maps.pools.find(({ name }) => name === target.pool)?.id;
+    const pool = target.kind === "image" && maps.pools.find(({ name }) => name === poolOf(target))?.id;
     const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot, schedule, pool, full]);
     const key = targetId(target);
     const { inputs: before, failure } = this.#attempts.get(key) ?? {};
