@@ -1,4 +1,5 @@
 // Hosts that were installed anew, one and all: their disks are taken up again. Real Ceph on block devices.
+import { randomUUID } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -111,6 +112,12 @@ labSuite("OSDs that outlive their hosts", () => {
       cluster.cli("n1", "cluster", "restore", file ?? "", "--passphrase-file", words ?? "");
     const alice = await cluster.ceph("n1", "auth", "get-or-create-key", "client.alice", "mon", "allow r");
     await cluster.ceph("n1", "config", "set", "osd", "osd_max_trimming_pgs", "3");
+    // Lab hosts cannot unlock a disk, so test/vm/encrypted-restore.test.ts does that on a single host.
+    const [locked = ""] = await lab.disk("n2", "64M");
+    const format = `cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 --key-file - ${locked}`;
+    await lab.run("n2", ["sh", "-ec", `printf another | ${format}`]);
+    const diskKeyPath = `dm-crypt/osd/${randomUUID()}/luks`;
+    await cluster.ceph("n1", "config-key", "set", diskKeyPath, "k".repeat(128));
     const osds = (await inMap()).length;
     await cluster.seated("n1", 3);
     await cluster.run("n1", "mesh", "setting", "set", "voters", "n1,n2,n3-2");
@@ -135,7 +142,9 @@ labSuite("OSDs that outlive their hosts", () => {
       stderr: expect.stringContaining("[BACKUP_REF"),
     });
     expect((await lab.mesh("n1")).self.state).toBe("fresh");
-    expect((await restore()).stdout).toContain("the only voter of the cluster");
+    expect((await restore()).stdout).toMatch(
+      /the only voter of the cluster.*will work again: .*client\.alice/s,
+    );
     // Whatever it had done by then, it goes on from its disk.
     await lab.kill("n1", "daemon");
     for (const node of trio) await lab.start(node);
@@ -150,6 +159,9 @@ labSuite("OSDs that outlive their hosts", () => {
       },
       { ...minutes(4), everyMs: 1000 },
     );
+    // This warning shows that n2 has received the backup's disk keys from n1.
+    const { stdout, stderr } = await cluster.cli("n2", "disk", "adopt", "--without-monitors", "--dry-run");
+    expect(stdout + stderr).toContain("no key in the restored backup opens an OSD on it");
     for (const node of trio) await cluster.run(node, "disk", "adopt", "--without-monitors");
     await lab.waitFor(
       "the former members to be failed, and the monitors to have been asked in vain",
@@ -185,6 +197,7 @@ labSuite("OSDs that outlive their hosts", () => {
       },
       { ...minutes(2), everyMs: 2000 },
     );
+    expect(await cluster.ceph("n1", "config-key", "get", diskKeyPath)).toContain("k".repeat(128));
     rmSync(folder, { recursive: true });
   });
 });

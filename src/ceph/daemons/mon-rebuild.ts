@@ -43,7 +43,9 @@ export async function collectOsdMaps(
   for (const { osd, uuid, stopped } of await listLocalOsds(deps)) {
     const devices = encryptedDevices(uuid, await osdParts(deps, osd));
     if (devices.length > 0 && !(await isUnlocked({ osd, uuid, devices }))) {
-      left.push(`osd.${osd}: the OSD is encrypted, and its key was stored on the lost monitors`);
+      left.push(
+        `osd.${osd}: the OSD is encrypted, and its key was stored on the lost monitors. If you have restored a backup, unlock the OSD by running this command on its host: microceph disk adopt --without-monitors`,
+      );
       continue;
     }
     await stopOsd(deps, osd);

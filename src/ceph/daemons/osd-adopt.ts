@@ -1,6 +1,6 @@
 import { mkdir, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { type Fsid, type OsdId, osdId } from "../../ids/ids.ts";
@@ -20,7 +20,7 @@ import {
 import { identifyStore } from "../disks/store-identity.ts";
 import { type DaemonDeps, ensureCephDirectories } from "./deps.ts";
 import { listLocalOsds, readyMarker, stoppedMarker } from "./osd.ts";
-import { keyPath } from "./osd-encryption.ts";
+import { keysOf } from "./osd-encryption.ts";
 import { noticeFile } from "./osd-notice.ts";
 import { type OsdAux, type OsdParts, partsFile } from "./osd-parts.ts";
 
@@ -53,6 +53,7 @@ export async function findOsds(
   {
     devices,
     registered,
+    keyed = [],
     fsid,
   }: {
     readonly devices: readonly BlockDevice[];
@@ -61,22 +62,24 @@ export async function findOsds(
      * trusted.
      */
     readonly registered: readonly RegisteredOsd[] | null;
+    /** Without monitors: the UUIDs of the OSDs for which `deps.keys` has a key. */
+    readonly keyed?: readonly string[];
     readonly fsid: Fsid;
   },
 ): Promise<FoundOsd[]> {
   const known = new Set((await listLocalOsds(deps)).map(({ uuid }) => uuid));
-  const all = registered ?? (await labelledOsds(devices, fsid));
-  const missing = all.filter(({ uuid }) => !known.has(uuid));
+  const candidates = (registered?.map(({ uuid }) => uuid) ?? keyed).filter((uuid) => !known.has(uuid));
   const parts: FoundPart[] = [];
   for (const device of devices) {
     if (device.usedBy.length > 0) continue;
     const { label: plain, luks: header } = await identifyStore(device.path);
     if (plain !== null) parts.push({ device, label: plain, encrypted: false, header: null });
-    else if (registered !== null) {
-      const label = await labelWithin(deps, device.path, missing);
+    else {
+      const label = await labelWithin(deps, device.path, candidates);
       if (label !== null) parts.push({ device, label, encrypted: true, header });
     }
   }
+  const missing = (registered ?? labelledOsds(parts, fsid)).filter(({ uuid }) => !known.has(uuid));
   return missing.flatMap(({ id, uuid }): FoundOsd[] => {
     const partOf = (name: string): FoundPart | null =>
       parts.find(({ label }) => label.osdUuid === uuid && label.part === name) ?? null;
@@ -92,12 +95,10 @@ export async function findOsds(
  * The OSDs of this cluster according to the devices' labels alone. An OSD is omitted if two devices have the label of
  * its main device.
  */
-async function labelledOsds(devices: readonly BlockDevice[], fsid: Fsid): Promise<RegisteredOsd[]> {
+function labelledOsds(parts: readonly FoundPart[], fsid: Fsid): RegisteredOsd[] {
   const found = new Map<string, RegisteredOsd | null>();
-  for (const { path, usedBy } of devices) {
-    if (usedBy.length > 0) continue;
-    const { label } = await identifyStore(path);
-    if (label?.part !== "main" || label.cephFsid !== fsid || label.osd === null) continue;
+  for (const { label } of parts) {
+    if (label.part !== "main" || label.cephFsid !== fsid || label.osd === null) continue;
     const { osd: id, osdUuid: uuid } = label;
     found.set(uuid, found.has(uuid) ? null : { id, uuid });
   }
@@ -111,13 +112,14 @@ async function labelledOsds(devices: readonly BlockDevice[], fsid: Fsid): Promis
 async function labelWithin(
   deps: DaemonDeps,
   path: string,
-  osds: readonly RegisteredOsd[],
+  uuids: readonly string[],
 ): Promise<BluestoreLabel | null> {
   const store = deps.keys();
-  if (store === null || !(await isLuksHere(deps, path))) return null;
-  for (const { uuid } of osds) {
-    const key = await store.secret(keyPath(uuid));
-    if (key === undefined || !(await luksOpensWith(deps, path, key))) continue;
+  if (store === null || uuids.length === 0 || !(await isLuksHere(deps, path))) return null;
+  const keys: string[] = [];
+  for (const uuid of uuids) keys.push(...(await keysOf(store, uuid).catch(withoutDamagedKeys)));
+  for (const key of keys) {
+    if (!(await luksOpensWith(deps, path, key))) continue;
     await luksClose(deps, probeName);
     await luksOpen(deps, path, probeName, key);
     try {
@@ -127,6 +129,12 @@ async function labelWithin(
     }
   }
   return null;
+}
+
+/** One OSD's damaged key must not hide the other OSDs. */
+function withoutDamagedKeys(error: unknown): string[] {
+  if (isMicrocephError(error, "STATE_CORRUPT")) return [];
+  throw error;
 }
 
 /** If cryptsetup is not installed, the device counts as unencrypted. */

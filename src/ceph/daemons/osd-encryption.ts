@@ -48,6 +48,16 @@ export function keyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks`;
 }
 
+/** Whether a path in the monitors' key store belongs to an encrypted OSD. */
+export function isDiskKeyPath(path: string): boolean {
+  return path.startsWith("dm-crypt/osd/");
+}
+
+/** The UUIDs of the OSDs whose keys are among these paths of the key store. */
+export function osdsWithKeys(paths: readonly string[]): string[] {
+  return [...new Set(paths.filter(isDiskKeyPath).flatMap((path) => path.split("/")[2] ?? []))];
+}
+
 /** The path of the new key during a rotation. */
 function nextKeyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks.next`;
@@ -198,7 +208,8 @@ export async function rotateKey(
   await store.removeSecret(nextKeyPath(uuid));
 }
 
-async function keysOf(store: KeyStore, uuid: string): Promise<string[]> {
+/** All keys that may open the devices of an OSD. Throws STATE_CORRUPT. */
+export async function keysOf(store: KeyStore, uuid: string): Promise<string[]> {
   const keys: string[] = [];
   // During a rotation, a device may open with any of these keys.
   for (const path of [keyPath(uuid), nextKeyPath(uuid), previousKeyPath(uuid)]) {

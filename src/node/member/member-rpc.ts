@@ -14,6 +14,7 @@ export const methods = {
   obey: "agent.obey",
   cancel: "agent.cancel",
   cephAccess: "ceph.access",
+  restoredDiskKeys: "restore.disk-keys",
   deliverClaim: "lobby.claim",
   deliverAdmit: "lobby.admit",
   deliverRelease: "lobby.release",

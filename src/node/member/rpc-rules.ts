@@ -26,6 +26,7 @@ export const rpcRules: Readonly<Record<MemberMethod, RpcRule>> = {
   "agent.cancel": "decided",
   "document.sync": "trusted",
   "ceph.access": "trusted",
+  "restore.disk-keys": "trusted",
   "lobby.claim": "trusted",
   "lobby.admit": "trusted",
   "lobby.release": "trusted",

@@ -20,6 +20,7 @@ import {
   taskBody,
 } from "./member-rpc.ts";
 import { ownMonitorReport } from "./monitor-report.ts";
+import { ownRestoredDiskKeys } from "./restored-disk-keys.ts";
 import { type MemberMethod, rpcRules } from "./rpc-rules.ts";
 import { survivorRequest } from "./survivor.ts";
 
@@ -53,6 +54,9 @@ export function serveMembers(runtime: MemberContext): void {
     if (!runtime.journal.members().has(from)) return null;
     return runtime.cephAccess(signal);
   });
+  serve(methods.restoredDiskKeys, async (from) =>
+    runtime.journal.members().has(from) ? ownRestoredDiskKeys(deps.store) : {},
+  );
   serve(methods.deliverClaim, async (from, body, signal) => {
     const { peer, entry, number } = claimDelivery.parse(body);
     // The sender may have become a voter more recently than this node's journal shows.

@@ -101,7 +101,7 @@ function writtenText({ path, bytes, name, ceph_records: records }: BackupReply):
     : `${line}The Ceph monitors did not respond, so the backup does NOT contain user keys, Ceph settings or disk encryption keys.\n`;
 }
 
-function restoredText({ name, at, handle, ceph }: RestoreReply): string {
+function restoredText({ name, at, handle, ceph, client_keys: keys = [] }: RestoreReply): string {
   const lines = [
     `Restored the cluster ${name} as it was on ${at}. This node is ${handle}, the only voter of the cluster.`,
     ...(ceph === null
@@ -113,6 +113,10 @@ function restoredText({ name, at, handle, ceph }: RestoreReply): string {
           "  microceph cluster recover --monitors-from-osds",
           "A node that adopts disks gets the zone, memory budget and pinned daemons of their former host.",
         ]),
+    "SMB users, their passwords, the users and clients of shares and NFS exports, and the web page's accounts are as they were in the backup. Revoke again any access that you have revoked since.",
+    ...(keys.length === 0
+      ? []
+      : [`The keys that these Ceph users had then will work again: ${keys.join(", ")}`]),
     "`microceph status` lists the settings that were not restored. Set them again before you remove the former members.",
     "Remove each permanently lost member with: microceph cluster remove NODE --dead",
   ];

@@ -28,6 +28,10 @@ const restoreReply = z.object({
   generation: z.int(),
   /** Ceph's UUID; null when the cluster had no Ceph. */
   ceph: z.string().nullable(),
+  client_keys: z
+    .array(z.string())
+    .optional()
+    .describe("the Ceph users whose keys in the backup become valid again"),
 });
 export type RestoreReply = Shape<typeof restoreReply>;
 

@@ -1,7 +1,9 @@
 import { tolerate } from "../../../ceph/command/arguments.ts";
+import { isMountKey } from "../../../ceph/command/cephfs-mount.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { configuredFor } from "../../../ceph/command/status-schemas.ts";
 import { cephKeyKind, isCephKey, renderKeyring } from "../../../ceph/config/keyring.ts";
+import { isDiskKeyPath } from "../../../ceph/daemons/osd-encryption.ts";
 import { ourRules } from "../../../ceph/plan/failure-domain.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
 import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
@@ -9,15 +11,15 @@ import { acceptOlderKeys } from "../../../control/renew-key.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { restoredRecordsKey } from "../../../node/member/restored-disk-keys.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 import { type CephRecords, cephRecords } from "./contents.ts";
 
-const recordsKey = "restore/ceph-records";
 const callTimeoutMs = 30_000;
 
 export function putRecords(store: LocalStore, records: CephRecords): void {
-  store.put(recordsKey, records as unknown as Json);
+  store.put(restoredRecordsKey, records as unknown as Json);
 }
 
 /** Restores the Ceph records of the backup from which this node was restored, as soon as the monitors answer. */
@@ -28,11 +30,11 @@ export const restoreCephRecords: ReconcilerFactory = (member) => [
     run: async (signal) => {
       const { cephNode, store, log } = member.deps;
       if (cephNode.commands === null || !member.cephView.answers) return;
-      const records = cephRecords.safeParse(store.get(recordsKey)).data;
+      const records = cephRecords.safeParse(store.get(restoredRecordsKey)).data;
       if (records === undefined) return;
       const placed = placedKeys(member).map(({ entity }) => entity);
       const { given, refused } = await giveBack(cephNode.commands, records, placed, signal);
-      store.delete(recordsKey);
+      store.delete(restoredRecordsKey);
       log.info({ given, refused }, "restored the backup's Ceph keys and settings to the monitors");
     },
   },
@@ -40,6 +42,11 @@ export const restoreCephRecords: ReconcilerFactory = (member) => [
 
 /** The keys of Ceph's own daemons come from their nodes, or from the decision that created the monitors. */
 const ours = /^(?:mon\.|client\.admin$|osd\.|mgr\.|mds\.)/;
+
+/** The Ceph users in a backup whose keys outside machines may have. */
+export function clientUsersOf({ auth }: CephRecords): string[] {
+  return auth.map(({ entity }) => entity).filter((entity) => !ours.test(entity) && !isMountKey(entity));
+}
 
 /**
  * Restores a backup's client keys, settings and key store to rebuilt monitors. Anything that the monitors already have
@@ -66,7 +73,9 @@ export async function giveBack(
       refused.push(what);
     }
   };
-  for (const [key, value] of Object.entries(keyStore)) {
+  // Each entry takes a process. Disk keys go first, because their hosts would soon report them as lost.
+  const rank = ([key]: readonly [string, string]): number => (isDiskKeyPath(key) ? 0 : 1);
+  for (const [key, value] of Object.entries(keyStore).sort((a, b) => rank(a) - rank(b))) {
     if ((await ceph.secret(key, call)) !== undefined) continue;
     await unlessRefused(`config-key ${key}`, () => ceph.setSecret(key, value, call));
   }

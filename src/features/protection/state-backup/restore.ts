@@ -13,7 +13,7 @@ import { voteRestored } from "../../../node/member/voter-record.ts";
 import { putDocument } from "../../../state/document/saved-document.ts";
 import { restoreSnapshot } from "../../../state/etcd/snapshot.ts";
 import { invalidContents, unpack } from "./contents.ts";
-import { putRecords } from "./give-back.ts";
+import { clientUsersOf, putRecords } from "./give-back.ts";
 import { unseal } from "./sealed-file.ts";
 
 /** Bytes of a file that is read as a backup. */
@@ -69,7 +69,8 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   });
   await daemon.settled();
   if (ceph !== null) await daemon.cluster?.deps.cephNode.configure(ceph.access);
-  return { cluster: key.id, name, at, handle, generation, ceph: ceph?.access.fsid ?? null };
+  const client_keys = ceph?.records ? clientUsersOf(ceph.records) : [];
+  return { cluster: key.id, name, at, handle, generation, ceph: ceph?.access.fsid ?? null, client_keys };
 };
 
 async function readBackup(path: string): Promise<Buffer> {

@@ -5,6 +5,7 @@ import { makeKeyLike } from "../../../ceph/daemons/key-kind.ts";
 import { listLocalOsds, startOsd } from "../../../ceph/daemons/osd.ts";
 import { adoptOsd, type FoundOsd, findOsds } from "../../../ceph/daemons/osd-adopt.ts";
 import { movedOsds } from "../../../ceph/daemons/osd-control.ts";
+import { osdsWithKeys } from "../../../ceph/daemons/osd-encryption.ts";
 import { diskOwners } from "../../../ceph/daemons/osd-make.ts";
 import type { OsdAux } from "../../../ceph/daemons/osd-parts.ts";
 import { waitOsdStarted } from "../../../ceph/daemons/osd-start-wait.ts";
@@ -19,8 +20,10 @@ import { defineJob } from "../../../node/define-job.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import { restoredDiskKeys } from "../../../node/member/restored-disk-keys.ts";
 import { accessOf, commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
+import { lockedDeviceWarnings, unlockLocalOsds, withBackupKeys } from "./backup-disk-keys.ts";
 import type { AdoptedDisk } from "./contract.ts";
 import { formerMemberOf, inheritSettings, keepHostPlace } from "./former-host.ts";
 import { noteWaitingOsds } from "./waiting-osds.ts";
@@ -63,10 +66,14 @@ export const adoptDisksJob = defineJob({
       diskOwners(deps).then(locateOwners),
       listBlockDevices(),
     ]);
-    const found = await findOsds(deps, {
-      devices: searchableDevices(devices).filter(
-        ({ device }) => !owners.some((owner) => owner.device === device),
-      ),
+    const unowned = searchableDevices(devices).filter(
+      ({ device }) => !owners.some((owner) => owner.device === device),
+    );
+    const backupKeys = withoutMonitors ? await restoredDiskKeys(cluster, tools.signal) : {};
+    const unlocking = withoutMonitors ? withBackupKeys(deps, backupKeys) : deps;
+    const found = await findOsds(unlocking, {
+      devices: unowned,
+      keyed: osdsWithKeys(Object.keys(backupKeys)),
       registered: dump?.osds.filter(({ destroyed }) => !destroyed) ?? null,
       fsid,
     });
@@ -91,8 +98,10 @@ export const adoptDisksJob = defineJob({
     };
     const runsElsewhere = (osd: number): boolean => dump?.osds.find(({ id }) => id === osd)?.up ?? false;
     const usable = dryRun ? [] : found.filter(({ osd, uuid }) => !runsElsewhere(osd) && !purged.has(uuid));
-    const warnings =
-      usable.length === 0 ? [] : await succeedFormerHost(cluster, usable, withoutMonitors, call);
+    const warnings = [
+      ...(usable.length === 0 ? [] : await succeedFormerHost(cluster, usable, withoutMonitors, call)),
+      ...(withoutMonitors ? await lockedDeviceWarnings(unowned, found, backupKeys) : []),
+    ];
     // They are known here, under names that their disks no longer have.
     for (const { osd, path } of await movedOsds(deps))
       await attempt(osd, path, async () => dryRun || start(osd));
@@ -111,6 +120,7 @@ export const adoptDisksJob = defineJob({
         });
       });
     }
+    if (withoutMonitors && !dryRun) warnings.push(...(await unlockLocalOsds(unlocking)));
     await daemon.disks.refresh();
     await cluster.reconcilers.settleFacts();
     cluster.cephView.refresh();
