@@ -79,7 +79,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       return policiesOf(services).flatMap((policy) => policyRow(services, policy) ?? []);
     },
     setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) => {
-      requireFormatFor(parseTarget(target), formatOf(cluster));
+      requireFormatFor(parseTarget(target), () => formatOf(cluster));
       return setPolicy(cluster, parseTarget(target), request, signal);
     },
     removeSnapshotPolicy: (request, { cluster }) => {

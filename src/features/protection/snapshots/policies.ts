@@ -30,8 +30,10 @@ import { parseTarget, poolOf, type Target, targetText, targetTitle } from "./tar
 const namespacesFormat = 4;
 
 /** Throws MEMBERS_NOT_UPGRADED. */
-export function requireFormatFor(target: Target, format: number): void {
-  if (target.kind !== "image" || poolOf(target) === target.pool || format >= namespacesFormat) return;
+export function requireFormatFor(target: Target, readFormat: () => number): void {
+  if (target.kind !== "image" || poolOf(target) === target.pool) return;
+  const format = readFormat();
+  if (format >= namespacesFormat) return;
   throw new MicrocephError(
     "MEMBERS_NOT_UPGRADED",
     `a policy for an image in a namespace needs the cluster's format ${namespacesFormat}, but the cluster uses format ${format}`,

@@ -55,9 +55,9 @@ describe("the schedule of a share", () => {
 
   it("is refused for an image in a namespace while an older leader could ignore it", () => {
     const image = { kind: "image", pool: "vms/team", name: "disk" } as const;
-    expect(() => requireFormatFor(image, 3)).toThrow("needs the cluster's format 4");
-    expect(() => requireFormatFor(image, 4)).not.toThrow();
-    expect(() => requireFormatFor({ ...image, pool: "vms" }, 3)).not.toThrow();
+    expect(() => requireFormatFor(image, () => 3)).toThrow("needs the cluster's format 4");
+    expect(() => requireFormatFor(image, () => 4)).not.toThrow();
+    expect(() => requireFormatFor({ ...image, pool: "vms" }, () => 3)).not.toThrow();
   });
 
   it("shares Ceph's limit with the policy of its file system", async () => {
