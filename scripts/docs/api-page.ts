@@ -83,7 +83,9 @@ interface JsonSchema {
 
 function fieldList(schema: z.ZodType, io: "input" | "output"): string {
   const converted = z.toJSONSchema(schema, { io, unrepresentable: "any", reused: "inline" }) as JsonSchema;
-  return lines(resolved(converted, converted.$defs ?? {}), "").join("\n");
+  const listOf = (one: JsonSchema): string => lines(resolved(one, converted.$defs ?? {}), "").join("\n");
+  const alternatives = converted.anyOf?.filter(({ properties, $ref }) => properties ?? $ref) ?? [];
+  return alternatives.length > 1 ? alternatives.map(listOf).join("\n\nOr:\n\n") : listOf(converted);
 }
 
 /** The schema with every named one in its place; none of ours contains itself. */

@@ -1,4 +1,5 @@
 // Accounts of the web page in a real browser: from the first administrator to the loss of the page's host and of the quorum.
+
 import { X509Certificate } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,6 +10,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { ActivityRow, ChangedAccount } from "../../src/features/admin/accounts/contract.ts";
 import { totpCode, totpStepMs } from "../../src/features/admin/accounts/totp.ts";
 import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
+import type { AlertStatus } from "../../src/features/monitoring/alerts/contract.ts";
 import { picture, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -65,6 +67,9 @@ labSuite("accounts of the web page", () => {
     const script = `openssl s_client -connect ${ip[node]}:7445 -servername ${name} </dev/null`;
     return new X509Certificate(await lab.run(desktop, ["sh", "-c", script])).fingerprint256;
   };
+  /** For each alert channel, the members that lack its URL. */
+  const membersWithoutUrl = async (node: string): Promise<(readonly string[])[]> =>
+    ((await lab.get(node, "/1.0/alerts/channels")) as AlertStatus).channels.map(({ missingOn }) => missingOn);
   const soon = <T>(look: () => Promise<T>): ReturnType<typeof expect.poll<T>> =>
     expect.poll(look, { timeout: 40_000, interval: 1000 });
 
@@ -161,8 +166,23 @@ labSuite("accounts of the web page", () => {
     const { session = "" } = await post("n1", "/login", { code: link.split("#login=")[1] });
     for (const node of three) expect(await refusalOfStatus(node, session), node).toBeUndefined();
     await lab.kill("n2", "daemon");
+    // The remaining tests run with this release on n2. It has accounts, alerts and its own certificate writer.
+    useVersion("9f8c854");
     await lab.start("n2");
+    useVersion("current");
     expect(await refusalOfStatus("n2", viewerSession)).toBeUndefined();
+  });
+
+  it("exchanges accounts and the URLs of alert channels with the latest release, in both directions", async () => {
+    await lab.run("n2", ["microceph", "account", "add", "dave"], { input: `${passwords.later}\n` });
+    expect(await cluster.run("n3", "account", "list")).toContain("dave");
+    await cluster.run("n3", "account", "remove", "dave");
+    expect(await cluster.run("n2", "account", "list")).not.toContain("dave");
+    await cluster.run("n1", "alert", "silence", "1h");
+    const { ip: receiver } = await lab.node(desktop);
+    for (const node of ["n1", "n2"])
+      await cluster.run(node, "alert", "add", `from-${node}`, "--webhook", `http://${receiver}/${node}`);
+    for (const node of three) await soon(() => membersWithoutUrl(node)).toEqual([[], []]);
   });
 
   it("turns two-step sign-in on, which ends the account's other sessions", async () => {
@@ -294,7 +314,7 @@ labSuite("accounts of the web page", () => {
     );
   });
 
-  it("restores the accounts and the authority from a backup", async () => {
+  it("restores the accounts, the authority and the alert channels from a backup", async () => {
     await Promise.all(["n1", "n3"].map((node) => lab.kill(node, "all")));
     await lab.add("n4", { admission: "approve" });
     ip.n4 = (await lab.node("n4")).ip;
@@ -310,5 +330,6 @@ labSuite("accounts of the web page", () => {
     expect(await cluster.run("n4", "certificate", "authority")).toBe(
       await readFile(join(folder, "ca.crt"), "utf8"),
     );
+    await soon(() => membersWithoutUrl("n4")).toEqual([[], []]);
   });
 });

@@ -1,6 +1,9 @@
 // The routine tasks of the web page on one host with several disks. Stock clients check what each task has done.
+
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import type { Job } from "../../src/api/contract/jobs.ts";
 import type { S3BucketDetails } from "../../src/features/access/s3/contract.ts";
+import { ntHash } from "../../src/features/access/users/nt-hash.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
@@ -33,6 +36,21 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     return `${stdout}${stderr}`;
   };
 
+  const jobs = async (): Promise<Job[]> => (await lab.get("n1", "/1.0/jobs")) as Job[];
+  /** Submits the dialog. As soon as a job runs, the tab is closed and the daemon is killed. Waits for the job's end. */
+  const submitAndVanish = async (): Promise<void> => {
+    const isRunning = async (): Promise<boolean> => (await jobs()).some(({ state }) => state === "running");
+    await web.dialog.locator("[type=submit]").click();
+    await expect.poll(isRunning, { timeout: 60_000, interval: 100 }).toBe(true);
+    await web.closeTab(async () => {
+      expect(await isRunning()).toBe(true);
+      await lab.kill("n1", "daemon");
+      await lab.start("n1");
+      await expect.poll(isRunning, { timeout: 240_000, interval: 1000 }).toBe(false);
+    });
+    expect((await jobs()).flatMap(({ error }) => error ?? [])).toEqual([]);
+  };
+
   beforeAll(async () => {
     lab = await Lab.up("page-tasks", { nodes: 1, admission: "approve" });
     cluster = new LabCluster(lab);
@@ -50,9 +68,17 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await lab?.down();
   });
 
-  it("creates a bucket, shows its owner's name as text, and replaces a key", async () => {
+  it("creates the gateway, the owner and the first bucket although the tab closes and the daemon dies", async () => {
     await web.go("Buckets");
     await web.inspect("buckets-empty");
+    await web.button("New bucket").click();
+    await web.fill({ "Bucket name": "photos", Owner: markup });
+    await submitAndVanish();
+    expect(await lab.get("n1", "/1.0/s3/buckets")).toMatchObject([{ name: "photos", owner: markup }]);
+  });
+
+  it("creates a bucket again, shows its owner's name as text, and replaces a key", async () => {
+    await web.go("Buckets");
     await web.button("New bucket").click();
     await web.fill({ "Bucket name": "My Photos", Owner: markup });
     expect(await web.trySubmit()).toContain("lowercase letters");
@@ -98,6 +124,26 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await web.choose(`the owner ${markup}`, "Remove");
     await web.confirm(`remove ${markup}`);
     expect(await lab.get("n1", "/1.0/s3/users")).toEqual([]);
+  });
+
+  it("adds the first user only with a share, although the tab closes and the daemon dies", async () => {
+    const password = passwordOf("carol");
+    await web.go("Shares");
+    await web.button("New share").click();
+    await web.fill({ "Share name": "not/a/name", "User name": "carol", ...passwordFields(password) });
+    expect(await web.trySubmit()).toContain("must start with a letter");
+    expect(await lab.get("n1", "/1.0/users")).toEqual([]);
+    await web.fill({ "Share name": "first" });
+    await submitAndVanish();
+    await smb.write("carol", "first", "note", "from carol");
+    const store = "/var/lib/microceph/state.db";
+    const count = (text: string): Promise<string> =>
+      lab.run("n1", ["sh", "-c", 'cat "$0"* | grep -acF "$1" || true', store, text]);
+    expect(Number(await count('"newUser":"carol"'))).toBeGreaterThan(0);
+    for (const secret of [password, ntHash(password)]) expect(Number(await count(secret))).toBe(0);
+    expect(await cluster.ceph("n1", "config-key", "ls")).not.toContain("pending-nt-hash");
+    await cluster.run("n1", "share", "remove", "first");
+    await cluster.run("n1", "user", "remove", "carol");
   });
 
   it("creates users and a share, and changes who may write to it", async () => {

@@ -1,12 +1,11 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { Job } from "../../api/contract/jobs.ts";
 import { bucketName } from "../../features/access/s3/bucket-name.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { StatusReport } from "../../features/monitoring/status/contract.ts";
 import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
-import { useStatus } from "../context.ts";
-import { type Report, useAnswer } from "../hooks.ts";
+import { useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { Check, Field } from "../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
@@ -16,7 +15,6 @@ import { Keys } from "./bucket-keys.tsx";
 import { enteredQuota, QuotaField } from "./quota.tsx";
 
 export function NewBucket(): VNode {
-  const status = useStatus();
   const toast = useToast();
   return (
     <FormDialog
@@ -25,9 +23,8 @@ export function NewBucket(): VNode {
       onSubmit={async (fields, report) => {
         const [name, owner] = [fields.text("name"), fields.text("owner")];
         if (!bucketName.pattern.test(name)) throw new Refusal("USAGE", bucketName.rule);
-        await startGateways(status, report);
         report(`Creating ${name}`);
-        await createBucket(name, owner);
+        await finish((await call("createS3Bucket", { name, owner, set_up: true })) as Job, report);
         toast(`Created the bucket ${name}.`);
         return <Keys owner={owner} bucket={name} />;
       }}
@@ -45,40 +42,6 @@ export function NewBucket(): VNode {
       <small>The first bucket also starts the S3 service, on port 80.</small>
     </FormDialog>
   );
-}
-
-async function startGateways({ members, disks, health }: StatusReport, report: Report): Promise<void> {
-  const gateways = await call("gateways", {});
-  if (gateways.nodes.length > 0) return;
-  // A gateway would wait for ever on pools that accept no data. A disk that is only down does not prevent writes.
-  if (!(await call("ready", {})).storage && health?.osds.up === disks.length) {
-    throw new Refusal(
-      "OSD_NEEDED",
-      "the cluster has too few disks to store all copies. Add more disks first",
-    );
-  }
-  const count = gateways.wanted?.count || Math.min(2, members.length);
-  await finish(await call("enableGateway", { count }), (step, percent) =>
-    report(`Starting the S3 service: ${step}`, percent),
-  );
-}
-
-/** If the bucket is refused, an owner who was created for it is removed again. */
-async function createBucket(name: string, owner: string): Promise<void> {
-  const isNewOwner = !(await call("s3Users", {})).some((user) => user.name === owner);
-  if (isNewOwner) await call("createS3User", { name: owner });
-  try {
-    await call("createS3Bucket", { name, owner });
-  } catch (error) {
-    // The daemon refuses to remove an owner who has a bucket after all.
-    if (isNewOwner && Refusal.of(error).code !== "NO_ANSWER") await removeOwner(owner).catch(() => undefined);
-    throw error;
-  }
-}
-
-async function removeOwner(user: string): Promise<void> {
-  const phrase = confirmationOf("removeS3User", { user }) ?? undefined;
-  await finish(await callConfirmed("removeS3User", { user }, phrase), () => undefined);
 }
 
 export function EditBucket({ bucket }: { readonly bucket: string }): VNode {

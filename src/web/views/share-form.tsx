@@ -46,10 +46,12 @@ export function ShareDialog({ share }: Props): VNode {
     const form = readForm(fields, who, users.value ?? [], share);
     const problem = shareFormProblem(form);
     if (problem !== null) throw new Refusal("USAGE", problem);
-    if (fields.text("user") !== "")
-      await call("addUser", { name: fields.text("user"), password: enteredPassword(fields) });
-    const vip = fields.text("vip");
-    const create = { ...createRequest(fields.text("name"), form), ...(vip !== "" && { vip }) };
+    const [vip, user] = [fields.text("vip"), fields.text("user")];
+    const create = {
+      ...createRequest(fields.text("name"), form),
+      ...(vip !== "" && { vip }),
+      ...(user !== "" && { new_user: { name: user, password: enteredPassword(fields) } }),
+    };
     const change = share && changeRequest(share, form);
     const job = await (change ? call("setShare", change) : call("createShare", create)).catch(
       (error: unknown) => {

@@ -21,6 +21,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "share.create": "Creating a share",
   "share.set": "Changing a share",
   "share.remove": "Removing a share",
+  "s3.bucket.create": "Creating a bucket",
   "s3.bucket.remove": "Deleting a bucket",
   "snapshot.purge": "Deleting snapshots",
   "snapshot.restore": "Restoring from a snapshot",

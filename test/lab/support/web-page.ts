@@ -42,6 +42,20 @@ export class WebPage implements AsyncDisposable {
     await previous.goto("about:blank");
   }
 
+  /** Closes the tab, runs `meanwhile`, and signs in with the password in a new tab. */
+  async closeTab(meanwhile: () => Promise<void>): Promise<void> {
+    const { origin } = new URL(this.page.url());
+    await this.page.close();
+    try {
+      await meanwhile();
+    } finally {
+      this.#page = this.#watch(await visit(this.browser, origin));
+    }
+    await this.fill(administrator);
+    await this.button("Sign in").click();
+    await this.sees("Served by");
+  }
+
   #watch(page: Page): Page {
     page.setDefaultTimeout(waitMs);
     page.on("pageerror", (error) => this.faults.push(String(error)));

@@ -20,7 +20,11 @@ export const bucketCommands: CliCommand[] = [
     .run(async (session, name, { owner }) => {
       const { client, print } = session;
       const created = await client.createS3Bucket({ name, owner });
-      await print(created, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
+      await print(
+        { name, owner },
+        (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`,
+        () => created,
+      );
       await remindOfAdmission(session);
     }),
 

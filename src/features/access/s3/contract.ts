@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { job } from "../../../api/contract/jobs.ts";
 import {
   certificateFields,
   disableServiceRequest,
@@ -165,8 +166,11 @@ export const s3Endpoints = {
     body: z.strictObject({
       name: z.string().regex(bucketName.pattern, bucketName.rule),
       owner: s3UserName,
+      set_up: flag(
+        "also start the gateways and create the owner if they are missing. The reply is then a job, whose result is the bucket",
+      ),
     }),
-    reply: s3Bucket,
+    reply: z.union([s3Bucket, job]),
   },
   s3Bucket: {
     summary: "A bucket with its size, versioning and quota",

@@ -22,10 +22,7 @@ export async function createBucket(
   const refusals: string[] = [];
   for (const endpoint of user.endpoints) {
     const answer = await signedPut({ url: `${endpoint}/${name}`, key }, signal).catch(messageOf);
-    if (answer === "BucketAlreadyExists")
-      throw new MicrocephError("NAME_TAKEN", `the bucket ${name} belongs to another user`, {
-        hint: "Bucket names are shared by all users. Choose a different name.",
-      });
+    if (answer === "BucketAlreadyExists") throw bucketTaken(name);
     const created = await owned();
     if (created !== undefined) return created;
     refusals.push(`${endpoint}: ${answer}`);
@@ -35,4 +32,10 @@ export async function createBucket(
     `no gateway could create the bucket ${name} (${refusals.join("; ")})`,
     { hint: "Check the gateways with `microceph explain rgw`, then try again." },
   );
+}
+
+export function bucketTaken(name: string): MicrocephError {
+  return new MicrocephError("NAME_TAKEN", `the bucket ${name} belongs to another user`, {
+    hint: "Bucket names are shared by all users. Choose a different name.",
+  });
 }

@@ -21,12 +21,13 @@ import { lockGuards } from "./pool-guard.ts";
 import { radosgwAdminOf } from "./radosgw-admin.ts";
 import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
+import { checkBucketSetup, setUpBucketJob } from "./set-up-bucket.ts";
 import { reconcilePoolTags } from "./tag-reconciler.ts";
 
 /** The S3 gateways, their users and their buckets. */
 export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
-  jobs: [removeS3UserJob, removeBucketJob],
+  jobs: [removeS3UserJob, setUpBucketJob, removeBucketJob],
   services: [s3Kind],
   guards: lockGuards,
   reconcilers: reconcilePoolTags,
@@ -72,7 +73,11 @@ export const feature: Feature<typeof s3Endpoints> = {
       return call.start(removeS3UserJob, { user, purgeData: purge_data });
     },
     s3Buckets: (_, call) => s3UsersOf(call).buckets(),
-    createS3Bucket: (asked, call) => createBucket(s3UsersOf(call), asked, call.signal),
+    createS3Bucket: async ({ set_up: setsUp, ...request }, call) => {
+      if (!setsUp) return createBucket(s3UsersOf(call), request, call.signal);
+      await checkBucketSetup(request, call);
+      return call.join(setUpBucketJob, request);
+    },
     s3Bucket: async ({ bucket }, call) => bucketDetails(await existingBucket(radosgwAdminOf(call), bucket)),
     configureS3Bucket: ({ bucket, ...change }, call) =>
       configureBucket(

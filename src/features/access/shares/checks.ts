@@ -63,7 +63,9 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   const fs = request.fs ?? findShare(services, request.name)?.fs ?? (await defaultFileSystem(call));
   const settings = newSettings(request, fs);
   refuseOtherShare(call.cluster, settings);
-  for (const user of [...settings.users, ...settings.readOnlyUsers]) accountNamed(call.cluster, user);
+  for (const user of [...settings.users, ...settings.readOnlyUsers]) {
+    if (user !== request.new_user?.name) accountNamed(call.cluster, user);
+  }
   refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, settings, call);
   if (findShare(services, request.name) === undefined) refuseExposure(services, settings);

@@ -4,6 +4,7 @@ import { flag, type Shape, text } from "../../../api/contract/shape.ts";
 import { newPoolName } from "../../storage/pools/contract.ts";
 import { enableIngressRequest } from "../ingress/contract.ts";
 import { typedNfsClient } from "../nfs/names.ts";
+import { newUser } from "../users/contract.ts";
 import { userName } from "../users/names.ts";
 import { protocol, shareName } from "./names.ts";
 
@@ -101,6 +102,9 @@ export const createShareRequest = z.strictObject({
   nfs_clients: protocolClients("NFS"),
   quota_bytes: quota.optional(),
   time_machine: flag("offer the share to macOS as a backup target"),
+  new_user: newUser
+    .optional()
+    .describe("a user who is added with the share; the user is not added if the share is refused"),
   vip: enableIngressRequest.shape.vip
     .optional()
     .describe(

@@ -1,6 +1,7 @@
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { prepareUser } from "../users/pending-user.ts";
 import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 import { checkVirtualIp } from "./gateways.ts";
@@ -47,10 +48,13 @@ export const feature: Feature<typeof shareEndpoints> = {
     createShare: async ({ vip, ...request }, call) => {
       const settings = await checkCreation(request, call);
       if (vip !== undefined) await checkVirtualIp(vip, call);
+      const { new_user: user } = request;
+      if (user !== undefined) await prepareUser(user, call);
       return call.join(createShareJob, {
         ...settings,
         checksKeptFiles: true,
         ...(vip !== undefined && { vip }),
+        ...(user !== undefined && { newUser: user.name }),
       });
     },
     setShare: async ({ name, ...change }, call) => {

@@ -12,6 +12,7 @@ import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file
 import { createExport } from "../nfs/nfs.ts";
 import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";
+import { addPendingUser, discardPendingUser } from "../users/pending-user.ts";
 import {
   checkServable,
   type Enabled,
@@ -27,7 +28,7 @@ import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";
 import { changedSettings } from "./settings.ts";
 import { isExportOf } from "./share-exports.ts";
-import { type Share, share, shareSettings } from "./share-schema.ts";
+import { type Share, type ShareSettings, share, shareSettings } from "./share-schema.ts";
 import { findShare, pseudoPathOf, shareEntry, shareId } from "./stored-shares.ts";
 import {
   changeTimeoutMs,
@@ -46,6 +47,8 @@ const shareCreation = shareSettings.extend({
   /** Absent when a backup is restored, because its settings belong to the files. */
   checksKeptFiles: z.boolean().optional(),
   vip: z.string().optional(),
+  /** The name of a user whom `prepareUser` has prepared. */
+  newUser: z.string().optional(),
 });
 
 /** Every step does nothing if its result exists, so the job can run again from the start. */
@@ -54,32 +57,54 @@ export const createShareJob = defineJob({
   request: shareCreation,
   needs: "ceph",
   run: async (request, work) => {
-    const { cluster, ceph, report, signal } = work;
-    const settings = shareSettings.parse(request);
-    refuseOtherShare(cluster, settings);
-    await ensureFileSystem(settings.fs, work);
-    // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
-    report(11, "preparing the schedule for snapshots");
-    await prepareSchedules(cluster, ceph, settings.fs, signal);
-    if (request.checksKeptFiles) await refuseOpeningKeptFiles(settings, work);
-    if (request.vip !== undefined) {
-      await enableVirtualIp(request.vip, work);
-      // Only now is it known which members need the gateways' packages.
-      await checkServable(settings, settings, work);
+    try {
+      return await runCreation(request, work);
+    } catch (error) {
+      // A daemon that stops needs the pending user when it resumes the job.
+      if (request.newUser !== undefined && !work.signal.aborted)
+        await discardPendingUser(request.newUser, work).catch(() => undefined);
+      throw error;
     }
-    report(15, "creating the share's directory");
-    const path = await ensureSubvolume(ceph, settings, signal);
-    await setDefaultPolicy(cluster, ceph, settings, signal);
-    // The steps above may have taken minutes.
-    refuseOtherShare(cluster, settings);
-    const { services } = cluster.document.view();
-    refuseConflictingExports(services, settings);
-    const existing = findShare(services, settings.name);
-    if (existing === undefined) refuseExposure(services, settings);
-    const createdAt = existing?.createdAt ?? new Date().toISOString();
-    return publish(share.parse({ ...settings, path, createdAt }), settings, work);
   },
 });
+
+async function runCreation(request: Shape<typeof shareCreation>, work: CephWork): Promise<ShareChange> {
+  const { cluster, ceph, report, signal } = work;
+  const settings = shareSettings.parse(request);
+  refuseOtherShare(cluster, settings);
+  await ensureFileSystem(settings.fs, work);
+  // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
+  report(11, "preparing the schedule for snapshots");
+  await prepareSchedules(cluster, ceph, settings.fs, signal);
+  if (request.checksKeptFiles) await refuseOpeningKeptFiles(settings, work);
+  if (request.vip !== undefined) {
+    await enableVirtualIp(request.vip, work);
+    // Only now is it known which members need the gateways' packages.
+    await checkServable(settings, settings, work);
+  }
+  report(15, "creating the share's directory");
+  const path = await ensureSubvolume(ceph, settings, signal);
+  await setDefaultPolicy(cluster, ceph, settings, signal);
+  if (request.newUser !== undefined) {
+    // The user is added after every check, so that a share that is refused leaves no user behind.
+    refuseConflicts(settings, cluster);
+    await addPendingUser(request.newUser, work);
+  }
+  // The steps above may have taken minutes.
+  const existing = refuseConflicts(settings, cluster);
+  const createdAt = existing?.createdAt ?? new Date().toISOString();
+  return publish(share.parse({ ...settings, path, createdAt }), settings, work);
+}
+
+/** Throws if the share conflicts with another share or an export. Returns the share if an earlier run has stored it. */
+function refuseConflicts(settings: ShareSettings, cluster: CephWork["cluster"]): Share | undefined {
+  refuseOtherShare(cluster, settings);
+  const { services } = cluster.document.view();
+  refuseConflictingExports(services, settings);
+  const existing = findShare(services, settings.name);
+  if (existing === undefined) refuseExposure(services, settings);
+  return existing;
+}
 
 export const setShareJob = defineJob({
   kind: "share.set",

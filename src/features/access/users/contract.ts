@@ -21,6 +21,8 @@ const changedUser = userRow.extend({
 });
 export type ChangedUser = Shape<typeof changedUser>;
 
+export const newUser = z.strictObject({ name: userName, password });
+
 const userParams = z.strictObject({ name: userName });
 
 export const userEndpoints = {
@@ -30,7 +32,7 @@ export const userEndpoints = {
   },
   addUser: {
     summary: "Add a user who can sign in to shares",
-    body: z.strictObject({ name: userName, password }),
+    body: newUser,
     reply: changedUser,
   },
   setUserPassword: {

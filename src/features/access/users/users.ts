@@ -14,7 +14,7 @@ export interface UserDeps {
   readonly signal: AbortSignal;
 }
 
-interface Credentials {
+export interface Credentials {
   readonly name: string;
   readonly password: string;
 }
@@ -25,18 +25,28 @@ export function listUsers(cluster: ReadsDocument): UserRow[] {
 
 /** Throws NAME_TAKEN. */
 export async function addUser(credentials: Credentials, deps: UserDeps): Promise<UserRow> {
-  const { name } = credentials;
-  if (accountsIn(deps.cluster).some((one) => one.name === name)) {
-    throw new MicrocephError("NAME_TAKEN", `the user ${name} already exists`, {
-      hint: `To change the password, run \`microceph user set-password ${name}\`.`,
-      data: { name },
-    });
-  }
-  // A share can still name a removed user, if another member granted the access without knowing of the removal.
-  const { document } = deps.cluster;
+  refuseExistingUser(deps.cluster, credentials.name);
+  dropStaleAccess(deps.cluster, credentials.name);
+  return storeAccount(credentials, deps);
+}
+
+/** Throws NAME_TAKEN. */
+export function refuseExistingUser(cluster: ReadsDocument, name: string): void {
+  if (!hasAccount(cluster, name)) return;
+  throw new MicrocephError("NAME_TAKEN", `the user ${name} already exists`, {
+    hint: `To change the password, run \`microceph user passwd ${name}\`.`,
+    data: { name },
+  });
+}
+
+export function hasAccount(cluster: ReadsDocument, name: string): boolean {
+  return accountsIn(cluster).some((one) => one.name === name);
+}
+
+/** A share can still name a removed user, if another member granted the access without knowing of the removal. */
+export function dropStaleAccess({ document }: UserDeps["cluster"], name: string): void {
   for (const one of sharesWithout(name, document.view().services))
     if (!one.allUsers) shareEntry.put(document, one);
-  return storeAccount(credentials, deps);
 }
 
 /** Throws NOT_FOUND. */
@@ -51,6 +61,11 @@ async function storeAccount(
   { cluster, ceph, signal }: UserDeps,
 ): Promise<UserRow> {
   await ceph.setSecret(passwordKey(name), ntHash(password), { deadlineMs: callTimeoutMs, signal });
+  return putAccount(cluster, name);
+}
+
+/** Lists a user whose password hash is stored. Throws USAGE if the cluster has too many users. */
+export function putAccount(cluster: UserDeps["cluster"], name: string): UserRow {
   const stored = { name, uid: uidFor(name, accountsIn(cluster)), passwordSetAt: new Date().toISOString() };
   accountEntry.put(cluster.document, stored);
   return rowOf(stored);

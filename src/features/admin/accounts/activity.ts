@@ -160,7 +160,9 @@ export function actionOf(route: string): string {
 export function subjectOf(input: Readonly<Record<string, unknown>>): string {
   const values = subjectFields.flatMap((field) => input[field] ?? []);
   const role = typeof input.role === "string" ? ` as ${input.role}` : "";
-  const text = values.filter((value) => typeof value !== "object").join(" ") + role;
+  const { name: user } = fieldsOf((input.new_user ?? null) as Json);
+  const newUser = typeof user === "string" ? ` with the new user ${user}` : "";
+  const text = values.filter((value) => typeof value !== "object").join(" ") + role + newUser;
   const note = erasingFields.some((field) => input[field] === true) ? " (erasing data)" : "";
   return text.slice(0, maxSubjectLength).replace(/[\p{Cc}\p{Cs}]/gu, " ") + note;
 }

@@ -109,7 +109,7 @@ export const pageCalls = {
   removeS3User: change(["user"], { confirm: ({ user }) => `remove ${user}` }),
   s3Buckets: view(),
   s3Bucket: view("bucket"),
-  createS3Bucket: change(["name", "owner"]),
+  createS3Bucket: change(["name", "owner", "set_up"]),
   configureS3Bucket: change(["bucket", "versioning", "quota_bytes", "quota_objects"]),
   removeS3Bucket: change(["bucket", "purge_data"], {
     confirm: ({ bucket, purge_data }) => `delete ${bucket}${purge_data ? " and its objects" : ""}`,
@@ -118,7 +118,7 @@ export const pageCalls = {
   smb: view(),
   shares: view(),
   share: view("name"),
-  createShare: change([...shareFields, "writer", "users", "read_only_users", "vip"]),
+  createShare: change([...shareFields, "writer", "users", "read_only_users", "vip", "new_user"]),
   setShare: change([...shareFields, "all_users", "add_users", "add_read_only_users", "remove_users"]),
   removeShare: change(["name", "delete_files", "confirmed"], {
     confirm: ({ name, delete_files }) => `${delete_files ? "delete" : "remove"} ${name}`,

@@ -1,14 +1,14 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { sharesOf } from "../../../../../src/features/access/shares/stored-shares.ts";
 import { uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
 import { userName } from "../../../../../src/features/access/users/names.ts";
 import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
 import {
-  addUser,
-  listUsers,
-  removeUser,
-  type UserDeps,
-} from "../../../../../src/features/access/users/users.ts";
+  addPendingUser,
+  type PendingUserDeps,
+  prepareUser,
+} from "../../../../../src/features/access/users/pending-user.ts";
+import { addUser, listUsers, removeUser } from "../../../../../src/features/access/users/users.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { alice, bob, sampleShare, servicesWith } from "../shares/samples.ts";
@@ -35,7 +35,7 @@ it("locks out two accounts with the same number, until one of them gets a new on
 
 function cluster(services: Record<string, Json> = {}) {
   const secrets = new Map<string, string>();
-  const deps: UserDeps = {
+  const deps: PendingUserDeps = {
     cluster: partialMember({
       document: {
         view: () => ({ services }),
@@ -43,6 +43,7 @@ function cluster(services: Record<string, Json> = {}) {
       },
     }),
     ceph: {
+      secret: async (key) => secrets.get(key),
       setSecret: async (key, value) => void secrets.set(key, value),
       removeSecret: async (key) => void secrets.delete(key),
     },
@@ -74,4 +75,50 @@ it("gives a new user no access that a merge has left to a removed user with that
   const { services, deps } = cluster({ ...servicesWith(sampleShare({ users: ["alice", "bob"] })) });
   await addUser({ name: "alice", password: "first password" }, deps);
   expect(sharesOf(services)).toMatchObject([{ users: ["bob"] }]);
+});
+
+describe("a user whom a job adds", () => {
+  const carol = { name: "carol", password: "first password" };
+
+  it.each(["setSecret", "removeSecret"] as const)("is added by the run after a crash in %s", async (step) => {
+    const { secrets, deps } = cluster();
+    await prepareUser(carol, deps);
+    const crash = async (key: string, value = ""): Promise<void> => {
+      await (step === "setSecret" ? deps.ceph.setSecret(key, value) : deps.ceph.removeSecret(key));
+      throw new Error("crashed");
+    };
+    const crashing = { ...deps, ceph: { ...deps.ceph, [step]: crash } };
+    await expect(addPendingUser("carol", crashing)).rejects.toThrow("crashed");
+    expect(listUsers(deps.cluster)).toEqual([]);
+    await addPendingUser("carol", deps);
+    expect(listUsers(deps.cluster)).toMatchObject([{ name: "carol" }]);
+    expect([...secrets]).toEqual([["microceph/users/carol/nt-hash", ntHash(carol.password)]]);
+  });
+
+  it("is not revived by a job that resumes after the user's removal", async () => {
+    const { deps } = cluster();
+    await prepareUser(carol, deps);
+    await addPendingUser("carol", deps);
+    await removeUser("carol", deps);
+    await expect(addPendingUser("carol", deps)).rejects.toMatchObject({ code: "NOT_FOUND" });
+    expect(listUsers(deps.cluster)).toEqual([]);
+  });
+
+  it("never replaces the password of a user whom somebody else has added", async () => {
+    const { secrets, deps } = cluster();
+    await prepareUser(carol, deps);
+    await addUser({ name: "carol", password: "second password" }, deps);
+    await expect(addPendingUser("carol", deps)).rejects.toMatchObject({ code: "NAME_TAKEN" });
+    await expect(prepareUser(carol, deps)).rejects.toMatchObject({ code: "NAME_TAKEN" });
+    expect(secrets.get("microceph/users/carol/nt-hash")).toBe(ntHash("second password"));
+  });
+
+  it("can be requested again with the same password", async () => {
+    const { deps } = cluster();
+    for (const _ of ["first", "again"]) {
+      await prepareUser(carol, deps);
+      await addPendingUser("carol", deps);
+    }
+    expect(listUsers(deps.cluster)).toMatchObject([{ name: "carol" }]);
+  });
 });

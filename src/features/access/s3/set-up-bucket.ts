@@ -1,0 +1,114 @@
+import { z } from "zod";
+import type { Shape } from "../../../api/contract/shape.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Call } from "../../../node/call.ts";
+import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
+import { assertPackages } from "../../../node/services/service-packages.ts";
+import { waitForService } from "../../../node/services/service-wait.ts";
+import { configureGateways } from "./configure-gateways.ts";
+import { enableGatewayRequest, type S3Bucket } from "./contract.ts";
+import { bucketTaken, createBucket } from "./create-bucket.ts";
+import { findBucket } from "./find-bucket.ts";
+import { s3Kind } from "./kind.ts";
+import { hasGateway, radosgwAdminOf } from "./radosgw-admin.ts";
+import { type S3Users, s3UsersOf } from "./s3-users.ts";
+
+/** A second gateway keeps the buckets available when a host fails. */
+const defaultGatewayCount = 2;
+
+const bucketSetup = z.object({ name: z.string(), owner: z.string() });
+type BucketSetup = Shape<typeof bucketSetup>;
+
+/** Refuses a request before its job changes anything. Throws NAME_TAKEN, OSD_NEEDED, MISSING_PROGRAM. */
+export async function checkBucketSetup(
+  request: BucketSetup,
+  call: Pick<Call, "cluster" | "signal">,
+): Promise<void> {
+  const { cluster, signal } = call;
+  if (hasGateway(cluster)) return refuseForeignBucket(request, call);
+  const { storageReady, health } = cluster.cephView;
+  // A gateway would wait for ever on pools that accept no data. A disk that is only down does not prevent writes.
+  if (!storageReady && health !== null && health.osds.up === health.osds.total) {
+    throw new MicrocephError("OSD_NEEDED", "the cluster has too few disks to store all copies of a bucket", {
+      hint: "Add more disks with `microceph disk add`, then create the bucket again.",
+    });
+  }
+  if (!isPlaced(cluster)) await assertPackages(cluster, s3Kind, gatewayRequest(cluster), signal);
+}
+
+/** Every step does nothing if its result exists, so the job can run again from the start. Its result has no key. */
+export const setUpBucketJob = defineJob({
+  kind: "s3.bucket.create",
+  request: bucketSetup,
+  needs: "ceph",
+  run: async (request, work) => {
+    if (!hasGateway(work.cluster)) {
+      await startGateways(work);
+      // The pools of an earlier gateway may contain buckets.
+      await refuseForeignBucket(request, work);
+    }
+    work.report(70, `creating the bucket ${request.name}`);
+    return createWithOwner(s3UsersOf(work), request, work.signal);
+  },
+});
+
+/** If the bucket is refused, an owner who was just created for it is removed again. */
+export async function createWithOwner(
+  users: Pick<S3Users, "list" | "create" | "remove" | "get" | "buckets">,
+  request: BucketSetup,
+  signal: AbortSignal,
+): Promise<S3Bucket> {
+  const { owner } = request;
+  let isNewOwner = !(await users.list()).some(({ name }) => name === owner);
+  try {
+    if (isNewOwner) await users.create(owner, owner, false);
+  } catch (error) {
+    // Another request has created the owner meanwhile.
+    if (!isMicrocephError(error, "NAME_TAKEN")) throw error;
+    isNewOwner = false;
+  }
+  try {
+    return await createBucket(users, request, signal);
+  } catch (error) {
+    // Ceph refuses to remove an owner who has a bucket after all.
+    if (isNewOwner && !signal.aborted)
+      await users.remove(owner, false, () => undefined).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function startGateways(work: MemberWork): Promise<void> {
+  const { cluster, daemon, signal, report } = work;
+  report(10, "starting the S3 service");
+  const wait = isPlaced(cluster)
+    ? { service: s3Kind.type, after: cluster.journal.head()?.revision ?? 0 }
+    : await configureGateways(daemon, gatewayRequest(cluster), signal);
+  await waitForService(wait, {
+    ...work,
+    report: (_, step) => report(30, `starting the S3 service: ${step}`),
+  });
+}
+
+/** True if the gateways are enabled and have hosts, so that their placement must be kept. */
+function isPlaced(cluster: MemberContext): boolean {
+  return specOf(cluster, s3Kind) !== null && hostsOf(cluster, s3Kind).length > 0;
+}
+
+function gatewayRequest(cluster: MemberContext): Shape<typeof enableGatewayRequest> {
+  const count =
+    specOf(cluster, s3Kind)?.count || Math.min(defaultGatewayCount, cluster.journal.members().size);
+  return enableGatewayRequest.parse({ count });
+}
+
+/** Throws NAME_TAKEN. */
+async function refuseForeignBucket(
+  { name, owner }: BucketSetup,
+  call: Pick<Call, "cluster" | "signal">,
+): Promise<void> {
+  // The owner `TENANT$USER` creates buckets in that tenant's own namespace.
+  const tenant = /^(.+)\$/.exec(owner)?.[1];
+  const bucket = await findBucket(radosgwAdminOf(call), tenant === undefined ? name : `${tenant}/${name}`);
+  if (bucket !== undefined && bucket.owner !== owner) throw bucketTaken(name);
+}

@@ -1,0 +1,73 @@
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { accountsOf, passwordKey, uidFor } from "./accounts.ts";
+import { ntHash } from "./nt-hash.ts";
+import {
+  type Credentials,
+  dropStaleAccess,
+  hasAccount,
+  putAccount,
+  refuseExistingUser,
+  type UserDeps,
+} from "./users.ts";
+
+// A job that adds a user must not have the password in its record. The password's hash waits in the monitors' key store
+// instead, under a key that no gateway reads.
+
+const callTimeoutMs = 15_000;
+
+export interface PendingUserDeps extends UserDeps {
+  readonly ceph: Pick<CephCommands, "secret" | "setSecret" | "removeSecret">;
+}
+
+const pendingKey = (name: string): string => `microceph/users/${name}/pending-nt-hash`;
+
+/**
+ * Stores the hash for `addPendingUser`. If the user exists with this password, nothing changes, so that an interrupted
+ * request can be repeated. Throws NAME_TAKEN, or USAGE if the cluster has too many users.
+ */
+export async function prepareUser(
+  { name, password }: Credentials,
+  { cluster, ceph, signal }: PendingUserDeps,
+): Promise<void> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const hash = ntHash(password);
+  if (hasAccount(cluster, name) && (await ceph.secret(passwordKey(name), call)) === hash) return;
+  refuseExistingUser(cluster, name);
+  uidFor(name, accountsOf(cluster.document.view().services));
+  await ceph.setSecret(pendingKey(name), hash, call);
+}
+
+/**
+ * Adds the user of `prepareUser`. It can run again after a crash, and then neither replaces a password that was set
+ * meanwhile nor revives a user who was removed. Throws NAME_TAKEN, NOT_FOUND.
+ */
+export async function addPendingUser(
+  name: string,
+  { cluster, ceph, signal }: PendingUserDeps,
+): Promise<void> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const hash = await ceph.secret(pendingKey(name), call);
+  if (hash !== undefined) {
+    refuseExistingUser(cluster, name);
+    await ceph.setSecret(passwordKey(name), hash, call);
+    await ceph.removeSecret(pendingKey(name), call);
+  } else if ((await ceph.secret(passwordKey(name), call)) === undefined) {
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `the new user ${name} was removed before the request was complete`,
+      {
+        hint: "To add the user again, repeat the request.",
+        data: { name },
+      },
+    );
+  }
+  if (hasAccount(cluster, name)) return;
+  dropStaleAccess(cluster, name);
+  putAccount(cluster, name);
+}
+
+/** Deletes the hash of a user who will not be added. */
+export function discardPendingUser(name: string, { ceph, signal }: PendingUserDeps): Promise<void> {
+  return ceph.removeSecret(pendingKey(name), { deadlineMs: callTimeoutMs, signal });
+}
