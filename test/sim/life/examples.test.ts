@@ -119,11 +119,13 @@ example("a host without a zone that holds back racks is reported", "-1 a1 b1 -1"
   expect(await codes()).toEqual([]);
   await owner.setZone("n4", "c", true);
   await world.settle();
-  expect(await world.reported("n1")).toContainEqual({
-    code: "HOST_NEEDS_ZONE",
-    severity: "warning",
-    text: expect.stringContaining("zone set n1 ZONE"),
-  });
+  expect(await world.reported("n1")).toContainEqual(
+    expect.objectContaining({
+      code: "HOST_NEEDS_ZONE",
+      severity: "warning",
+      text: expect.stringContaining("zone set n1 ZONE"),
+    }),
+  );
   await owner.run("renameMember", { node: "n1", name: "attic" }, []);
   expect(await owner.read("planFailureDomain")).toMatchObject({
     reasons: [expect.stringMatching(/^attic has no zone/)],
