@@ -9,11 +9,11 @@ import { cephKeyKind, isCephKey, makeCephKey, renderKeyring } from "../ceph/conf
 import { daemonReadable } from "../ceph/daemons/accounts.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
 import { prepareHostedDaemon } from "../ceph/daemons/keyed-daemon.ts";
-import { waitUntil } from "../ceph/daemons/wait-until.ts";
 import { isBootstrapKey, olderKind } from "../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { writeFileAtomic } from "../files/atomic-file.ts";
 import type { OsdId } from "../ids/ids.ts";
+import { waitUntil } from "../process/wait-until.ts";
 import type { CephNode } from "./ceph-node.ts";
 
 const callTimeoutMs = 30_000;

@@ -33,12 +33,12 @@ import {
 } from "../../src/ceph/daemons/mon.ts";
 import { listLocalOsds, startOsd, waitOsdUp } from "../../src/ceph/daemons/osd.ts";
 import { diskOwners, listOsdPlans, makeOsd, planOsd } from "../../src/ceph/daemons/osd-make.ts";
-import { waitUntil } from "../../src/ceph/daemons/wait-until.ts";
 import { DeviceGuard } from "../../src/ceph/disks/device-guard.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../src/ceph/disks/disks.ts";
 import { ProcessRunner } from "../../src/ceph/runner/process-runner.ts";
 import { type Fsid, fsid, handle, type OsdId, osdId } from "../../src/ids/ids.ts";
 import { runProgram } from "../../src/process/run-program.ts";
+import { waitUntil } from "../../src/process/wait-until.ts";
 import { labObstacle } from "../lab/support/lab-obstacle.ts";
 import { rootTest } from "../lab/support/lab-suite.ts";
 

@@ -1,13 +1,13 @@
 import { z } from "zod";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
 import { type AdminRequest, askAdminSocket } from "../command/admin-socket.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { joiningProbeSeconds } from "../config/ceph-conf.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { callElection, wouldLead } from "./elect-without.ts";
 import { type Listens, sendsBanner } from "./listens.ts";
-import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 type DaemonType = "mon" | "mgr" | "osd";
 

@@ -6,6 +6,7 @@ import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/a
 import { exists } from "../../files/exists.ts";
 import type { Fsid, Handle } from "../../ids/ids.ts";
 import type { RunOptions } from "../../process/run-program.ts";
+import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { CallOptions, MonitorAddress, MonStatus } from "../command/commands.ts";
 import { parseMonStatus } from "../command/schemas.ts";
@@ -18,7 +19,6 @@ import { orDiskFull } from "./disk-full.ts";
 import { cipherOptions } from "./key-kind.ts";
 import { assertNotHalted } from "./mon-halt.ts";
 import { runBound } from "./run-bound.ts";
-import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 const mkfsDeadlineMs = 60_000;
 

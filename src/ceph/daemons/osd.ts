@@ -5,6 +5,7 @@ import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
+import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { StoreFiles } from "../runner/runner.ts";
 import { restoreTimers, useBuildTimers } from "./build-timers.ts";
@@ -12,7 +13,6 @@ import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts
 import { deviceRecordsFile } from "./osd-device-records.ts";
 import { activateDevices } from "./osd-devices.ts";
 import { partsFile, partsIn, reserveParts } from "./osd-parts.ts";
-import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 /** Present once an OSD is formatted and may be started; the name is MicroCeph's. */
 export const readyMarker = "ready";

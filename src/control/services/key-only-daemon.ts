@@ -9,7 +9,7 @@ import {
   removeKeyedDaemon,
   storedKey,
 } from "../../ceph/daemons/keyed-daemon.ts";
-import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import { waitUntil } from "../../process/wait-until.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import type { Cephx, Deployment, LocalDaemon, LocalNode, ProbeFailure, Restart } from "./daemon-kind.ts";
 import { DeploymentRecord } from "./deployment-record.ts";

@@ -8,10 +8,10 @@ import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daem
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { childrenOf, isAlive } from "../../../ceph/runner/processes.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import {
   checkScript,
   descriptionOf,

@@ -9,10 +9,10 @@ import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import {
   ganeshaConfig,
   graceObjectOf,

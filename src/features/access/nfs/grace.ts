@@ -1,6 +1,6 @@
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { readFileIfPresent } from "../../../files/atomic-file.ts";
+import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import { graceObjectOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
 import { nfsVersion } from "./ganesha-program.ts";
 

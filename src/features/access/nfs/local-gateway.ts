@@ -1,5 +1,4 @@
 import { unitName } from "../../../ceph/daemons/deps.ts";
-import type { WaitOptions } from "../../../ceph/daemons/wait-until.ts";
 import { endSessions, mdsTimeoutMs, untilServed } from "../../../control/services/cephfs-sessions.ts";
 import type {
   Deployment,
@@ -11,6 +10,7 @@ import type {
 import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { WaitOptions } from "../../../process/wait-until.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import { factLimits } from "../../../state/document/entry-schemas.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";

@@ -8,12 +8,12 @@ import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { entityOf, prepareKeyedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { type WaitOptions, waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import { ipAddress } from "../../../ids/address.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import { type GatewayConfig, gatewayConfig, portsOf } from "./spec.ts";
 
 /**

@@ -1,5 +1,4 @@
 import { listens } from "../../../ceph/daemons/listens.ts";
-import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
 import type { Call } from "../../../node/call.ts";
@@ -10,6 +9,7 @@ import { specOf, virtualIpHolders, virtualIpOf } from "../../../node/services/pl
 import { putSpec } from "../../../node/services/placed-services.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
 import { waitForService } from "../../../node/services/service-wait.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
 import { checkIngress } from "../ingress/configure-ingress.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import type { IngressSpec } from "../ingress/spec.ts";

@@ -1,10 +1,10 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
 import { endPolicy, prepareSchedules, setDefaultPolicy } from "../../protection/snapshots/policies.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
 import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";

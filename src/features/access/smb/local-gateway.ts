@@ -1,5 +1,4 @@
 import { entityOf, prepareKeyedDaemon, storedKey } from "../../../ceph/daemons/keyed-daemon.ts";
-import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { mdsTimeoutMs } from "../../../control/services/cephfs-sessions.ts";
 import type {
   Deployment,
@@ -12,6 +11,7 @@ import { DeploymentRecord } from "../../../control/services/deployment-record.ts
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { sharesOf } from "../shares/stored-shares.ts";

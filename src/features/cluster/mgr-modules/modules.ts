@@ -4,7 +4,6 @@ import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
-import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { httpModulePorts } from "../../../ceph/plan/http-modules.ts";
 import { failOver, managers } from "../../../control/services/fail-over.ts";
 import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
@@ -20,6 +19,7 @@ import { runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { activeVirtualIp } from "../../../node/services/placed-report.ts";
 import { assertInstalled, managerModules, missingOn } from "../../../node/services/service-packages.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
 import type { ModuleReport } from "./contract.ts";
 import { moduleEntry } from "./module-entry.ts";
 

@@ -2,12 +2,12 @@ import { z } from "zod";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { controlOsd } from "../../../ceph/daemons/osd-control.ts";
-import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { authKey, renewKey } from "../../../control/renew-key.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
 
 const callMs = 30_000;
 const deliveryMs = 120_000;

@@ -5,7 +5,6 @@ import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { waitUntil } from "../../../ceph/daemons/wait-until.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
@@ -15,6 +14,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import {
   type disableFileReplicationRequest,

@@ -5,8 +5,8 @@ import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { hasKeyedDaemon } from "../../../../src/ceph/daemons/keyed-daemon.ts";
 import { mdsEntity, prepareMds, removeMds, startMds } from "../../../../src/ceph/daemons/mds.ts";
 import { mgrEntity, prepareMgr, startMgr } from "../../../../src/ceph/daemons/mgr.ts";
-import { waitUntil } from "../../../../src/ceph/daemons/wait-until.ts";
 import { handle } from "../../../../src/ids/ids.ts";
+import { waitUntil } from "../../../../src/process/wait-until.ts";
 import { type FakeNode, fakeNode } from "./fake-node.ts";
 
 const n1 = handle("n1");
