@@ -1,3 +1,5 @@
+import { dayMs, newestOfPeriods } from "../snapshots/periods.ts";
+
 export const keepRule = {
   pattern: /^[1-9]\d{0,3}(?:h|d|w|mo|y)(?:,[1-9]\d{0,3}(?:h|d|w|mo|y))*$/,
   text: "must list how many hourly (h), daily (d), weekly (w), monthly (mo) and yearly (y) backups to keep, such as 7d,4w,12mo",
@@ -32,16 +34,7 @@ export const tags = {
   source: (source: string): string => source.replaceAll(",", "%2C"),
 } as const;
 
-const hourMs = 3_600_000;
-const dayMs = 24 * hourMs;
-const periodOf: Readonly<Record<string, (time: number) => number | string>> = {
-  h: (time) => Math.floor(time / hourMs),
-  d: (time) => Math.floor(time / dayMs),
-  // 1 January 1970 was a Thursday, and weeks begin on Monday.
-  w: (time) => Math.floor((time / dayMs + 3) / 7),
-  mo: (time) => new Date(time).toISOString().slice(0, 7),
-  y: (time) => new Date(time).getUTCFullYear(),
-};
+const units = ["h", "d", "w", "mo", "y"] as const;
 
 const unitOf = (part: string): string => part.replace(/^\d+/, "");
 
@@ -69,7 +62,7 @@ export function extendedRule(keep: string, snapshots: readonly Snapshot[], host:
 /** The shortest retention rule that keeps every backup that one of the two rules keeps. */
 export function longerRule(a: string, b: string): string {
   const parts = `${a},${b}`.split(",");
-  return Object.keys(periodOf)
+  return units
     .flatMap((unit) => {
       const counts = parts.filter((part) => unitOf(part) === unit).map((part) => Number.parseInt(part, 10));
       return counts.length === 0 ? [] : `${Math.max(...counts)}${unit}`;
@@ -106,8 +99,8 @@ export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: 
   const kept = new Set([
     newest,
     ...catalogs.filter(({ time }) => time > now - dayMs),
-    ...newestOfPeriods(catalogs, keep),
-    ...newestOfPeriods(complete, keep),
+    ...keptByRule(catalogs, keep),
+    ...keptByRule(complete, keep),
   ]);
   const keptTags = new Set([...kept].flatMap((one) => one.tags));
   const isUsed = (one: Snapshot): boolean =>
@@ -121,11 +114,10 @@ export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: 
 }
 
 /** For each part of a rule such as `7d,4w`, the newest backup of each of the last so many periods that have one. */
-function newestOfPeriods(newestFirst: readonly Snapshot[], keep: string): Snapshot[] {
+function keptByRule(newestFirst: readonly Snapshot[], keep: string): Snapshot[] {
   return keep.split(",").flatMap((part) => {
-    const period = periodOf[unitOf(part)];
-    if (period === undefined) return newestFirst;
-    const periods = Map.groupBy(newestFirst, ({ time }) => period(time));
-    return [...periods.values()].slice(0, Number.parseInt(part, 10)).flatMap((group) => group.slice(0, 1));
+    const unit = units.find((one) => one === unitOf(part));
+    if (unit === undefined) return newestFirst;
+    return newestOfPeriods(newestFirst, unit).slice(0, Number.parseInt(part, 10));
   });
 }

@@ -1,18 +1,14 @@
 import { z } from "zod";
 import { defaultKeep } from "./default-keep.ts";
+import { dayMs, hourMs, minuteMs, newestOfPeriods } from "./periods.ts";
 
-const minuteMs = 60_000;
-const hourMs = 60 * minuteMs;
-const dayMs = 24 * hourMs;
-
-/** The units of a policy from the shortest to the longest, with Ceph's letter and the period that a time falls into. */
+/** The units of a policy from the shortest to the longest, with Ceph's letter. */
 const units = [
-  { unit: "min", letter: "m", periodOf: (ms: number) => Math.floor(ms / minuteMs) },
-  { unit: "h", letter: "h", periodOf: (ms: number) => Math.floor(ms / hourMs) },
-  { unit: "d", letter: "d", periodOf: (ms: number) => Math.floor(ms / dayMs) },
-  // Weeks begin on Monday, and 1 January 1970 was a Thursday.
-  { unit: "w", letter: "w", periodOf: (ms: number) => Math.floor((ms / dayMs + 3) / 7) },
-  { unit: "mo", letter: "M", periodOf: (ms: number) => new Date(ms).toISOString().slice(0, 7) },
+  { unit: "min", letter: "m" },
+  { unit: "h", letter: "h" },
+  { unit: "d", letter: "d" },
+  { unit: "w", letter: "w" },
+  { unit: "mo", letter: "M" },
 ] as const;
 
 /** How many snapshots a policy keeps, by unit. */
@@ -114,16 +110,15 @@ export function scheduledTime(name: string): number | undefined {
 export function expiredSnapshots(names: readonly string[], keep: Keep): string[] {
   const newestFirst = names
     .flatMap((name) => {
-      const ms = scheduledTime(name);
-      return ms === undefined ? [] : [{ name, ms }];
+      const time = scheduledTime(name);
+      return time === undefined ? [] : [{ name, time }];
     })
-    .sort((a, b) => b.ms - a.ms);
+    .sort((a, b) => b.time - a.time);
   const kept = new Set<string>();
-  for (const { unit, periodOf } of units) {
-    const newestOfPeriods = newestFirst.filter(
-      ({ ms }, index) => index === 0 || periodOf(ms) !== periodOf(newestFirst[index - 1]?.ms ?? 0),
-    );
-    const added = newestOfPeriods.filter(({ name }) => !kept.has(name)).slice(0, keep[unit] ?? 0);
+  for (const { unit } of units) {
+    const added = newestOfPeriods(newestFirst, unit)
+      .filter(({ name }) => !kept.has(name))
+      .slice(0, keep[unit] ?? 0);
     for (const { name } of added) kept.add(name);
   }
   return newestFirst.flatMap(({ name }) => (kept.has(name) ? [] : name));
