@@ -1,11 +1,13 @@
-"""Does the parts of a backup that touch data, so that none passes through microcephd: backup_helper.py TASK
+"""Does the parts of a backup that touch data, so that none passes through microcephd.
 
-The request is JSON in MICROCEPH_BACKUP_REQUEST. Results are lines of JSON in the form of restic's own messages.
+MICROCEPH_BACKUP_TASK names the task, and MICROCEPH_BACKUP_REQUEST holds its request as JSON.
+Results are lines of JSON in the form of restic's own messages.
 """
 
 import json
 import os
 import sys
+from typing import NoReturn
 
 # A package has all modules in one directory, but the source tree does not.
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "snapshots"))
@@ -26,12 +28,20 @@ TASKS = {
     "import-bucket": backup_bucket.import_bucket,
 }
 
-if __name__ == "__main__":
+
+def main() -> NoReturn:
+    """Ends the process, which would otherwise continue as `ceph`."""
+    code = 1
     try:
-        TASKS[sys.argv[1]](json.loads(os.environ["MICROCEPH_BACKUP_REQUEST"]))
+        # A Python program that a task starts must not run the helper again.
+        del os.environ["MICROCEPH_PYTHON_MODULE"]
+        TASKS[os.environ["MICROCEPH_BACKUP_TASK"]](json.loads(os.environ["MICROCEPH_BACKUP_REQUEST"]))
+        sys.stdout.flush()
+        code = 0
     except backup_streams.ProgramFailed as failure:
         # The program has printed its reason, and restic's exit codes have a meaning.
-        os._exit(failure.code if failure.code > 0 else 1)
+        code = failure.code if failure.code > 0 else 1
     except Exception as error:
         print(f"helper: {str(error) or type(error).__name__}", file=sys.stderr, flush=True)
-        os._exit(1)
+    finally:
+        os._exit(code)

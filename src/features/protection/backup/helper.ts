@@ -1,10 +1,8 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import { runProgram } from "../../../process/run-program.ts";
-import { activeRuntime, systemRuntime } from "../../../process/runtime.ts";
 import type { Location } from "./location.ts";
 
 /** A command line, and the variables that it needs in addition to the repository's. */
@@ -13,16 +11,14 @@ export interface Command {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-function python(): string {
-  const runtime = activeRuntime();
-  return runtime === systemRuntime ? "/usr/bin/python3" : join(runtime, "usr/bin/python3");
-}
-
 /** Runs one task of `backup_helper.py`. The request travels in the environment, because it may contain a key. */
 export function helperCommand(task: string, request: Readonly<Record<string, Json>>): Required<Command> {
+  const python = pythonModuleCommand(import.meta.dirname, "backup_helper");
   return {
-    argv: [python(), "-EsB", join(import.meta.dirname, "backup_helper.py"), task],
-    env: { MICROCEPH_BACKUP_REQUEST: JSON.stringify(request) },
+    // If Python does not load the helper, `ceph` itself runs. An option without its value makes it fail, because a
+    // success would count as a finished task.
+    argv: [...python.argv, "--format"],
+    env: { ...python.env, MICROCEPH_BACKUP_TASK: task, MICROCEPH_BACKUP_REQUEST: JSON.stringify(request) },
   };
 }
 
@@ -49,7 +45,6 @@ export async function requirePrograms(
     ...(kind === "sftp" && { ssh: "openssh-client" }),
   };
   const missing = Object.entries(packages).flatMap(([program, name]) => (isInstalled(program) ? [] : name));
-  if (!existsSync(python())) missing.push("python3");
   if (missing.length > 0) {
     throw new MicrocephError(
       "MISSING_PROGRAM",
