@@ -23,7 +23,7 @@ const lockfile = z.object({
 type Locked = z.infer<typeof lockfile>["packages"];
 
 /** What package.json names and no program contains. All else is in the bundles, and so nothing that users install. */
-const tools = /^(@biomejs\/biome|@types\/.*|axe-core|esbuild|playwright-core|typescript|vitest|yaml)$/;
+const tools = /^(@biomejs\/biome|@types\/.*|axe-core|esbuild|playwright-core|typescript|vitest)$/;
 
 /** A package that is in the bundles. */
 export interface Bundled {

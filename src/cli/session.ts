@@ -73,7 +73,7 @@ export class Session {
   ): Promise<void> => {
     const data = await answer;
     if (this.format === "json") return this.io.stdout.write(`${printableJson(shown(data), 2)}\n`);
-    if (this.format === "yaml") return this.io.stdout.write(yamlText(shown(data)));
+    if (this.format === "yaml") return this.io.stdout.write(await yamlText(shown(data)));
     const rendered = render(printableData(data));
     if (typeof rendered === "string") return this.io.stdout.write(rendered);
     if (this.format === "csv") return this.io.stdout.write(csvTable(rendered.rows));

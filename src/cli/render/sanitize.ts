@@ -26,7 +26,11 @@ export function printableData<T>(value: T): T {
 
 /** JSON text in which everything unprintable is escaped: still the same data to a parser. */
 export function printableJson(value: unknown, indent?: number): string {
-  const text = JSON.stringify(value, null, indent) ?? "null";
+  return escapeUnprintable(JSON.stringify(value, null, indent) ?? "null");
+}
+
+/** Escapes the unprintable characters of a JSON or YAML text, which must all be within double quotes. */
+export function escapeUnprintable(text: string): string {
   if (!/[^\n -~]/.test(text)) return text;
   return text.replace(unprintable(), (character) =>
     character === "\n"

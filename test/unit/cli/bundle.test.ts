@@ -3,6 +3,7 @@ import { chmod, mkdtemp, readFile, rm, stat, truncate, writeFile } from "node:fs
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
+import type { Metafile } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { bundleProgram, bundleStart } from "../../../scripts/build/bundle.ts";
 import { makeCache } from "../../../scripts/build/cache.ts";
@@ -11,7 +12,7 @@ import { freshStatus, StubOperations } from "../api/stub-operations.ts";
 
 let directory = "";
 let program = "";
-let bundled: string[] = [];
+let bundled: Metafile["inputs"] = {};
 
 const file = (suffix: string): string => join(directory, `microceph.${suffix}`);
 
@@ -20,7 +21,7 @@ beforeAll(async () => {
   program = join(directory, "microceph.cjs");
   await bundleStart(program);
   const { inputs } = await bundleProgram("src/cli/main.ts", file("js"));
-  bundled = Object.keys(inputs);
+  bundled = inputs;
   makeCache(file("js"), ["--state-dir", join(directory, "none"), "status", "--help"]);
 });
 afterAll(() => rm(directory, { recursive: true, force: true }));
@@ -53,11 +54,15 @@ function run(
 }
 
 describe("the program as it is packed", () => {
-  test("carries commander and no other library", () => {
-    const packages = new Set(
-      bundled.flatMap((path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? []),
-    );
-    expect([...packages]).toEqual(["commander"]);
+  test("loads commander at its start, yaml on demand, and no other library", () => {
+    const uses = Object.entries(bundled)
+      .filter(([path]) => !path.includes("node_modules/"))
+      .flatMap(([, { imports }]) => imports)
+      .flatMap(({ path, kind }) => {
+        const library = /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1];
+        return library === undefined ? [] : `${library}: ${kind}`;
+      });
+    expect(new Set(uses)).toEqual(new Set(["commander: import-statement", "yaml: dynamic-import"]));
   });
 
   test("talks to a daemon and passes exit codes and streams on", async () => {

@@ -3,14 +3,14 @@ import { parse } from "yaml";
 import { yamlText } from "../../../src/cli/render/yaml.ts";
 import { freshStatus, healthyStatus } from "../api/stub-operations.ts";
 
-test("looks as people write it", () => {
+test("looks as people write it", async () => {
   const data = {
     name: "n1",
     until: null,
     list: [{ id: 1, tags: ["a", "b c"] }, 2],
     empty: { list: [], map: {} },
   };
-  expect(yamlText(data)).toBe(
+  expect(await yamlText(data)).toBe(
     `name: n1
 until: null
 list:
@@ -81,19 +81,36 @@ describe("a YAML library reads the same data back", () => {
       "...",
       "---",
     ],
-    ...["true", "n", "Y", "on", "inf", ".inf", ".nan", "<<", "_", "1a", "12:30:45", "\t"],
+    ...[
+      "true",
+      "n",
+      "Y",
+      "on",
+      "inf",
+      ".inf",
+      ".nan",
+      "<<",
+      "_",
+      "1a",
+      "12:30:45",
+      "\t",
+      "e3",
+      "\ud800",
+      "\u007f",
+      "\u0085",
+    ],
   ];
-  test.each(strings)("%j", (text) => {
+  test.each(strings)("%j", async (text) => {
     for (const version of ["1.1", "1.2"] as const) {
-      expect(parse(yamlText(text), { version }), version).toBe(text);
+      expect(parse(await yamlText(text), { version }), version).toBe(text);
       expect(
-        parse(yamlText({ [text]: [text, { [text]: text }] }), { version, merge: false }),
+        parse(await yamlText({ [text]: [text, { [text]: text }] }), { version, merge: false }),
         version,
       ).toEqual({
         [text]: [text, { [text]: text }],
       });
     }
-    expect(yamlText(text)).toMatch(/^[^\p{Cc}\p{Cf}]*\n$/u);
+    expect(await yamlText(text)).toMatch(/^[^\p{Cc}\p{Cf}]*\n$/u);
   });
 
   test.each([
@@ -106,5 +123,8 @@ describe("a YAML library reads the same data back", () => {
     [[{ a: [[{ b: 1, c: 2 }]], d: 3 }, [[4], 5]]],
     [healthyStatus()],
     [freshStatus()],
-  ])("%j", (data) => expect(parse(yamlText(data))).toEqual(data));
+  ])("%j", async (data) => {
+    for (const version of ["1.1", "1.2"] as const)
+      expect(parse(await yamlText(data), { version }), version).toEqual(data);
+  });
 });

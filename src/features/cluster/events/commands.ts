@@ -31,7 +31,7 @@ export const commands: CliCommand[] = [
     .run(async ({ client, io, tell }, { alerts, grafana }) => {
       const show = (text: string): void => tell(text.split("\n"), (lines) => lines.join("\n"), io.stdout);
       if (alerts)
-        return show(yamlText((await import("../../monitoring/prometheus/alert-rules.ts")).alertRules));
+        return show(await yamlText((await import("../../monitoring/prometheus/alert-rules.ts")).alertRules));
       if (!grafana) return show(await client.metrics());
       const { grafanaDashboard } = await import("../../monitoring/prometheus/grafana-dashboard.ts");
       show(`${JSON.stringify(grafanaDashboard, null, 2)}\n`);
