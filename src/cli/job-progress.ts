@@ -1,9 +1,9 @@
 import { type ApiClient, jobError } from "../api/client.ts";
 import type { Job } from "../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
+import { formatDuration } from "../ids/duration.ts";
 import type { CliIo } from "./io.ts";
 import { printable } from "./render/sanitize.ts";
-import { duration } from "./render/words.ts";
 import { TimeLeft } from "./time-left.ts";
 
 /** No operation is silent for longer. */
@@ -11,9 +11,9 @@ const longestSilenceMs = 2000;
 
 /** The line that shows a job: how far, what now, for how long. */
 export function progressLine(job: Job | undefined, elapsedMs: number, leftMs?: number): string {
-  if (!job) return `[ … ] waiting for the daemon to come back (${duration(elapsedMs)})`;
-  const left = leftMs === undefined ? "" : `, about ${duration(leftMs)} left`;
-  return `[${String(Math.round(job.progress)).padStart(3)}%] ${printable(job.step)} (${duration(elapsedMs)}${left})`;
+  if (!job) return `[ … ] waiting for the daemon to come back (${formatDuration(elapsedMs)})`;
+  const left = leftMs === undefined ? "" : `, about ${formatDuration(leftMs)} left`;
+  return `[${String(Math.round(job.progress)).padStart(3)}%] ${printable(job.step)} (${formatDuration(elapsedMs)}${left})`;
 }
 
 export interface FollowOptions {

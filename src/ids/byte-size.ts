@@ -1,15 +1,29 @@
-const units = ["", "k", "m", "g", "t", "p", "e"];
+const prefixes = ["", "k", "m", "g", "t", "p", "e"];
+
+/** `base` applies to units without an `i`, and `bare` is the unit of a number that has none. */
+function parseSize(text: string, base: 1000 | 1024, bare: string): number | undefined {
+  const pattern = /^([+-]?(?:[0-9]{1,32}(?:\.[0-9]{0,18})?|\.[0-9]{1,18})) ?(?:([kmgtpe])(i)?)?(b)?$/i;
+  const [, number, prefix, binary, bytes] = pattern.exec(text.trim()) ?? [];
+  if (number === undefined) return undefined;
+  const power = prefixes.indexOf((prefix ?? (bytes === undefined ? bare : "")).toLowerCase());
+  return Number(number) * (binary === undefined ? base : 1024) ** power;
+}
 
 /**
- * A size as people type it, in bytes: `4G`, `4g`, `4GB`, `4GiB`, `1.5 G`. All units are powers of two, as Ceph reads
- * them in its options (strict_iecstrtoll). `bare`: the unit of a number without one. Undefined when it is none.
+ * A size as people type it, in whole bytes: `4G`, `4g`, `4GB`, `4GiB`, `1.5 G`. All units are powers of two, as Ceph reads
+ * them in its options (strict_iecstrtoll). `bare` is the unit of a number without one. Undefined if the text is not a size.
  */
 export function byteSize(text: string, bare = ""): number | undefined {
-  const match = /^([0-9]{1,32}(?:\.[0-9]{1,18})?) ?(?:([kmgtpe])i?)?(b?)$/i.exec(text.trim());
-  if (match === null) return undefined;
-  const [, number, unit, bytes] = match;
-  const power = units.indexOf((unit ?? (bytes === "" ? bare : "")).toLowerCase());
-  return Math.floor(Number(number) * 1024 ** power);
+  const bytes = /^\s*[+-]/.test(text) ? undefined : parseSize(text, 1024, bare);
+  return bytes === undefined ? undefined : Math.floor(bytes);
+}
+
+/**
+ * A size as MicroCeph reads it in disk expressions and `--db-size`: `4G` and `4GB` are powers of ten, and `4GiB` is a
+ * power of two. The result may be negative or fractional. Undefined if the text is not a size.
+ */
+export function decimalSize(text: string): number | undefined {
+  return parseSize(text, 1000, "");
 }
 
 const binaryUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];

@@ -1,31 +1,17 @@
 import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import { formatBytes } from "../../ids/byte-size.ts";
-
-/** A length of time for people, at most two units: `45 s`, `3 min`, `23 h 12 min`, `5 d 2 h`. */
-export function duration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 60) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 24) return join(`${hours} h`, minutes % 60, "min");
-  return join(`${Math.floor(hours / 24)} d`, hours % 24, "h");
-}
-
-function join(first: string, rest: number, unit: string): string {
-  return rest === 0 ? first : `${first} ${rest} ${unit}`;
-}
+import { formatDuration } from "../../ids/duration.ts";
 
 /** How long ago a time was, seen from another: `now`, `12 s ago`. */
 export function ago(time: string, asOf: string): string {
   const ms = Date.parse(asOf) - Date.parse(time);
-  return ms < 2000 ? "now" : `${duration(ms)} ago`;
+  return ms < 2000 ? "now" : `${formatDuration(ms)} ago`;
 }
 
 /** What is left until a time: `23 h 12 min`, or undefined when it passed. */
 export function left(until: string, asOf: string): string | undefined {
   const ms = Date.parse(until) - Date.parse(asOf);
-  return ms > 0 ? duration(ms) : undefined;
+  return ms > 0 ? formatDuration(ms) : undefined;
 }
 
 /** A time of the API in a table: `2026-12-23 10:56:36`, in UTC. */

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import type { BackupPlan, BackupTarget } from "../../features/protection/backup/contract.ts";
-import { counted } from "../../ids/counted.ts";
+import { durationInWords } from "../../ids/duration.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
 import { shortRate } from "../charts/format.ts";
 import { useStatus } from "../context.ts";
@@ -20,14 +20,7 @@ const mebibyte = 1024 ** 2;
 
 function intervalText(seconds: number | null): string {
   if (seconds === null) return "Only on request";
-  const units = [
-    ["week", 7 * daySeconds],
-    ["day", daySeconds],
-    ["hour", hourSeconds],
-    ["minute", 60],
-  ] as const;
-  const [unit, length] = units.find(([, length]) => seconds % length === 0) ?? ["second", 1];
-  return `Every ${seconds === length ? unit : counted(seconds / length, unit)}`;
+  return `Every ${durationInWords(seconds * 1000).replace(/^1 /, "")}`;
 }
 
 export function planText({ every_seconds: every, at, limit_bytes: limit }: BackupPlan): string {

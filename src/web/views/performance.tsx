@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { TrafficRange, TrafficTrend } from "../../features/monitoring/trends/contract.ts";
+import { durationInWords } from "../../ids/duration.ts";
 import { call } from "../api.ts";
 import { shortLatency, shortRate, timeText } from "../charts/format.ts";
 import type { Line, Values } from "../charts/plot.ts";
@@ -144,6 +145,5 @@ function medianText(latencies: Values): string {
 }
 
 function stepText(seconds: number): string {
-  if (seconds === 60) return "one minute";
-  return seconds < 3600 ? `${seconds / 60} minutes` : `${seconds / 3600} hours`;
+  return durationInWords(seconds * 1000).replace(/^1 /, "one ");
 }

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { duration } from "../../cli/render/words.ts";
+import { formatDuration } from "../../ids/duration.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
@@ -52,7 +52,7 @@ export function Work({ jobs }: { readonly jobs: readonly RunningJob[] }): VNode 
         {recovery && secondsLeft !== null && (
           <li>
             <ProgressBar
-              step={`${recovery.degraded > 0 ? "Restoring missing copies" : "Moving data between disks"}: about ${duration(secondsLeft * 1000)} left`}
+              step={`${recovery.degraded > 0 ? "Restoring missing copies" : "Moving data between disks"}: about ${formatDuration(secondsLeft * 1000)} left`}
               percent={recovery.percent}
             />
           </li>

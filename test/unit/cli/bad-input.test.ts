@@ -143,11 +143,16 @@ test.each([
   ["90", 90],
   ["90s", 90],
   ["30m", 1800],
+  ["30min", 1800],
+  ["1h30min10s", 5410],
   ["1h30m", 5400],
   ["7d", 604_800],
   ["2w", 1_209_600],
 ])("%s is a length of time", (text, seconds) => expect(parseDuration(text)).toBe(seconds));
 
-test.each(["", "h", "1.5h", "1h 30m", "-1h", "1y", "0s", "99999999999w"])("%j is none", (text) => {
-  expect(() => parseDuration(text)).toThrow(expect.objectContaining({ code: "USAGE" }));
-});
+test.each(["", "h", "1.5h", "1h 30m", "-1h", "1y", "6mo", "30mi", "1h30", "0s", "99999999999w"])(
+  "%j is none",
+  (text) => {
+    expect(() => parseDuration(text)).toThrow(expect.objectContaining({ code: "USAGE" }));
+  },
+);

@@ -543,7 +543,7 @@ describe("a job's progress", () => {
 describe("waitready", () => {
   test("returns when all is there", async () => {
     await using api = await runServer();
-    expect(await run(api, "waitready --timeout 5 --storage")).toEqual({ code: 0, stdout: "", stderr: "" });
+    expect(await run(api, "waitready --timeout 5s --storage")).toEqual({ code: 0, stdout: "", stderr: "" });
   });
 
   test("says what it waits for, until it comes", async () => {
@@ -921,7 +921,7 @@ describe("services", () => {
     expect(api.operations.inputOf("enableReplication")).toEqual({
       ...{ pool: "images", remote: "simple", type: "journal", skip_auto_enable: false },
     });
-    await run(api, "replication enable rbd images/one --remote simple --type snapshot --schedule 5m");
+    await run(api, "replication enable rbd images/one --remote simple --type snapshot --schedule 5min");
     expect(api.operations.inputOf("enableReplication")).toEqual({
       ...{ pool: "images", image: "one", remote: "simple", type: "snapshot", schedule: "5m" },
       skip_auto_enable: false,

@@ -3,7 +3,7 @@ import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
 import { coloured, paintFor, plain } from "../../../src/cli/render/paint.ts";
 import { printable, printableData, printableJson } from "../../../src/cli/render/sanitize.ts";
 import { borderedTable, compactTable, csvTable, fitted } from "../../../src/cli/render/table.ts";
-import { ago, bytes, duration, left, naturally, serviceOrder } from "../../../src/cli/render/words.ts";
+import { ago, bytes, left, naturally, serviceOrder } from "../../../src/cli/render/words.ts";
 import { eventLine } from "../../../src/features/cluster/events/event-line.ts";
 import { admissionText } from "../../../src/features/cluster/mesh/admission-text.ts";
 import { meshStatusText, referenceOf } from "../../../src/features/cluster/mesh/status-text.ts";
@@ -21,6 +21,7 @@ import {
   dryRunData,
   dryRunText,
 } from "../../../src/features/storage/disks/disk-lists.ts";
+import { formatDuration } from "../../../src/ids/duration.ts";
 import { at, freshStatus, healthyStatus, ids, inventoryDisk } from "../api/stub-operations.ts";
 
 const healthy = healthyStatus();
@@ -380,7 +381,7 @@ describe("words", () => {
     [86_400_000, "1 d"],
     [180_000_000, "2 d 2 h"],
     [-5, "0 s"],
-  ])("%d ms are %s", (ms, text) => expect(duration(ms)).toBe(text));
+  ])("%d ms are %s", (ms, text) => expect(formatDuration(ms)).toBe(text));
   test("ago and left", () => {
     expect(ago("2026-11-22T09:59:59.000Z", at)).toBe("now");
     expect(ago("2026-11-22T09:59:00.000Z", at)).toBe("1 min ago");

@@ -1,6 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { decimalSize } from "../../../ids/byte-size.ts";
 import type { Expression, Value } from "./parse.ts";
-import { parseSize } from "./size.ts";
 
 /** The properties of a disk that an expression can test. */
 export interface MatchFacts {
@@ -113,8 +113,8 @@ function textOf(value: Value): string {
 }
 
 function equal(a: Value, b: Value): boolean {
-  if (typeof a === "number" && typeof b === "string") return a === parseSize(b);
-  if (typeof b === "number" && typeof a === "string") return b === parseSize(a);
+  if (typeof a === "number" && typeof b === "string") return a === decimalSize(b);
+  if (typeof b === "number" && typeof a === "string") return b === decimalSize(a);
   return typeof a === typeof b ? folded(a) === folded(b) : folded(textOf(a)) === folded(textOf(b));
 }
 
@@ -130,7 +130,7 @@ function order(a: Value, b: Value): number {
 }
 
 function numberOf(value: Value): number {
-  const number = typeof value === "string" ? parseSize(value) : Number(value);
+  const number = typeof value === "string" ? decimalSize(value) : Number(value);
   if (number === undefined) {
     throw new MicrocephError("USAGE", `cannot compare number with non-numeric string '${value}'`);
   }

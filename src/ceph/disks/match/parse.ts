@@ -1,5 +1,5 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { parseSize } from "./size.ts";
+import { decimalSize } from "../../../ids/byte-size.ts";
 
 export const variables = ["type", "vendor", "model", "size", "devnode", "host"] as const;
 export type Variable = (typeof variables)[number];
@@ -59,7 +59,7 @@ export function parseMatch(text: string): Expression {
       case "string":
         return { kind: "value", value: token.text };
       case "number": {
-        const value = parseSize(token.text);
+        const value = decimalSize(token.text);
         if (value === undefined) refuse(`"${token.text}" is not a number or a size`, token.at);
         return { kind: "value", value };
       }

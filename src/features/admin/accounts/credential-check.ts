@@ -1,6 +1,6 @@
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
+import { durationInWords } from "../../../ids/duration.ts";
 import { AttemptLimit } from "./attempt-limit.ts";
 import { verifyPassword } from "./password-hash.ts";
 import type { Account } from "./state.ts";
@@ -49,7 +49,10 @@ export class CredentialCheck {
     const pair = `${accountKey} ${address}`;
     const key = this.#known.has(pair) ? pair : accountKey;
     const waitMs = Math.max(this.#byAddress.waitMs(address), this.#byAccount.waitMs(key));
-    if (waitMs > 0) throw tooMany(`too many attempts have failed; try again in ${durationText(waitMs)}`);
+    if (waitMs > 0) {
+      const wait = durationInWords(waitMs, waitMs > 60_000 ? "minute" : "second");
+      throw tooMany(`too many attempts have failed; try again in ${wait}`);
+    }
     if (this.#waiting >= maxWaiting) throw tooMany("too many sign-ins are in progress; try again");
     // The attempt is counted first, so that parallel attempts cannot exceed the limit.
     this.#byAddress.take(address);
@@ -88,8 +91,4 @@ export class CredentialCheck {
 
 function tooMany(message: string): MicrocephError {
   return new MicrocephError("TOO_MANY_ATTEMPTS", message);
-}
-
-function durationText(ms: number): string {
-  return ms > 60_000 ? counted(Math.ceil(ms / 60_000), "minute") : counted(Math.ceil(ms / 1000), "second");
 }

@@ -1,5 +1,6 @@
 import type { Recovery } from "../../../api/contract/health.ts";
-import { counted, duration } from "../../../cli/render/words.ts";
+import { counted } from "../../../cli/render/words.ts";
+import { formatDuration } from "../../../ids/duration.ts";
 
 /** What Ceph has left to do, and how long that takes at its present pace. */
 export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): string {
@@ -8,6 +9,6 @@ export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): st
     ...(misplaced > 0 ? [`move ${counted(misplaced, "copy", "copies")}`] : []),
   ];
   const time =
-    secondsLeft === null ? "no data is moving right now" : `about ${duration(secondsLeft * 1000)} left`;
+    secondsLeft === null ? "no data is moving right now" : `about ${formatDuration(secondsLeft * 1000)} left`;
   return `Ceph must still ${work.join(" and ")}; ${time}`;
 }

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from "commander";
 import { command } from "../../../cli/command.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { durationSeconds } from "../../../ids/duration.ts";
 
 /** Seconds of one question: the daemon answers sooner when something changes. */
 const questionSeconds = 10;
@@ -68,7 +69,7 @@ async function whatIsMissing(
 }
 
 function secondsArgument(text: string): number {
-  const seconds = Number(text);
+  const seconds = durationSeconds(text) ?? Number(text);
   if (text.trim() === "" || !Number.isFinite(seconds) || seconds < 0) {
     throw new InvalidArgumentError("It must be a number of seconds, or 0 for no limit.");
   }

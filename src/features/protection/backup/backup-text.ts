@@ -1,5 +1,6 @@
 import type { Table } from "../../../cli/render/table.ts";
-import { ago, bytes, counted, duration, moment } from "../../../cli/render/words.ts";
+import { ago, bytes, counted, moment } from "../../../cli/render/words.ts";
+import { formatDuration } from "../../../ids/duration.ts";
 import type {
   BackupContents,
   BackupResult,
@@ -49,7 +50,7 @@ export function targetTable(targets: readonly BackupTarget[]): Table {
 export function planText(target: BackupTarget): string {
   const { name, url, node, plan, running } = target;
   const every = (seconds: number | null): string =>
-    seconds === null ? "only on request" : `every ${duration(seconds * 1000)}`;
+    seconds === null ? "only on request" : `every ${formatDuration(seconds * 1000)}`;
   const withError = (outcome: BackupTarget["last_backup"]): string =>
     outcomeText(outcome) + (outcome?.error == null ? "" : `: ${outcome.error}`);
   const at = plan.every_seconds === null ? "" : `, starting at ${plan.at} local time`;

@@ -76,7 +76,7 @@ export const commands: CliCommand[] = [
     .argument("<resource>", "POOL or POOL/IMAGE")
     .requiredOption("--remote <name>", "name of the remote site")
     .preset("--type <type>", "mirroring mode", ["journal", "snapshot"], "journal")
-    .option("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d")
+    .option("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d", cephInterval)
     .option("--skip-auto-enable", "do not enable journaling on existing images that lack it")
     .run(async ({ client, print }, resource, { skipAutoEnable, ...options }) => {
       const request = { ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable };
@@ -135,7 +135,7 @@ export const commands: CliCommand[] = [
       const { pool, image } = resourceOf(resource);
       if (image === undefined)
         throw new MicrocephError("USAGE", "a schedule applies to one image: specify POOL/IMAGE");
-      const request = { pool, image, schedule: options.schedule };
+      const request = { pool, image, schedule: cephInterval(options.schedule) };
       await print(client.configureReplication(request), (one) => poolTable([one]));
     }),
 
@@ -195,4 +195,9 @@ function poolTable(pools: readonly ReplicatedPool[]): Table {
       ]),
     ),
   };
+}
+
+/** The schedule goes to Ceph as text, and Ceph writes minutes only as `m`. */
+function cephInterval(text: string): string {
+  return text.replace(/(?<=\d)min$/, "m");
 }

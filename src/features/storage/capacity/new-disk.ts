@@ -1,6 +1,6 @@
 import { smallestOsdBytes } from "../../../ceph/daemons/osd-size.ts";
-import { parseSize } from "../../../ceph/disks/match/size.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { decimalSize } from "../../../ids/byte-size.ts";
 
 /** A disk that `capacity --add` pretends to add. */
 export interface NewDisk {
@@ -37,7 +37,7 @@ function parseOne(text: string): NewDisk[] {
   if (match === null) return refuse("it is not of the form NODE=SIZE or NODE=SIZE:CLASS");
   const [, node = "", count = "1", size = "", deviceClass = null] = match;
   // `1,5T` has a decimal comma. `4,000G` could be either 4 or 4000, so it stays invalid.
-  const bytes = parseSize(size.replace(/^(\d+),(\d{1,2})(?!\d)/, "$1.$2").replace(/(?<=[kmgtp])i$/i, "iB"));
+  const bytes = decimalSize(size.replace(/^(\d+),(\d{1,2})(?!\d)/, "$1.$2"));
   if (bytes === undefined) return refuse(`"${size.slice(0, 40)}" is not a size`);
   if (bytes < smallestOsdBytes) {
     return refuse(

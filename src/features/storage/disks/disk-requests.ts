@@ -1,8 +1,8 @@
 import type { Job } from "../../../api/contract/jobs.ts";
 import { encryptedOsd } from "../../../ceph/daemons/osd-control.ts";
 import { parseMatch } from "../../../ceph/disks/match/parse.ts";
-import { parseSize } from "../../../ceph/disks/match/size.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { decimalSize } from "../../../ids/byte-size.ts";
 import { osdId } from "../../../ids/ids.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
@@ -40,7 +40,7 @@ function auxOf(kind: "wal" | "db", request: DiskRequest): AuxRequest | null {
   if (device) return { from: { kind: "device", path: device }, wipe, encrypt };
   if (!match) return null;
   parseMatch(match);
-  const bytes = parseSize(size ?? "");
+  const bytes = decimalSize(size ?? "");
   if (bytes === undefined) throw new MicrocephError("USAGE", `invalid --${kind}-size: ${size}`);
   if (bytes <= 0) throw new MicrocephError("USAGE", `--${kind}-size must be greater than 0`);
   return { from: { kind: "match", expression: match, bytes: Math.ceil(bytes) }, wipe, encrypt };

@@ -4,6 +4,7 @@ import { outlookText } from "../../../cli/render/outlook.ts";
 import { line, warningLines } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError, refuse } from "../../../errors/microceph-error.ts";
+import { durationSeconds } from "../../../ids/duration.ts";
 import type { DiskPlan } from "./contract.ts";
 import { osdNumber } from "./osd-number.ts";
 
@@ -45,7 +46,7 @@ export const removeCommands = [
         const cancelled = await session.client.cancelDiskRemoval({ osdid: osd });
         return session.print(cancelled, () => `Cancelled the removal of osd.${osd}.\n`);
       }
-      const seconds = Number(options.timeout);
+      const seconds = durationSeconds(options.timeout) ?? Number(options.timeout);
       if (!Number.isInteger(seconds) || seconds < 1 || seconds > 7 * 86_400) {
         throw new MicrocephError(
           "USAGE",

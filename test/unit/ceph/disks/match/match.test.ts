@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { type MatchFacts, matches } from "../../../../../src/ceph/disks/match/evaluate.ts";
 import { parseMatch } from "../../../../../src/ceph/disks/match/parse.ts";
 import { patternTest } from "../../../../../src/ceph/disks/match/pattern-test.ts";
-import { parseSize } from "../../../../../src/ceph/disks/match/size.ts";
+import { decimalSize } from "../../../../../src/ids/byte-size.ts";
 
 const disk: MatchFacts = {
   type: "nvme",
@@ -30,7 +30,7 @@ describe("sizes", () => {
     ["1XB", undefined],
     ["", undefined],
   ])("%j is %s", (text, bytes) => {
-    expect(parseSize(text)).toBe(bytes);
+    expect(decimalSize(text)).toBe(bytes);
   });
 });
 
