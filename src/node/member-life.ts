@@ -15,6 +15,7 @@ import type { ClusterDeps } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 import { markReset } from "./node-reset.ts";
 import type { DaemonSettings } from "./settings.ts";
+import { waitAtMost } from "./wait-at-most.ts";
 
 const handleKey = "handle";
 /** The longest time that the start of the monitor waits for the other members' journals. */
@@ -170,11 +171,9 @@ export class MemberLife {
    */
   async mayMonitorJoin(): Promise<boolean> {
     const { node } = this.#deps;
-    const end = node.steadyNow() + journalWaitMs;
     const { signal } = new AbortController();
-    while (!this.#stopped && this.#cluster?.hasHeardAll !== true && node.steadyNow() < end) {
-      await node.events.next(signal, 200);
-    }
+    const isDone = (): boolean => this.#stopped || this.#cluster?.hasHeardAll === true;
+    await waitAtMost(journalWaitMs, isDone, { daemon: node, signal });
     return !this.#stopped && (this.#cluster?.mayHaveMonitor ?? true);
   }
 

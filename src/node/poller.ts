@@ -1,29 +1,23 @@
-/** Polls at a fixed interval for changes that cause no event. Polls never overlap. */
+import { PeriodicTask } from "../process/periodic-task.ts";
+
+/** The base of a class that is one `PeriodicTask`: it polls for changes that cause no event. */
 export abstract class Poller {
   protected abstract readonly everyMs: number;
-  #timer: NodeJS.Timeout | undefined;
-  #polling: Promise<void> | null = null;
-  #stop = new AbortController();
+  readonly #task = new PeriodicTask((signal) => this.poll(signal));
 
   /** Runs one poll. The signal aborts when the poller stops. This must not reject. */
   protected abstract poll(signal: AbortSignal): Promise<void>;
 
   start(): void {
-    this.#stop = new AbortController();
-    this.#timer = setInterval(() => void this.pollNow(), this.everyMs).unref();
+    this.#task.start(this.everyMs);
   }
 
-  async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    this.#stop.abort();
-    await this.#polling;
+  stop(): Promise<void> {
+    return this.#task.stop();
   }
 
   /** Starts a poll, or returns the poll that is already running. */
   pollNow(): Promise<void> {
-    this.#polling ??= this.poll(this.#stop.signal).finally(() => {
-      this.#polling = null;
-    });
-    return this.#polling;
+    return this.#task.runNow();
   }
 }

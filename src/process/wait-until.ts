@@ -2,12 +2,15 @@ import { setTimeout as delay } from "node:timers/promises";
 import { MicrocephError } from "../errors/microceph-error.ts";
 
 export interface WaitOptions {
-  /** Milliseconds until DEADLINE_EXCEEDED. */
+  /** Milliseconds after which no further attempt is scheduled. There is always one attempt. */
   readonly deadlineMs: number;
   /** The poll interval in milliseconds; default 50. */
   readonly intervalMs?: number;
   readonly signal?: AbortSignal;
 }
+
+/** Callers often pass on the optional signal of their own caller. */
+type PollOptions = Omit<WaitOptions, "signal"> & { readonly signal?: AbortSignal | undefined };
 
 /**
  * Polls until `check` returns something other than undefined. An error from `check` ends the wait. Throws
@@ -18,16 +21,58 @@ export async function waitUntil<T>(
   check: () => Promise<T | undefined>,
   { deadlineMs, intervalMs = 50, signal }: WaitOptions,
 ): Promise<T> {
+  const attempt = (): Promise<T | undefined> => {
+    if (signal?.aborted) throw new MicrocephError("CANCELLED", `waiting for ${what} was cancelled`);
+    return check();
+  };
+  const pause = (): Promise<void> => delay(intervalMs, undefined, { signal }).catch(() => undefined);
+  const found = await poll(attempt, deadlineMs, pause);
+  if (found !== undefined) return found;
+  throw new MicrocephError("DEADLINE_EXCEEDED", `timed out after ${deadlineMs} ms waiting for ${what}`, {
+    data: { deadlineMs },
+  });
+}
+
+/**
+ * Like `waitUntil`, but returns undefined at the deadline, so that the caller can continue or throw its own error.
+ * Throws an AbortError when the signal interrupts a pause.
+ */
+export function pollUntil<T>(
+  check: () => Promise<T | undefined>,
+  { deadlineMs, intervalMs = 50, signal }: PollOptions,
+): Promise<T | undefined> {
+  return poll(check, deadlineMs, () => delay(intervalMs, undefined, { signal }));
+}
+
+/**
+ * Repeats `act` while it fails with an error that `shouldRetry` accepts. Throws any other error at once, and the last
+ * error after the deadline, without asking `shouldRetry`. Throws an AbortError when the signal interrupts a pause.
+ */
+export async function retryWhile<T>(
+  shouldRetry: (error: unknown) => boolean | Promise<boolean>,
+  act: () => Promise<T>,
+  { deadlineMs, intervalMs = 50, signal }: PollOptions,
+): Promise<T> {
   const end = performance.now() + deadlineMs;
   for (;;) {
-    if (signal?.aborted) throw new MicrocephError("CANCELLED", `waiting for ${what} was cancelled`);
-    const found = await check();
-    if (found !== undefined) return found;
-    if (performance.now() >= end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `timed out after ${deadlineMs} ms waiting for ${what}`, {
-        data: { deadlineMs },
-      });
+    try {
+      return await act();
+    } catch (error) {
+      if (performance.now() >= end || !(await shouldRetry(error))) throw error;
     }
-    await delay(intervalMs, undefined, signal ? { signal } : {}).catch(() => undefined);
+    await delay(intervalMs, undefined, { signal });
+  }
+}
+
+async function poll<T>(
+  check: () => Promise<T | undefined>,
+  deadlineMs: number,
+  pause: () => Promise<void>,
+): Promise<T | undefined> {
+  const end = performance.now() + deadlineMs;
+  for (;;) {
+    const found = await check();
+    if (found !== undefined || performance.now() >= end) return found;
+    await pause();
   }
 }

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { retryWhile } from "../../process/wait-until.ts";
 import { isRefusal } from "./arguments.ts";
 
 /** The errors with which a manager refuses the commands of a module that was just enabled and is not loaded yet. */
@@ -15,7 +15,7 @@ export function whileLoading<T>(act: () => Promise<T>, signal: AbortSignal): Pro
  * Retries a command while Ceph refuses it with one of these errnos. Throws the last refusal after the deadline,
  * and any other error at once.
  */
-export async function whileRefused<T>(
+export function whileRefused<T>(
   errnos: readonly string[],
   act: () => Promise<T>,
   wait: {
@@ -24,13 +24,5 @@ export async function whileRefused<T>(
     readonly signal?: AbortSignal | undefined;
   },
 ): Promise<T> {
-  const end = performance.now() + wait.deadlineMs;
-  for (;;) {
-    try {
-      return await act();
-    } catch (error) {
-      if (!errnos.some((errno) => isRefusal(error, errno)) || performance.now() > end) throw error;
-    }
-    await delay(wait.intervalMs, undefined, wait.signal === undefined ? {} : { signal: wait.signal });
-  }
+  return retryWhile((error) => errnos.some((errno) => isRefusal(error, errno)), act, wait);
 }

@@ -1,5 +1,6 @@
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { OsdId } from "../../ids/ids.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 
@@ -27,11 +28,12 @@ export class OsdReports {
   readonly #deps: OsdReportsDeps;
   #epoch: number | null = null;
   #left = 0;
-  #timer: NodeJS.Timeout | undefined;
-  #asking: Promise<void> | null = null;
+  readonly #timer = new PeriodicTask(() => this.#next());
+  readonly #request: PeriodicTask;
 
   constructor(deps: OsdReportsDeps) {
     this.#deps = deps;
+    this.#request = new PeriodicTask(() => this.#ask(), deps.onError);
   }
 
   /** Call this with each epoch of the OSD map that is seen while the cluster is being set up. */
@@ -39,22 +41,17 @@ export class OsdReports {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
     this.#left = requests;
-    this.#timer ??= setInterval(() => this.#next(), periodMs).unref();
+    if (!this.#timer.isStarted) this.#timer.start(periodMs);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    void this.#timer.stop();
   }
 
   #next(): void {
     this.#left -= 1;
     if (this.#left === 0) this.stop();
-    this.#asking ??= this.#ask()
-      .catch(this.#deps.onError)
-      .finally(() => {
-        this.#asking = null;
-      });
+    void this.#request.runNow();
   }
 
   async #ask(): Promise<void> {

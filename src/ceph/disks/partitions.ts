@@ -4,6 +4,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { exists } from "../../files/exists.ts";
 import type { runProgram } from "../../process/run-program.ts";
+import { pollUntil } from "../../process/wait-until.ts";
 import { type BlockDevice, type DiskRoots, isClaimed, listBlockDevices } from "./inventory.ts";
 import type { AuxKind, Extent } from "./match/plan.ts";
 import type { WritableDevice } from "./writable-device.ts";
@@ -202,21 +203,20 @@ export async function partitionPath(path: string, uuid: string, deps: PartitionD
   }
   const stable = join(deps.roots.dev, "disk/by-partuuid", uuid);
   const udev = await exists("/run/udev/control");
-  const end = performance.now() + deviceNodeTimeoutMs;
-  for (;;) {
+  let node: string | undefined;
+  const bestPath = async (): Promise<string | undefined> => {
     if (await exists(stable)) return stable;
-    const node = (await nodeOf(path, found.number, deps.roots))?.path;
-    if (node !== undefined && !udev) return node;
-    if (performance.now() > end) {
-      if (node !== undefined) return node;
-      throw new MicrocephError(
-        "DEADLINE_EXCEEDED",
-        `the device file for partition ${found.number} of ${path} did not appear in /dev; check that udev is running`,
-        { data: { path, number: found.number } },
-      );
-    }
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
-  }
+    node = (await nodeOf(path, found.number, deps.roots))?.path;
+    return udev ? undefined : node;
+  };
+  const device =
+    (await pollUntil(bestPath, { deadlineMs: deviceNodeTimeoutMs, intervalMs: pollIntervalMs })) ?? node;
+  if (device !== undefined) return device;
+  throw new MicrocephError(
+    "DEADLINE_EXCEEDED",
+    `the device file for partition ${found.number} of ${path} did not appear in /dev; check that udev is running`,
+    { data: { path, number: found.number } },
+  );
 }
 
 async function nodeOf(path: string, number: number, roots: DiskRoots): Promise<BlockDevice | undefined> {
@@ -242,18 +242,15 @@ async function kernelPartitions(path: string, roots: DiskRoots): Promise<Map<num
  * briefly after each change, so this retries. Throws DISK_IN_USE if the partition stays open.
  */
 async function forgetPartition(path: string, number: number, deps: PartitionDeps): Promise<void> {
-  const end = performance.now() + deviceNodeTimeoutMs;
-  for (;;) {
+  const remove = async (): Promise<true | undefined> => {
     await deps.run("partx", ["--delete", "--nr", String(number), path], {
       deadlineMs: programMs,
       okCodes: [0, 1],
     });
-    if (!(await kernelPartitions(path, deps.roots)).has(number)) return;
-    if (performance.now() > end) {
-      throw new MicrocephError("DISK_IN_USE", `partition ${number} of ${path} is in use by another program`, {
-        data: { path, number },
-      });
-    }
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
-  }
+    return !(await kernelPartitions(path, deps.roots)).has(number) || undefined;
+  };
+  if (await pollUntil(remove, { deadlineMs: deviceNodeTimeoutMs, intervalMs: pollIntervalMs })) return;
+  throw new MicrocephError("DISK_IN_USE", `partition ${number} of ${path} is in use by another program`, {
+    data: { path, number },
+  });
 }

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { pollUntil } from "../../process/wait-until.ts";
 import type { CallOptions } from "../command/commands.ts";
 import type { Placement } from "./placement-model.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
@@ -23,20 +23,21 @@ export async function readReported(
   call: CallOptions,
   except: readonly number[] = [],
 ): Promise<PlacementSnapshot> {
-  const end = performance.now() + (call.deadlineMs ?? defaultDeadlineMs);
-  for (;;) {
+  const read = async (): Promise<PlacementSnapshot | undefined> => {
     try {
       const snapshot = await placement.read(call);
-      if (isReported(snapshot, except)) return snapshot;
+      return isReported(snapshot, except) ? snapshot : undefined;
     } catch (error) {
       if (!isMicrocephError(error, "NOT_READY")) throw error;
+      return undefined;
     }
-    if (performance.now() + pollIntervalMs >= end) {
-      throw new MicrocephError(
-        "DEADLINE_EXCEEDED",
-        "timed out waiting for Ceph's manager to report how full each OSD is; check `microceph status`, then try again",
-      );
-    }
-    await delay(pollIntervalMs, undefined, { signal: call.signal });
-  }
+  };
+  // The last read starts before the caller's deadline.
+  const deadlineMs = (call.deadlineMs ?? defaultDeadlineMs) - pollIntervalMs;
+  const reported = await pollUntil(read, { deadlineMs, intervalMs: pollIntervalMs, signal: call.signal });
+  if (reported !== undefined) return reported;
+  throw new MicrocephError(
+    "DEADLINE_EXCEEDED",
+    "timed out waiting for Ceph's manager to report how full each OSD is; check `microceph status`, then try again",
+  );
 }

@@ -5,6 +5,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
+import { pollUntil } from "../../process/wait-until.ts";
 import { writableDirectories } from "./account.ts";
 import { isAlive, type ProcessRecord } from "./processes.ts";
 import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "./runner.ts";
@@ -47,7 +49,9 @@ export class ProcessRunner implements Runner {
   readonly #watchers = new Map<string, FSWatcher>();
   readonly #listeners = new Set<(status: UnitStatus) => void>();
   readonly #lastSeen = new Map<string, string>();
-  #sweep: NodeJS.Timeout | undefined;
+  /** A repair is not awaited, because one that waits for a slow unit must not delay the repair of the others. */
+  readonly #sweep = new PeriodicTask(() => void this.#repairAll());
+  #wasOpened = false;
 
   constructor(options: ProcessRunnerOptions, deps: { readonly log: Logger }) {
     this.#options = options;
@@ -57,12 +61,12 @@ export class ProcessRunner implements Runner {
   async open(): Promise<void> {
     await mkdir(this.#options.directory, { recursive: true, mode: 0o700 });
     for (const unit of await unitNames(this.#options.directory)) this.#watch(unit);
-    this.#sweep = setInterval(() => void this.#repairAll(), this.#options.sweepMs ?? 5000);
-    this.#sweep.unref();
+    this.#wasOpened = true;
+    this.#sweep.start(this.#options.sweepMs ?? 5000);
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#sweep);
+    void this.#sweep.stop();
     this.#desired.clear();
     for (const watcher of this.#watchers.values()) watcher.close();
     this.#watchers.clear();
@@ -202,15 +206,17 @@ export class ProcessRunner implements Runner {
         },
       }),
     });
-    const end = performance.now() + startDeadlineMs;
-    while (!(await isAlive(await directory.supervisor()))) {
-      if (performance.now() > end) {
-        throw new MicrocephError("PROGRAM_FAILED", `the supervisor of ${directory.unit} did not start`, {
-          data: { unit: directory.unit, log: join(directory.path, "log") },
-        });
-      }
-      await delay(5);
-    }
+    const hasStarted = await pollUntil(
+      async () => (await isAlive(await directory.supervisor())) || undefined,
+      {
+        deadlineMs: startDeadlineMs,
+        intervalMs: 5,
+      },
+    );
+    if (hasStarted) return;
+    throw new MicrocephError("PROGRAM_FAILED", `the supervisor of ${directory.unit} did not start`, {
+      data: { unit: directory.unit, log: join(directory.path, "log") },
+    });
   }
 
   async #stop(directory: UnitDirectory): Promise<void> {
@@ -279,7 +285,7 @@ export class ProcessRunner implements Runner {
   }
 
   #watch(unit: string): void {
-    if (this.#watchers.has(unit) || this.#sweep === undefined) return;
+    if (this.#watchers.has(unit) || !this.#wasOpened) return;
     try {
       const watcher = watch(this.#directory(unit).path, { persistent: false }, (_event, name) => {
         if (name === "status" || name === "child") void this.#report(unit);

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
-import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { retryWhile } from "../../process/wait-until.ts";
 
 /** A supervisor that is to be started. */
 export interface Supervisor {
@@ -116,17 +116,11 @@ async function startService(
     ...Object.entries(environment).map(([name, value]) => `--setenv=${name}=${value}`),
     ...["--", ...argv],
   ];
-  const end = performance.now() + nameTakenMs;
-  for (;;) {
-    try {
-      await run("systemd-run", args, { deadlineMs: systemdMs });
-      return;
-    } catch (error) {
-      const isTaken = isMicrocephError(error, "PROGRAM_FAILED") && nameTaken.test(String(error.data.stderr));
-      if (!isTaken || performance.now() > end) throw error;
-      await delay(100);
-    }
-  }
+  await retryWhile(
+    (error) => isMicrocephError(error, "PROGRAM_FAILED") && nameTaken.test(String(error.data.stderr)),
+    () => run("systemd-run", args, { deadlineMs: systemdMs }),
+    { deadlineMs: nameTakenMs, intervalMs: 100 },
+  );
 }
 
 /** The systemd service of a unit, named like a template instance: `osd.3` becomes `microceph-osd@3.service`. */

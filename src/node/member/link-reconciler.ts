@@ -7,11 +7,12 @@ import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import type { PeriodicTask } from "../../process/periodic-task.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
 import { isBrokenElsewhere, mayBeCutOff } from "./link-facts.ts";
 import type { MemberContext } from "./member-context.ts";
-import { ReconcilerRunner } from "./reconciler.ts";
+import { reconcilerTask } from "./reconciler.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 
 /** The delay before a detour that Ceph did not accept is tried again. */
@@ -28,7 +29,7 @@ const detourMs = 20_000;
  */
 export class LinkReconciler {
   readonly #member: MemberContext;
-  readonly #detour: ReconcilerRunner;
+  readonly #detour: PeriodicTask;
   readonly #timer = new SoonestTimer(() => this.reconcile());
   readonly #stop = new AbortController();
   /**
@@ -68,7 +69,7 @@ export class LinkReconciler {
         if (member.presence.unreached().length > 0 || isBrokenElsewhere(member)) this.#timer.after(retryMs);
         throw error;
       });
-    this.#detour = new ReconcilerRunner(
+    this.#detour = reconcilerTask(
       {
         triggers: ["document"],
         failureMessage: "could not adapt Ceph to the state of the network links yet",
@@ -85,13 +86,14 @@ export class LinkReconciler {
 
   stop(): void {
     this.#stop.abort();
+    void this.#detour.stop();
   }
 
   reconcile(): void {
     const { signal } = this.#stop;
     if (signal.aborted) return;
     this.#shortenIntervalForOthers(signal);
-    this.#detour.trigger(signal);
+    this.#detour.trigger();
   }
 
   /**

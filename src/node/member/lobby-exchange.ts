@@ -2,6 +2,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { ReceivedReport } from "../../mesh/membership/admission-facts.ts";
 import { type NeighbourReport, neighbourReportsSchema } from "../../mesh/membership/neighbour-report.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 
 export interface LobbyExchangeDeps {
   readonly self: PeerId;
@@ -30,7 +31,7 @@ const overdueMs = 7_000;
 export class LobbyExchange {
   readonly #deps: LobbyExchangeDeps;
   readonly #received = new Map<PeerId, ReceivedReport>();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #timer = new PeriodicTask(() => this.#repeat());
   #dropped = 0;
   #published = "";
   #publishedEmpty = true;
@@ -40,13 +41,12 @@ export class LobbyExchange {
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#repeat(), repeatMs);
-    this.#timer.unref();
+    this.#timer.start(repeatMs);
     this.#publish();
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
   }
 
   /** Called when this node's lobby has changed. Publishes a report if the change matters for admission. */

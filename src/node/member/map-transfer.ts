@@ -6,6 +6,7 @@ import { contributeMaps, type GatherMaps } from "../../control/monitors/rebuild.
 import { receiveStore, sendKeepalive, sendStore } from "../../control/monitors/store-transfer.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type EntryId, entryId, osdId, type PeerId } from "../../ids/ids.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import { confirmSomewhere } from "./confirm.ts";
 import type { MemberContext } from "./member-context.ts";
 
@@ -90,23 +91,24 @@ async function serve(runtime: MemberContext, from: PeerId, stream: Duplex): Prom
   const gone = new AbortController();
   stream.on("error", () => undefined);
   stream.once("close", () => gone.abort());
-  const keepalive = setInterval(() => void sendKeepalive(stream).catch(() => undefined), keepaliveIntervalMs);
+  const keepalive = new PeriodicTask(() => sendKeepalive(stream).catch(() => undefined));
+  keepalive.start(keepaliveIntervalMs);
   try {
     const check = (note: unknown): Promise<void> =>
       mayAsk(runtime, from, requestSchema.parse(note).entry, gone.signal);
     await receiveStore(stream, store, check);
     const { osds, left } = await contributeMaps(cephNode, store, gone.signal);
-    clearInterval(keepalive);
+    void keepalive.stop();
     await sendStore(stream, store, { ok: true, osds: [...osds], left: [...left] });
   } catch (error) {
-    clearInterval(keepalive);
+    void keepalive.stop();
     const code = isMicrocephError(error) ? error.code : "INTERNAL";
     const message = messageOf(error);
     await rm(store, { recursive: true, force: true });
     await sendStore(stream, store, { ok: false, code, message: message.slice(0, 2000) });
     throw error;
   } finally {
-    clearInterval(keepalive);
+    void keepalive.stop();
     await rm(store, { recursive: true, force: true });
     await new Promise<void>((resolve) => stream.end(() => resolve()));
   }

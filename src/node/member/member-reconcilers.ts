@@ -8,6 +8,7 @@ import { kinds } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/monitors/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import type {
   FailedProbe,
@@ -32,7 +33,7 @@ import { KillWatch } from "./kill-watch.ts";
 import { LinkReconciler } from "./link-reconciler.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
-import { ReconcilerRunner } from "./reconciler.ts";
+import { type Reconciler, reconcilerTask } from "./reconciler.ts";
 import { RollbackWatch } from "./rollback-watch.ts";
 import { slowLinks } from "./slow-links.ts";
 
@@ -61,8 +62,9 @@ const maxFastReportingOsds = 32;
 export class MemberReconcilers {
   readonly links: LinkReconciler;
   readonly #runtime: MemberContext;
-  readonly #runners: readonly ReconcilerRunner[];
-  #timer: NodeJS.Timeout | undefined;
+  readonly #tasks: ReadonlyMap<Reconciler, PeriodicTask>;
+  /** One timer triggers all reconcilers, so that they start in the order of their list. */
+  readonly #timer = new PeriodicTask(() => this.reconcile());
   #isApplying = false;
   /**
    * The epoch of the monitor map from which ceph.conf was last updated. The epoch is reset to null on every periodic
@@ -105,7 +107,7 @@ export class MemberReconcilers {
       (make) => make(runtime),
     );
     this.#rollback = new RollbackWatch(runtime);
-    this.#runners = [...all, this.#rollback.task].map((one) => new ReconcilerRunner(one, log));
+    this.#tasks = new Map([...all, this.#rollback.task].map((one) => [one, reconcilerTask(one, log)]));
     this.#crashLoops = new CrashLoops({
       lastError: (unit) => lastLoggedError(cephNode.deps, unit),
       serves: async (unit) =>
@@ -155,18 +157,19 @@ export class MemberReconcilers {
 
   start(): void {
     this.#stop = new AbortController();
-    this.#timer = setInterval(() => this.reconcile(), periodMs);
-    this.#timer.unref();
+    for (const task of this.#tasks.values()) task.start();
+    this.#timer.start(periodMs);
     this.#buildPhase.noteDecisions(this.#runtime.journal.entries().length);
     this.reconcile();
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
     this.#buildPhase.stop();
     this.#reports.stop();
     this.links.stop();
     this.#stop.abort();
+    for (const task of this.#tasks.values()) void task.stop();
   }
 
   reconcile(): void {
@@ -176,7 +179,7 @@ export class MemberReconcilers {
     this.#daemonsAge += 1;
     this.#publishSoon();
     this.links.reconcile();
-    for (const one of this.#runners) one.trigger(this.#stop.signal);
+    for (const task of this.#tasks.values()) task.trigger();
   }
 
   /**
@@ -206,8 +209,7 @@ export class MemberReconcilers {
   }
 
   #trigger(change: "journal" | "document"): void {
-    for (const one of this.#runners)
-      if (one.reconciler.triggers.includes(change)) one.trigger(this.#stop.signal);
+    for (const [{ triggers }, task] of this.#tasks) if (triggers.includes(change)) task.trigger();
   }
 
   /** Publishes this node's current facts in the document, within a second. */
@@ -237,8 +239,7 @@ export class MemberReconcilers {
 
   reportMemory(memory: MemoryFacts): void {
     this.#memory = memory;
-    const isRunning = this.#timer !== undefined && !this.#stop.signal.aborted;
-    if (isRunning) void this.#publishSoon();
+    if (this.#timer.isStarted) void this.#publishSoon();
   }
 
   /**

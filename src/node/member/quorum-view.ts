@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import type { JournalRecord } from "../../state/journal/types.ts";
 
 const reportSchema = z.object({
@@ -55,9 +56,13 @@ export class QuorumView {
   /** The number of consecutive polls that this node's etcd did not answer while another voter's etcd did. */
   #silentPolls = 0;
   #lostSince: number | null = null;
-  #timer: NodeJS.Timeout | undefined;
-  #polling: Promise<void> | null = null;
-  #again = false;
+  readonly #timer = new PeriodicTask(() => this.#begin(true));
+  // An error in a listener or a dependency is ignored, because the next poll tries again.
+  readonly #polls = new PeriodicTask(
+    () => this.#poll(this.#isNextRoutine),
+    () => undefined,
+  );
+  #isNextRoutine = false;
   #turn = 0;
   #stop = new AbortController();
 
@@ -67,15 +72,15 @@ export class QuorumView {
 
   start(): void {
     this.#stop = new AbortController();
-    this.#timer = setInterval(() => this.#begin(true), pollIntervalMs);
-    this.#timer.unref();
+    this.#polls.start();
+    this.#timer.start(pollIntervalMs);
     this.refresh();
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
     this.#stop.abort();
-    await this.#polling;
+    await this.#polls.stop();
   }
 
   /**
@@ -127,19 +132,13 @@ export class QuorumView {
     const known = this.#report;
     // Poll again if a poll is running now. The new record shows that there is a quorum, but the running poll may still
     // fail because of a stall that has just ended.
-    const isSure = known.ok && this.#polling === null && this.#silentPolls === 0;
+    const isSure = known.ok && !this.#polls.isRunning && this.#silentPolls === 0;
     if (!isSure || known.holder !== by || known.epoch !== epoch) this.refresh();
   }
 
   #begin(isRoutine: boolean): void {
-    this.#again = this.#polling !== null;
-    this.#polling ??= this.#poll(isRoutine)
-      // An error in a listener or a dependency is ignored, because the next poll tries again.
-      .catch(() => undefined)
-      .finally(() => {
-        this.#polling = null;
-        if (this.#again && !this.#stop.signal.aborted) this.refresh();
-      });
+    this.#isNextRoutine = isRoutine && !this.#polls.isRunning;
+    this.#polls.trigger();
   }
 
   async #poll(isRoutine: boolean): Promise<void> {

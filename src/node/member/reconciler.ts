@@ -1,5 +1,6 @@
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import type { MemberContext } from "./member-context.ts";
 
 /** Keeps one part of a member in its desired state. */
@@ -17,35 +18,11 @@ export interface Reconciler {
 /** Creates the reconcilers of one feature or component for a member. */
 export type ReconcilerFactory = (member: MemberContext) => readonly Reconciler[];
 
-/** Runs a reconciler, never concurrently with itself. A trigger during a run causes one more run afterwards. */
-export class ReconcilerRunner {
-  readonly reconciler: Reconciler;
-  readonly #log: Logger;
-  #running = false;
-  #again = false;
-
-  constructor(reconciler: Reconciler, log: Logger) {
-    this.reconciler = reconciler;
-    this.#log = log;
-  }
-
-  trigger(signal: AbortSignal): void {
-    if (this.#running) {
-      this.#again = true;
-      return;
-    }
-    this.#running = true;
-    this.reconciler
-      .run(signal)
-      .catch((error: unknown) => {
-        const { level = "warn", failureMessage } = this.reconciler;
-        if (!signal.aborted) this.#log[level]({ error: messageOf(error) }, failureMessage);
-      })
-      .finally(() => {
-        this.#running = false;
-        const again = this.#again && !signal.aborted;
-        this.#again = false;
-        if (again) this.trigger(signal);
-      });
-  }
+/** The task that runs a reconciler and logs its failures. */
+export function reconcilerTask(reconciler: Reconciler, log: Logger): PeriodicTask {
+  const { level = "warn", failureMessage } = reconciler;
+  return new PeriodicTask(
+    (signal) => reconciler.run(signal),
+    (error) => log[level]({ error: messageOf(error) }, failureMessage),
+  );
 }

@@ -7,6 +7,7 @@ import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MemberCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import type { EtcdFacts } from "../../state/document/cluster-document.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import type { EtcdProcess } from "../../state/etcd/etcd-process.ts";
@@ -37,7 +38,7 @@ export class Voter {
   readonly #runtime: MemberContext;
   #parts: VoterParts | null = null;
   #refused: string | null = null;
-  #lossTimer: NodeJS.Timeout | undefined;
+  readonly #lossTimer = new PeriodicTask(() => this.#runtime.publishVoteLoss(true));
   #etcd: EtcdProcess | null = null;
   #ending: Promise<void> = Promise.resolve();
   /** Serialises the starts of etcd, because the start from local disk and a task to become a voter can coincide. */
@@ -90,7 +91,7 @@ export class Voter {
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#lossTimer);
+    void this.#lossTimer.stop();
     await this.#beginning;
     await this.#ending;
     await this.#stopParts();
@@ -389,12 +390,10 @@ export class Voter {
 
   /** Publishes whether etcd's data is lost. A loss is published repeatedly, because gossip can drop messages. */
   #publishLoss(): void {
-    clearInterval(this.#lossTimer);
+    void this.#lossTimer.stop();
     const lost = this.#parts?.audit.needsReplacement ?? this.lost !== null;
     this.#runtime.publishVoteLoss(lost);
-    if (!lost) return;
-    this.#lossTimer = setInterval(() => this.#runtime.publishVoteLoss(true), repeatMs);
-    this.#lossTimer.unref();
+    if (lost) this.#lossTimer.start(repeatMs);
   }
 
   #beginVoting(record: VoterRecord): Promise<void> {

@@ -1,4 +1,5 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import { initialLoopState, type LoopDelay, type LoopState, nextLoopState } from "./loop-slow.ts";
 
 /** The interval of the timer whose delays the histogram records. */
@@ -10,7 +11,7 @@ const windowMs = 10_000;
 export class LoopWatch {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMs });
   readonly #onChange: () => void;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #timer = new PeriodicTask(() => this.#endWindow());
   #state: LoopState = initialLoopState;
   #delay: LoopDelay | null = null;
 
@@ -20,12 +21,11 @@ export class LoopWatch {
 
   start(): void {
     this.#histogram.enable();
-    this.#timer = setInterval(() => this.#endWindow(), windowMs);
-    this.#timer.unref();
+    this.#timer.start(windowMs);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#timer.stop();
     this.#histogram.disable();
   }
 

@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { chmod, mkdir, unlink } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
+import { PeriodicTask } from "../../process/periodic-task.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { pollUntil } from "../../process/wait-until.ts";
 import { BoundedLog } from "./bounded-log.ts";
 import {
   checkSocketPath,
@@ -93,7 +94,7 @@ export class EtcdProcess {
   #final: ExitReport | null = null;
   #stopping = true;
   #restartTimer: NodeJS.Timeout | null = null;
-  #checkTimer: NodeJS.Timeout | null = null;
+  readonly #maintenance = new PeriodicTask(() => this.#check());
   #pauseMs: number;
 
   constructor(options: EtcdProcessOptions, deps: { log: Logger }) {
@@ -162,8 +163,7 @@ export class EtcdProcess {
     this.#stopping = false;
     this.#final = null;
     this.#pauseMs = this.#restartMs.first;
-    this.#checkTimer = setInterval(() => void this.#check(), checkMs);
-    this.#checkTimer.unref();
+    this.#maintenance.start(checkMs);
     try {
       await this.#spawn();
       await this.#untilRunning();
@@ -180,7 +180,7 @@ export class EtcdProcess {
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#restartTimer) clearTimeout(this.#restartTimer);
-    if (this.#checkTimer) clearInterval(this.#checkTimer);
+    void this.#maintenance.stop();
     // A process that is being started is not in `#child` yet.
     await this.#spawning.catch(() => undefined);
     const child = this.#child;
@@ -313,17 +313,16 @@ export class EtcdProcess {
   }
 
   async #untilRunning(): Promise<void> {
-    const end = performance.now() + runDeadlineMs;
-    while (performance.now() < end) {
+    const check = async (): Promise<true | undefined> => {
       const final = this.#final;
       if (final) {
         const cause = final.cause === "removed" ? "removed" : "data-lost";
         throw unusable(cause, final.detail.slice(0, 500));
       }
-      if (await servesPeers(this.peerSocketPath(this.#options.name), probeMs)) return;
-      await sleep(20);
-    }
-    this.#log.warn("etcd is not running yet");
+      return (await servesPeers(this.peerSocketPath(this.#options.name), probeMs)) || undefined;
+    };
+    const isRunning = await pollUntil(check, { deadlineMs: runDeadlineMs, intervalMs: 20 });
+    if (!isRunning) this.#log.warn("etcd is not running yet");
   }
 }
 

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { setTimeout as sleep } from "node:timers/promises";
+import { pollUntil } from "../../process/wait-until.ts";
 
 /** Identifies a process, even if its PID is reused later. */
 export interface ProcessIdentity {
@@ -30,11 +30,10 @@ export async function isAlive(identity: ProcessIdentity): Promise<boolean> {
 export async function killProcess(identity: ProcessIdentity, deadlineMs: number): Promise<boolean> {
   if (!(await isAlive(identity))) return false;
   process.kill(identity.pid, "SIGKILL");
-  const end = performance.now() + deadlineMs;
-  while (await isAlive(identity)) {
-    if (performance.now() > end)
-      throw new Error(`process ${identity.pid} is still there ${deadlineMs} ms after SIGKILL`);
-    await sleep(10);
-  }
+  const hasExited = await pollUntil(async () => !(await isAlive(identity)) || undefined, {
+    deadlineMs,
+    intervalMs: 10,
+  });
+  if (!hasExited) throw new Error(`process ${identity.pid} is still there ${deadlineMs} ms after SIGKILL`);
   return true;
 }

@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { pollUntil } from "../../process/wait-until.ts";
 import type { SecretCollection, SecretFile, SecretMessage, SecretPeer } from "./collection.ts";
 
 /**
@@ -73,11 +73,11 @@ export class Replica<State> {
 
   /** Returns the collection's contents, after synchronising with every member that has just become reachable. */
   async current(): Promise<State> {
-    await this.#catchUp();
-    while (this.#isStarting()) {
-      await delay(100);
+    const hasCaughtUp = async (): Promise<true | undefined> => {
       await this.#catchUp();
-    }
+      return !this.#isStarting() || undefined;
+    };
+    await pollUntil(hasCaughtUp, { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: 100 });
     return this.#state;
   }
 

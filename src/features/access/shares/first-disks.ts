@@ -1,5 +1,5 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { retryWhile } from "../../../process/wait-until.ts";
 
 const callTimeoutMs = 20_000;
 /** A new OSD starts, and the leader then waits five seconds for more disks before it chooses the number of replicas. */
@@ -10,20 +10,14 @@ interface CountsOsds {
 }
 
 /** Repeats the creation of pools while it fails with OSD_NEEDED, which it does briefly after the first disk is added. */
-export async function whileDisksSettle<Result>(
+export function whileDisksSettle<Result>(
   ceph: CountsOsds,
   create: () => Promise<Result>,
   signal: AbortSignal,
   { timeoutMs = settleTimeoutMs, intervalMs = 1_000 } = {},
 ): Promise<Result> {
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
-    try {
-      return await create();
-    } catch (error) {
-      if (!isMicrocephError(error, "OSD_NEEDED") || performance.now() >= deadline) throw error;
-      if ((await ceph.osdTree({ deadlineMs: callTimeoutMs, signal })).osds.length === 0) throw error;
-    }
-    await delay(intervalMs, undefined, { signal });
-  }
+  const isSettling = async (error: unknown): Promise<boolean> =>
+    isMicrocephError(error, "OSD_NEEDED") &&
+    (await ceph.osdTree({ deadlineMs: callTimeoutMs, signal })).osds.length > 0;
+  return retryWhile(isSettling, create, { deadlineMs: timeoutMs, intervalMs, signal });
 }

@@ -1,5 +1,4 @@
 import { rm } from "node:fs/promises";
-import { setTimeout as delay } from "node:timers/promises";
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { startMon, storeFsid } from "../../../ceph/daemons/mon.ts";
 import { haltFile } from "../../../ceph/daemons/mon-halt.ts";
@@ -11,6 +10,7 @@ import { readFrom } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { Poller } from "../../../node/poller.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
 import { readRecords } from "../../protection/state-backup/backup.ts";
 import { type OsdEpochs, osdEpochsReply } from "./contract.ts";
 import { type Halt, haltSetting, readHalt } from "./halt-record.ts";
@@ -65,11 +65,12 @@ export class MonitorGuard extends Poller implements Resident {
 
   /** Each daemon that starts adds epochs, and a few are enough to hide a rollback. */
   async checkSoleMonitor(): Promise<void> {
-    const end = performance.now() + bootWaitMs;
-    while (!this.#hasCompared && !this.#isStopped && performance.now() < end) {
+    const check = async (): Promise<true | undefined> => {
+      if (this.#hasCompared || this.#isStopped) return true;
       void this.pollNow();
-      await delay(bootPollMs);
-    }
+      return undefined;
+    };
+    await pollUntil(check, { deadlineMs: bootWaitMs, intervalMs: bootPollMs });
   }
 
   protected async poll(signal: AbortSignal): Promise<void> {

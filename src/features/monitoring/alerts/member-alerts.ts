@@ -7,6 +7,7 @@ import { memberStatuses, namedMembers } from "../../../node/member/cluster-repor
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { isRollingRestart } from "../../cluster/restarts/restart-turn.ts";
 import { shutdownRecords } from "../../cluster/shutdown/records.ts";
 import type { Incident } from "../incidents/contract.ts";
@@ -73,7 +74,7 @@ class MemberAlerts {
   readonly admin: ChannelAdmin;
   readonly #stop = new AbortController();
   readonly #startedAt: number;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: PeriodicTask | undefined;
 
   constructor(
     cluster: MemberContext,
@@ -122,11 +123,12 @@ class MemberAlerts {
   /** `current` returns the alerts of the node's present membership. It stops this object once the node has left. */
   start(current: () => MemberAlerts | null): void {
     if (this.#stop.signal.aborted) return;
-    this.#timer ??= setInterval(() => void (current() === this && this.dispatcher.tick()), tickMs).unref();
+    // A tick is not awaited, because incidents must still be observed during a slow delivery.
+    this.#timer ??= new PeriodicTask(() => void (current() === this && this.dispatcher.tick())).start(tickMs);
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    void this.#timer?.stop();
     await Promise.race([this.dispatcher.idle(), delay(finishMs, undefined, { ref: false })]);
     this.#stop.abort();
     await this.dispatcher.idle();

@@ -7,6 +7,7 @@ import type { CallsMembers, KnowsMembers } from "../../../node/member/member-rol
 import { readFrom } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { radosgwAdminOf } from "../../access/s3/radosgw-admin.ts";
 import { sharesOf } from "../../access/shares/stored-shares.ts";
 import { CapacityWatch, type MemberWatch } from "../../storage/capacity/capacity-watch.ts";
@@ -72,7 +73,7 @@ class MemberTrends {
   readonly capacity: MemberWatch;
   readonly recorder: Recorder;
   readonly #stop = new AbortController();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #timer = new PeriodicTask(() => this.#tick());
 
   constructor(capacity: MemberWatch, fsid: string) {
     const { cluster } = capacity;
@@ -106,26 +107,26 @@ class MemberTrends {
       steadyNow,
       log,
     });
-    this.#schedule();
+    this.#timer.start(() => untilNextMinuteMs(now()));
   }
 
   async stop(): Promise<void> {
-    clearTimeout(this.#timer);
+    void this.#timer.stop();
     this.#stop.abort();
     await this.recorder.idle();
   }
 
-  /** Ticks at the start of each minute, so that a measurement belongs to exactly one interval. */
-  #schedule(): void {
-    const { deps, journal, voter } = this.capacity.cluster;
-    const untilNextMs = tickMs - (deps.now() % tickMs);
-    const tick = (): void => {
-      this.#schedule();
-      if (journal.members().size <= mostRecordingMembers || voter.votes) void this.recorder.tick();
-    };
-    // A timer can fire just before the minute ends.
-    this.#timer = setTimeout(tick, untilNextMs < 1_000 ? untilNextMs + tickMs : untilNextMs).unref();
+  #tick(): void {
+    const { journal, voter } = this.capacity.cluster;
+    if (journal.members().size <= mostRecordingMembers || voter.votes) void this.recorder.tick();
   }
+}
+
+/** Ticks fall at the start of each minute, so that a measurement belongs to exactly one interval. */
+function untilNextMinuteMs(now: number): number {
+  const untilNextMs = tickMs - (now % tickMs);
+  // A timer can fire just before the minute ends.
+  return untilNextMs < 1_000 ? untilNextMs + tickMs : untilNextMs;
 }
 
 function isDataAvailable(

@@ -1,5 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { JobTools } from "../../../node/jobs.ts";
+import { PeriodicTask } from "../../../process/periodic-task.ts";
 
 const checkIntervalMs = 500;
 
@@ -18,12 +19,14 @@ export async function watched<T>(
     await check();
   };
   await poll();
-  const timer = setInterval(() => poll().catch((error: unknown) => stop.abort(error)), checkIntervalMs);
+  // A poll is not awaited, because a check that hangs must not hide a cancellation.
+  const timer = new PeriodicTask(() => void poll().catch((error: unknown) => stop.abort(error)));
+  timer.start(checkIntervalMs);
   try {
     return await work(AbortSignal.any([job.signal, stop.signal]));
   } catch (error) {
     throw stop.signal.aborted ? stop.signal.reason : error;
   } finally {
-    clearInterval(timer);
+    void timer.stop();
   }
 }

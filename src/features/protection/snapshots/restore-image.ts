@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
@@ -6,6 +5,7 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { runProgram } from "../../../process/run-program.ts";
+import { retryWhile } from "../../../process/wait-until.ts";
 import type { MeasuredSpace, WritableBytes } from "./restore-space.ts";
 import { copyTimeoutMs, type RestoreWork } from "./restore-work.ts";
 import { hasImage, type ImageSource, type SnapshotNode } from "./sources.ts";
@@ -48,16 +48,16 @@ export async function untilUnmapped(
   source: ImageSource,
   { node, signal, report }: RestoreWork,
 ): Promise<void> {
-  const end = performance.now() + staleWatchMs;
-  for (;;) {
-    try {
-      return await refuseMappedImage(node, source, signal);
-    } catch (error) {
-      if (!isMicrocephError(error, "RESTORE_REFUSED") || performance.now() > end) throw error;
-    }
+  const shouldRetry = (error: unknown): boolean => {
+    if (!isMicrocephError(error, "RESTORE_REFUSED")) return false;
     report(3, "waiting until no client uses the image");
-    await delay(2_000, undefined, { signal });
-  }
+    return true;
+  };
+  await retryWhile(shouldRetry, () => refuseMappedImage(node, source, signal), {
+    deadlineMs: staleWatchMs,
+    intervalMs: 2_000,
+    signal,
+  });
 }
 
 /** Runs a long command of `rbd`, which ends with this process. */

@@ -9,6 +9,7 @@ import type {
   WritesDocument,
   WritesLog,
 } from "../../../node/member/member-roles.ts";
+import { PeriodicTask } from "../../../process/periodic-task.ts";
 import type { Restored } from "./contract.ts";
 import {
   dropStoppedHolds,
@@ -83,9 +84,9 @@ export async function runRestore(
   const beat = (): void => remember({ aliveAt: cluster.deps.now(), isPassed: checkpoint.isPassed });
   const cancel = new AbortController();
   const timers = [
-    setInterval(() => isCancelled?.() && cancel.abort(), cancelPollMs),
+    new PeriodicTask(() => isCancelled?.() && cancel.abort()).start(cancelPollMs),
     // A heartbeat that cannot be stored only keeps the job from resuming.
-    setInterval(() => void Promise.try(beat).catch(() => undefined), heartbeatMs),
+    new PeriodicTask(beat, () => undefined).start(heartbeatMs),
   ];
   const work = {
     node: cluster.deps.cephNode,
@@ -127,7 +128,7 @@ export async function runRestore(
     isTorn = !isSuperseded;
     throw partlyRestored(failure, plan, safety);
   } finally {
-    timers.forEach(clearInterval);
+    for (const timer of timers) void timer.stop();
     // A daemon that is stopping continues the job after its next start.
     if (!signal.aborted) holdEntry.put(cluster.document, isTorn ? { ...hold, failed: true } : null, id);
   }

@@ -1,9 +1,9 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { setRootPool } from "../../../ceph/command/cephfs-layout.ts";
 import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { addDataPool } from "../../../control/monitors/file-systems.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { retryWhile } from "../../../process/wait-until.ts";
 
 /** The tag of an erasure-coded pool that the file system's root directory has been pointed at. */
 const attachedTag = "microceph_root_layout";
@@ -34,26 +34,23 @@ export async function attachErasurePool(
   const pool = erasurePoolOf(fileSystem);
   await addDataPool(ceph, fileSystem, pool, call);
   // The metadata server may still be starting, or may not know the pool yet.
-  const deadline = performance.now() + mdsTimeoutMs;
-  for (;;) {
-    try {
-      await setRootPool(paths, fileSystem, pool, call);
-      break;
-    } catch (error) {
-      if (!isMicrocephError(error, "PROGRAM_FAILED") && !isMicrocephError(error, "DEADLINE_EXCEEDED"))
-        throw error;
-      if (performance.now() < deadline) {
-        await delay(retryPauseMs, undefined, { signal: call.signal });
-        continue;
-      }
-      throw new MicrocephError(
-        "MDS_NEEDED",
-        `the file system ${fileSystem} exists, but its files are not erasure-coded yet, because the file system could not be mounted: ${messageOf(error)}`,
-        {
-          hint: "Check `microceph status` for a running metadata server, and then run the same command again.",
-        },
-      );
-    }
+  const isMountFailure = (error: unknown): boolean =>
+    isMicrocephError(error, "PROGRAM_FAILED") || isMicrocephError(error, "DEADLINE_EXCEEDED");
+  try {
+    await retryWhile(isMountFailure, () => setRootPool(paths, fileSystem, pool, call), {
+      deadlineMs: mdsTimeoutMs,
+      intervalMs: retryPauseMs,
+      signal: call.signal,
+    });
+  } catch (error) {
+    if (!isMountFailure(error)) throw error;
+    throw new MicrocephError(
+      "MDS_NEEDED",
+      `the file system ${fileSystem} exists, but its files are not erasure-coded yet, because the file system could not be mounted: ${messageOf(error)}`,
+      {
+        hint: "Check `microceph status` for a running metadata server, and then run the same command again.",
+      },
+    );
   }
   await ceph.run(["osd", "pool", "application", "set", pool, "cephfs", attachedTag, "set"], call);
 }

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { applyChanges, type Change, ruleNamed } from "../../../ceph/placement/changes.ts";
 import { applyCrushEdits } from "../../../ceph/placement/crush-source-edit.ts";
@@ -18,6 +17,7 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { fittingGroups } from "../../../node/pg-limit.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
 import { checkOlderLeader, classesBySpace, hasOlderMembers, placedDisks } from "./default-class.ts";
 import { createErasurePool } from "./erasure-pools.ts";
 import { readWithAnyUsage } from "./pool-forecast.ts";
@@ -80,11 +80,10 @@ export async function waitForLayout(
   cluster: KnowsMembers & RunsCephCommands,
   call: CallOptions,
 ): Promise<void> {
-  const deadline = performance.now() + layoutTimeoutMs;
-  while (performance.now() < deadline) {
-    if (!(await isLayoutChanging(commandsOf(cluster), layoutContextOf(cluster), call))) return;
-    await delay(layoutPollMs, undefined, { signal: call.signal });
-  }
+  await pollUntil(
+    async () => !(await isLayoutChanging(commandsOf(cluster), layoutContextOf(cluster), call)) || undefined,
+    { deadlineMs: layoutTimeoutMs, intervalMs: layoutPollMs, signal: call.signal },
+  );
 }
 
 /** Reads the usage only if `needsUsage` is true, or if the disks are mixed. Without usage, no manager has to answer. */
