@@ -1,0 +1,123 @@
+// Each job has one mechanism, which src/README.md names. These tests look for new copies.
+import { globSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { describe, expect, it } from "vitest";
+
+const source = resolve(import.meta.dirname, "../../src");
+const files = globSync("**/*.{ts,tsx}", { cwd: source }).map((path) => ({
+  path,
+  code: readFileSync(join(source, path), "utf8").replace(/^\s*(?:\/\/|\/?\*).*\n/gm, ""),
+}));
+
+/** True if a timer is awaited within a loop. The formatter's indentation shows which blocks enclose a line. */
+function sleepsInLoop(code: string): boolean {
+  const sleep = /\bawait (?:(?:delay|sleep|pause)\(|new Promise\b.*setTimeout)/;
+  const loops: number[] = [];
+  return code.split("\n").some((line) => {
+    const depth = line.search(/\S/);
+    // A line that starts with a parenthesis ends the head of a loop, and not its body.
+    if (depth < 0 || line[depth] === ")") return false;
+    while ((loops.at(-1) ?? -1) >= depth) loops.pop();
+    if (/^\s*(?:for|while|do)\b/.test(line)) loops.push(depth);
+    return loops.length > 0 && sleep.test(line);
+  });
+}
+
+interface Job {
+  readonly job: string;
+  readonly isDoneBy: (code: string) => boolean;
+  /** The files that may do the job, each with its reason. */
+  readonly allowed: Readonly<Record<string, string>>;
+}
+
+const mechanism = "the mechanism";
+const protocol = "a protocol timer";
+const backOff = "a back-off between attempts";
+
+const jobs: readonly Job[] = [
+  {
+    job: "sets an interval",
+    isDoneBy: (code) => /\bsetInterval\b/.test(code),
+    allowed: {
+      "process/periodic-task.ts": mechanism,
+      "cli/main.ts": "implements the clock that is injected into commands",
+      "discovery/discovery.ts": protocol,
+      "discovery/name-responder.ts": protocol,
+      "mesh/host/links.ts": protocol,
+      "mesh/presence/presence.ts": protocol,
+      "state/journal/journal-sync.ts": protocol,
+    },
+  },
+  {
+    job: "sleeps in a loop",
+    isDoneBy: sleepsInLoop,
+    allowed: {
+      "process/wait-until.ts": mechanism,
+      "api/client.ts": backOff,
+      "ceph/disks/inventory.ts": "makes a fixed number of attempts",
+      "ceph/runner/process-runner.ts": "escalates signals, with a growing pause",
+      "control/ceph-node.ts": backOff,
+      "control/services/cephfs-sessions.ts": "races a command, and pauses before its first check",
+      "control/services/manager-mounts.ts": "repeats evictions for a fixed time after a boot",
+      "control/services/still-desired.ts":
+        "races other work, and must win at once if that work is not desired",
+      "discovery/wsd/wsd-responder.ts": protocol,
+      "features/access/ingress/reconcilers.ts": "is one long run of a reconciler",
+      "features/cluster/shutdown/member-shutdown.ts": "reads its deadline from the injected clock",
+      "features/protection/replication/replicated-site.ts": backOff,
+      "features/protection/snapshots/restore-files.ts":
+        "pauses between the end of an update and the next one",
+      "features/storage/capacity/capacity-watch.ts": "lets changes settle before it reads them",
+      "features/storage/disks/osd-removal.ts": "starts its deadline only after a first check of any length",
+      "process/give-memory-back.ts": "pauses between two collections",
+      "state/etcd/etcd-client.ts": backOff,
+      "state/etcd/voters.ts": backOff,
+      "state/journal/journal-feed.ts": protocol,
+      "web/api.ts": "reconnects in the browser",
+    },
+  },
+  {
+    job: "computes the week of a time",
+    isDoneBy: (code) => /\+ 3\) \/ 7\b/.test(code),
+    allowed: { "features/protection/snapshots/periods.ts": mechanism },
+  },
+  {
+    job: "parses the units of a duration",
+    isDoneBy: (code) => /\[[smhdw]{3,}\]/.test(code),
+    allowed: {
+      "ids/duration.ts": mechanism,
+      "features/protection/replication/contract.ts": "validates a schedule in Ceph's own format",
+    },
+  },
+  {
+    job: "formats a duration",
+    isDoneBy: (code) => /counted\(Math\.ceil.*"(?:second|minute|hour)"\)|\} min`/.test(code),
+    allowed: { "ids/duration.ts": mechanism },
+  },
+  {
+    job: "parses the units of a size",
+    isDoneBy: (code) => /\[kmgt|\bgib:/i.test(code),
+    allowed: {
+      "ids/byte-size.ts": mechanism,
+      "features/cluster/config/ceph-config.ts": "recognises a size that Ceph accepts as it is",
+      "web/model/words.ts": "requires a unit before it calls the parser",
+    },
+  },
+  {
+    job: "starts a Python module",
+    isDoneBy: (code) => /\bpython3\b|MICROCEPH_PYTHON_MODULE/.test(code),
+    allowed: { "ceph/command/python-module.ts": mechanism },
+  },
+  {
+    job: "loads the YAML library",
+    isDoneBy: (code) => /(?:from |import\()"yaml"/.test(code),
+    allowed: { "cli/render/yaml.ts": mechanism },
+  },
+];
+
+describe("one mechanism for each job", () => {
+  it.each(jobs)("only a listed file $job", ({ isDoneBy, allowed }) => {
+    const found = files.filter(({ code }) => isDoneBy(code)).map(({ path }) => path);
+    expect(found.sort()).toEqual(Object.keys(allowed).sort());
+  });
+});
