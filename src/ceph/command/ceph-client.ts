@@ -368,7 +368,7 @@ export class CephClient implements CephCommands {
     try {
       // The secret is read by a separate `ceph` process, because the output of the long-lived process stays in memory
       // for a while.
-      const value = await this.#ceph.once(["config-key", "get", key], options);
+      const value = await this.#ceph.once(["config-key", "get", key], options, { asText: true });
       return typeof value === "string" ? value : undefined;
     } catch (error) {
       if (isRefusal(error, "ENOENT")) return undefined;

@@ -101,6 +101,8 @@ export class CephRunner {
        */
       readonly input?: string;
       readonly secrets?: readonly string[];
+      /** Return the output as text, even if it could be parsed as JSON. */
+      readonly asText?: boolean;
     } = {},
   ): Promise<Json> {
     checkArguments(command);
@@ -118,7 +120,7 @@ export class CephRunner {
         ...(options.signal ? { signal: options.signal } : {}),
         ...(how.secrets ? { secrets: how.secrets } : {}),
       });
-      return parseOutput(result.stdout);
+      return how.asText ? result.stdout.trim() || null : parseOutput(result.stdout);
     } catch (error) {
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       const stderr = String(error.data.stderr ?? "");

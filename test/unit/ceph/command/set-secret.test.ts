@@ -37,3 +37,15 @@ it("hands a secret over standard input, to a process that dies with this one", a
   expect(calls.flatMap(({ command }) => command)).not.toContain("the secret");
   await client.stop();
 });
+
+it.each(["12345678901234567890123456789012", "1234567890123456789012345678e901", "true"])(
+  "reads the secret %s as text, although it is valid JSON",
+  async (secret) => {
+    const client = new CephClient(
+      { paths: cephPaths(state) },
+      { log: pino({ level: "silent" }), run: async () => ({ exitCode: 0, stdout: secret, stderr: "" }) },
+    );
+    expect(await client.secret("microceph/users/alice/nt-hash")).toBe(secret);
+    await client.stop();
+  },
+);
