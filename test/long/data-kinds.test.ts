@@ -1,7 +1,7 @@
 // Every operation that copies, protects or deletes data, on every kind of data. The operations run in order on one
 // cluster. Mirroring needs two sites, so its cells are in `mirrors.test.ts`, and those of a mapped image are in
 // `kernel-mirror.test.ts`.
-import { afterAll, beforeAll, expect } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { BackupHost } from "../lab/support/backup-data.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { allKinds, DataKinds, type Kind, kindsOf, type Place, places } from "../lab/support/data-kinds.ts";
@@ -362,6 +362,20 @@ kernelSuite("every kind of data", () => {
   }, minutes(20).deadlineMs);
   afterAll(() => lab?.down());
 
-  for (const operation of [...snapshotsAndBackups, ...moves, ...removals])
-    describeOperation(operation, () => table);
+  const describeAll = (operations: Operation[]): void => {
+    for (const operation of operations) describeOperation(operation, () => table);
+  };
+  describeAll(snapshotsAndBackups);
+  test("a restore into another client's folder uses that folder's namespace", async () => {
+    await table.host.sh(`
+      microceph connect linux radio --fs home --folder radio --narrow >/dev/null
+      microceph snapshot create fs:home gift
+      microceph snapshot restore fs:home gift volumes/tv --to volumes/radio/gift
+      microceph snapshot remove fs:home gift ${confirm}`);
+    const { folder } = await table.data.read({ folder: { ...places.folder, path: "volumes/radio/gift" } });
+    expect(folder?.data).toEqual(table.originals.folder.data);
+    expect(JSON.stringify(folder).match(/(?<=pool_namespace=)[\w.]+/g)).toContain("folder.radio");
+    expect(JSON.stringify(folder)).not.toContain("folder.tv");
+  });
+  describeAll([...moves, ...removals]);
 });

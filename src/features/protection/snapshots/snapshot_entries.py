@@ -65,8 +65,23 @@ def copy_ceph_attributes(source: int, target: int, *names: str) -> None:
     """Copies layouts and quotas, which Ceph does not list. A layout applies only to data that is written later."""
     for name in names:
         value = ceph_attribute(source, name)
-        if value is not None and value not in ("0", ceph_attribute(target, name)):
-            os.setxattr(target, f"ceph.{name}", value.encode())
+        if value is None or value in ("0", ceph_attribute(target, name)):
+            continue
+        # Inside a confined client's folder, the client can read only the data in that folder's RADOS namespace.
+        if "pool_namespace=" in value and has_namespace(target):
+            value = " ".join(field for field in value.split() if not field.startswith("pool_namespace="))
+        os.setxattr(target, f"ceph.{name}", value.encode())
+
+
+def has_namespace(entry: int) -> bool:
+    """Whether a file's data, or the data of new files in a directory, goes to a RADOS namespace."""
+    layout = ceph_attribute(entry, "dir.layout" if stat.S_ISDIR(os.fstat(entry).st_mode) else "file.layout")
+    if layout is not None:
+        return "pool_namespace=" in layout
+    # Ceph does not report the layout that a directory inherits.
+    with opened(entry, "..") as parent:
+        is_root = os.fstat(parent).st_dev != os.fstat(entry).st_dev or os.path.sameopenfile(parent, entry)
+        return not is_root and has_namespace(parent)
 
 
 class CopyEvents(NamedTuple):

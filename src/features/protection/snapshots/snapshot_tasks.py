@@ -277,7 +277,7 @@ class Tasks:
             for depth, name in enumerate(names):
                 with required(live, names[:depth], moved) as parent, walked(top, path[: depth + 1]) as former:
                     if status_of(parent, name) is None:
-                        create_like(Entry(parent, name), former)
+                        create_like(Entry(parent, name), former, self._temporary)
             with required(live, names, moved) as parent:
                 yield parent
 
@@ -311,14 +311,19 @@ def taken(path: list[str]) -> Refusal:
     return Refusal("NAME_TAKEN", f"{'/'.join(path)} already exists; choose another name with --to")
 
 
-def create_like(directory: Entry, former: int | None) -> None:
-    """Creates a directory as it is in the snapshot, or else with the owner and attributes of its parent."""
+def create_like(directory: Entry, former: int | None, temporary: str) -> None:
+    """Creates a directory as it is in the snapshot, or else with the owner and attributes of its parent.
+
+    The directory gets its name last, so that a killed run leaves no directory with the wrong owner or layout.
+    """
     model = directory.directory if former is None else former
-    os.mkdir(directory.name, 0o755, dir_fd=directory.directory)
-    with opened(*directory) as created:
+    remove_tree(directory.directory, temporary)
+    os.mkdir(temporary, 0o755, dir_fd=directory.directory)
+    with opened(directory.directory, temporary) as created:
         if former is not None:
             copy_ceph_attributes(former, created, "dir.layout", *QUOTAS)
         copy_metadata(Entry(model, "."), os.fstat(model), Entry(created, "."), created)
+    os.rename(temporary, directory.name, src_dir_fd=directory.directory, dst_dir_fd=directory.directory)
 
 
 def describe(entry: Entry) -> dict[str, object]:
