@@ -30,10 +30,13 @@ export function daemonCommand(options: DaemonOptions, environment = process.env)
   ];
 }
 
-/** Tests shorten the product's policy delays. A lab that has Ceph settings of its own keeps the real delays. */
+/**
+ * Tests shorten the product's policy delays. A lab that has Ceph settings of its own keeps the real delays, unless it
+ * asks for `always-short`.
+ */
 export function delaysEnvironment(environment = process.env): Record<string, string> {
-  const isShort =
-    environment.MICROCEPH_LAB_DELAYS === "short" && environment.MICROCEPH_LAB_CEPH_CONFIG === undefined;
+  const { MICROCEPH_LAB_DELAYS: delays, MICROCEPH_LAB_CEPH_CONFIG: config } = environment;
+  const isShort = delays === "always-short" || (delays === "short" && config === undefined);
   return isShort ? { [shortDelaysVariable]: "1" } : {};
 }
 

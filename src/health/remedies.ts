@@ -35,6 +35,9 @@ const needsFiles = { noButton: "It reads files on the host." };
 const help = { noButton: "It prints the help of a command." };
 
 type Named = { readonly name: string };
+type Site = { readonly site: string };
+type Scheduled = { readonly schedule: string };
+type Directory = { readonly fs: string; readonly path: string };
 type Osd = { readonly osd: number };
 type OnMember = { readonly member: { readonly id: string; readonly name: string } };
 type Client = { readonly kind: string; readonly name: string };
@@ -226,6 +229,41 @@ export const remedies = {
     command: ({ name }: Named) => sh`microceph snapshot policy remove ${name}`,
   },
   purgeSnapshots: { button: "Delete snapshots", command: "microceph snapshot purge" },
+  importRemote: { ...terminalOnly, command: "microceph remote import SITE TOKEN --local-name NAME" },
+  demoteSite: { ...terminalOnly, command: "microceph replication demote rbd --remote SITE" },
+  mirrorByJournal: {
+    ...terminalOnly,
+    command: ({ name, site }: Named & Site) => sh`microceph replication enable rbd ${name} --remote ${site}`,
+  },
+  mirrorBySnapshots: {
+    ...terminalOnly,
+    command: ({ name, site, schedule, yes }: Named & Site & Scheduled & { readonly yes?: boolean }) =>
+      sh`microceph replication enable rbd ${name} --remote ${site} --type snapshot --schedule ${schedule}` +
+      (yes ? " --yes-i-really-mean-it" : ""),
+  },
+  scheduleMirror: {
+    ...terminalOnly,
+    command: ({ name, schedule }: Named & Scheduled) =>
+      sh`microceph replication configure rbd ${name} --schedule ${schedule}`,
+  },
+  resyncImage: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph replication resync rbd ${name} --yes-i-really-mean-it`,
+  },
+  stopMirroringImage: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph replication disable rbd ${name}`,
+  },
+  mirrorSubvolume: {
+    ...terminalOnly,
+    command: ({ fs, path, site }: Directory & Site) =>
+      sh`microceph replication enable cephfs --volume ${fs} --remote ${site} --dir-path ${path} --yes`,
+  },
+  stopMirroringDirectory: {
+    ...terminalOnly,
+    command: ({ fs, path }: Directory) =>
+      sh`microceph replication disable cephfs --volume ${fs} --dir-path ${path}`,
+  },
   testAlert: { view: "alerts", command: ({ name }: Named) => sh`microceph alert test ${name}` },
   removeAlert: { view: "alerts", command: ({ name }: Named) => sh`microceph alert remove ${name}` },
   endSilence: { view: "alerts", command: "microceph alert silence off" },

@@ -4,6 +4,7 @@ import { conflictConditions, conflictRow } from "./conflicts.ts";
 import { lobbyPending } from "./discovered-nodes.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
+import { withoutKnownClusters } from "./member/known-clusters.ts";
 import type { NodeContext } from "./node-context.ts";
 
 /**
@@ -24,6 +25,7 @@ export function meshStatusOf(daemon: NodeContext): MeshStatus {
   const membership = daemon.membership.status();
   const { cluster } = daemon;
   const view = cluster === null ? null : clusterFacts(cluster);
+  const conflicts = withoutKnownClusters(cluster, membership.conflicts);
   return {
     asOf: new Date(daemon.now()).toISOString(),
     self: {
@@ -39,6 +41,6 @@ export function meshStatusOf(daemon: NodeContext): MeshStatus {
     monitors: view?.monitors ?? null,
     members: view?.members ?? [],
     pending: view?.pending ?? lobbyPending(daemon),
-    conflicts: [...conflictConditions(membership.conflicts).map(conflictRow), ...(view?.conflicts ?? [])],
+    conflicts: [...conflictConditions(conflicts).map(conflictRow), ...(view?.conflicts ?? [])],
   };
 }

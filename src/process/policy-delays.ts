@@ -18,6 +18,10 @@ const delays = {
   adminKeyCheck: { real: 60_000, short: 5_000 },
   /** The shortest interval between two checks of the keys of encrypted disks. */
   diskKeyCheck: { real: 30_000, short: 5_000 },
+  /** The interval at which the leader checks what is mirrored with other sites. */
+  mirrorCheck: { real: 60_000, short: 5_000 },
+  /** How far a mirror may fall behind its schedule before that is an incident. */
+  mirrorGrace: { real: 600_000, short: 60_000 },
 } as const;
 
 export function policyDelayMs(name: keyof typeof delays): number {

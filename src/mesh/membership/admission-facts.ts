@@ -143,6 +143,8 @@ export interface PendingNode {
 export interface Conflict {
   readonly kind: "other-cluster" | "two-clusters" | "lost-membership" | "removed-node";
   readonly detail: string;
+  /** For `other-cluster`, the ID of that cluster. */
+  readonly cluster?: string;
 }
 
 export interface AdmissionPlan {

@@ -278,6 +278,7 @@ function otherClusters(seen: ReadonlyMap<PeerId, SeenNode>, { cluster }: Admissi
   }
   return [...others].map(([id, name]) => ({
     kind: "other-cluster",
+    cluster: id,
     detail: `cluster ${name} (${id}) is also on this network`,
   }));
 }

@@ -111,6 +111,7 @@ export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenClust
     .filter(({ id }) => id !== lifecycle.certificate.cluster)
     .map(({ id, name }) => ({
       kind: "other-cluster",
+      cluster: id,
       detail: `cluster ${name} (${id}) is also on this network`,
     }));
 }

@@ -17,6 +17,7 @@ import { conflictConditions, conflictRow } from "../conflicts.ts";
 import { osdState } from "../osd-state.ts";
 import { admissionFacts } from "./admission-planner.ts";
 import { fsidOf } from "./cluster-facts.ts";
+import { withoutKnownClusters } from "./known-clusters.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
@@ -55,7 +56,9 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | 
         firstSeen,
         ...(obstacleOf(state) !== undefined && { obstacle: state.reason }),
       })),
-    conflicts: conflictConditions(admission.conflicts, admission.pending).map(conflictRow),
+    conflicts: conflictConditions(withoutKnownClusters(runtime, admission.conflicts), admission.pending).map(
+      conflictRow,
+    ),
   };
 }
 

@@ -700,13 +700,18 @@ describe("services", () => {
     expect(api.operations.inputOf("disableFileMirror")).toEqual({ targets: [], all: true });
     await run(api, "replication enable cephfs --volume home --remote magical --dir-path /a");
     const a = { volume: "home", dir_path: "/a" };
-    expect(api.operations.inputOf("enableFileReplication")).toEqual({ ...a, remote: "magical" });
+    expect(api.operations.inputOf("enableFileReplication")).toEqual({
+      ...a,
+      remote: "magical",
+      confirmed: false,
+    });
     await run(
       api,
       "replication enable cephfs --volume home --remote magical --subvolume one --subvolumegroup all",
     );
     expect(api.operations.inputOf("enableFileReplication")).toEqual({
       ...{ volume: "home", remote: "magical", subvolume: "one", subvolume_group: "all" },
+      confirmed: false,
     });
     const shown = await run(api, "replication status cephfs home");
     expect(api.operations.inputOf("fileReplication")).toEqual({ volume: "home" });
@@ -920,11 +925,13 @@ describe("services", () => {
     await run(api, "replication enable rbd images --remote simple");
     expect(api.operations.inputOf("enableReplication")).toEqual({
       ...{ pool: "images", remote: "simple", type: "journal", skip_auto_enable: false },
+      confirmed: false,
     });
     await run(api, "replication enable rbd images/one --remote simple --type snapshot --schedule 5min");
     expect(api.operations.inputOf("enableReplication")).toEqual({
       ...{ pool: "images", image: "one", remote: "simple", type: "snapshot", schedule: "5m" },
       skip_auto_enable: false,
+      confirmed: false,
     });
     expect((await run(api, "replication status rbd images/one")).stdout).toContain("up+stopped");
     expect((await run(api, "replication status rbd images/none")).code).toBe(1);
@@ -947,7 +954,7 @@ describe("services", () => {
     expect([asInMicroCeph.code, asInMicroCeph.stdout]).toEqual([0, "images/one: promoted.\n"]);
     for (const line of [
       "replication enable rbd images",
-      "replication enable rbd a/b/c --remote simple",
+      "replication enable rbd a/b/c/d --remote simple",
       "replication enable rbd images --remote simple --type copy",
       "replication configure rbd images --schedule 5m",
       "replication configure rbd images/one --schedule soon",

@@ -7,6 +7,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { admissionOf, currentAdmissionPlan } from "../../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../../node/member/electorate.ts";
 import { checkFormatSetting, formatSetting } from "../../../node/member/format-plan.ts";
+import { withoutKnownClusters } from "../../../node/member/known-clusters.ts";
 import { checkSetting } from "../../../node/member/losses.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
@@ -117,7 +118,7 @@ export const feature: Feature<typeof meshEndpoints> = {
 function currentConflicts({ membership, cluster }: NodeContext): Condition[] {
   const admission = cluster && currentAdmissionPlan(cluster);
   return conflictConditions(
-    [...membership.status().conflicts, ...(admission?.conflicts ?? [])],
+    withoutKnownClusters(cluster, [...membership.status().conflicts, ...(admission?.conflicts ?? [])]),
     admission?.pending,
   );
 }

@@ -5,6 +5,7 @@ import { line } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isElecting } from "../../cluster/mesh/election.ts";
 import { protectionSummary } from "../../protection/backup/backup-text.ts";
+import { mirrorSummary } from "../../protection/replication/status-text.ts";
 import { incidentLines } from "../incidents/incident-lines.ts";
 import { deploymentSummary, healthSummary } from "./deployment-summary.ts";
 import { statusOverview } from "./overview.ts";
@@ -31,7 +32,10 @@ async function showStatus(session: Session): Promise<void> {
     await session.print(
       report,
       (clean) =>
-        deploymentSummary(clean) + healthSummary(clean) + protectionSummary(clean.backups ?? [], clean.asOf),
+        deploymentSummary(clean) +
+        healthSummary(clean) +
+        protectionSummary(clean.backups ?? [], clean.asOf) +
+        mirrorSummary(clean.mirrors ?? [], clean.asOf),
     );
     // Those clients search all of standard output for the names of hosts, so incidents go to standard error.
     return session.tell(report.incidents ?? [], (clean) => incidentLines(clean, session.paint));

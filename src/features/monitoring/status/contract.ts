@@ -5,6 +5,7 @@ import { cephHealth, condition } from "../../../api/contract/health.ts";
 import { meshStatus, nodeState } from "../../../api/contract/mesh-status.ts";
 import { name, type Shape, text, time } from "../../../api/contract/shape.ts";
 import { shareProtection } from "../../protection/backup/contract.ts";
+import { mirrorCopy } from "../../protection/replication/contract.ts";
 import { headroom } from "../../storage/capacity/contract.ts";
 import { incidentList } from "../incidents/contract.ts";
 
@@ -64,6 +65,10 @@ const statusReport = meshStatus.extend({
     .array(shareProtection)
     .optional()
     .describe("when each share was last backed up; omitted if no backup target is configured"),
+  mirrors: z
+    .array(mirrorCopy)
+    .optional()
+    .describe("how old the copy of each mirrored pool and directory is; omitted if nothing is mirrored"),
   disks: z.array(configuredDisk),
   services: z.array(service),
   conditions: z.array(condition),

@@ -12,6 +12,7 @@ import { specOf } from "../../../node/services/placed-report.ts";
 import { shownHealth } from "../../../node/shown-health.ts";
 import { productVersion } from "../../../version/version.ts";
 import { protectionOf } from "../../protection/backup/protection.ts";
+import { mirrorsOf } from "../../protection/replication/stored-state.ts";
 import { headroomOf } from "../../storage/capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { statusConditions } from "./conditions.ts";
@@ -58,6 +59,7 @@ export const feature: Feature<typeof statusEndpoints> = {
         health: shownHealth(health, conditions, incidents),
         ...headroomOf(daemon),
         ...protectionOf(cluster?.document.view().services ?? {}),
+        ...mirrorsOf(cluster?.document.view().services ?? {}),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
         conditions: reported(daemon, conditions),

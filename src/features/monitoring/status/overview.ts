@@ -6,6 +6,7 @@ import type { Severity } from "../../../health/condition.ts";
 import { admissionText, openAdmissionWarning } from "../../cluster/mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../../cluster/mesh/status-text.ts";
 import { protectionRows } from "../../protection/backup/backup-text.ts";
+import { mirrorRows } from "../../protection/replication/status-text.ts";
 import { headroomRows } from "../../storage/capacity/headroom-text.ts";
 import { incidentLines } from "../incidents/incident-lines.ts";
 import { besidesIncidents } from "../incidents/incident-text.ts";
@@ -68,6 +69,7 @@ function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {
     rows.push(["Health", paint("yellow", "Ceph has not responded to this node yet")]);
   }
   rows.push(...protectionRows(report.backups ?? [], report.asOf));
+  rows.push(...mirrorRows(report.mirrors ?? [], report.asOf));
   if (cluster) {
     rows.push(["Decisions", decisionsText(report, paint)]);
     rows.push(["Admission", admissionText(cluster.admission, report.asOf)]);

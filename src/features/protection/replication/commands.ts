@@ -1,6 +1,7 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { confirmOption, jsonOption } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
+import { line } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { RemoteRow, ReplicatedPool, SiteReply } from "./contract.ts";
 import { fileCommands } from "./file-commands.ts";
@@ -73,14 +74,25 @@ export const commands: CliCommand[] = [
   ...fileCommands,
 
   imageCommand("enable rbd", "Mirror a pool, or one image, with another site, in both directions")
-    .argument("<resource>", "POOL or POOL/IMAGE")
+    .argument("<resource>", "POOL, POOL/IMAGE or POOL/NAMESPACE/IMAGE")
     .requiredOption("--remote <name>", "name of the remote site")
-    .preset("--type <type>", "mirroring mode", ["journal", "snapshot"], "journal")
+    .preset(
+      "--type <type>",
+      "mirroring mode; images that Linux maps need snapshot",
+      ["journal", "snapshot"],
+      "journal",
+    )
     .option("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d", cephInterval)
-    .option("--skip-auto-enable", "do not enable journaling on existing images that lack it")
-    .run(async ({ client, print }, resource, { skipAutoEnable, ...options }) => {
-      const request = { ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable };
-      await print(client.enableReplication(request), (one) => poolTable([one]));
+    .option("--skip-auto-enable", "do not start to mirror the images of the pool that are not mirrored yet")
+    .option(confirmOption, "agree that the other site copies again the images that leave journal mode")
+    .run(async ({ client, print, tell }, resource, { skipAutoEnable, yesIReallyMeanIt, ...options }) => {
+      const reply = await client.enableReplication({
+        ...{ ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable },
+        // A daemon of an earlier version refuses this key.
+        ...(yesIReallyMeanIt && { confirmed: true }),
+      });
+      await print(reply, (one) => poolTable([one]));
+      for (const note of reply.notes ?? []) tell(note, line);
     }),
 
   imageCommand("disable rbd", "Stop mirroring a pool or one image")
@@ -160,11 +172,12 @@ export const commands: CliCommand[] = [
 
 /** Throws USAGE. */
 function resourceOf(text: string): { pool: string; image?: string } {
-  const [pool = "", image, ...more] = text.split("/");
-  if (pool === "" || image === "" || more.length > 0) {
-    throw new MicrocephError("USAGE", `"${text.slice(0, 80)}" is neither POOL nor POOL/IMAGE`);
+  const [pool = "", ...image] = text.split("/");
+  if (pool === "" || image.includes("") || image.length > 2) {
+    const forms = "POOL, POOL/IMAGE or POOL/NAMESPACE/IMAGE";
+    throw new MicrocephError("USAGE", `"${text.slice(0, 80)}" is not ${forms}`);
   }
-  return image === undefined ? { pool } : { pool, image };
+  return image.length === 0 ? { pool } : { pool, image: image.join("/") };
 }
 
 function remoteTable(rows: readonly RemoteRow[]): Table {

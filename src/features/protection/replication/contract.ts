@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { disableServiceRequest, placedReport, placementRequest } from "../../../api/contract/services.ts";
-import { flag, type Shape, text } from "../../../api/contract/shape.ts";
+import { flag, type Shape, text, time } from "../../../api/contract/shape.ts";
 import { plainName } from "../../../ids/label.ts";
 
 /** The name of a site, with the same rules as in MicroCeph. */
@@ -35,12 +35,12 @@ const poolName = plainName(128);
 const imageName = z
   .string()
   .regex(
-    /^[A-Za-z0-9_.][A-Za-z0-9_.:+-]{0,127}$/,
+    /^(?:[A-Za-z0-9_.][A-Za-z0-9_.:+-]{0,127}\/)?[A-Za-z0-9_.][A-Za-z0-9_.:+-]{0,127}$/,
     "use at most 128 letters (a to z), digits, '.', '_', ':', '+' and '-'; the name must not start with ':', '+' or '-'",
   );
 const resource = {
   pool: poolName,
-  image: imageName.optional().describe("the image to mirror (default: the whole pool)"),
+  image: imageName.optional().describe("IMAGE or NAMESPACE/IMAGE (default: the whole pool)"),
 };
 /** Ceph's format: a number of days, hours or minutes. */
 const schedule = z
@@ -52,7 +52,8 @@ export const enableReplicationRequest = z.strictObject({
   remote: siteName,
   type: z.enum(["journal", "snapshot"]).default("journal"),
   schedule: schedule.optional().describe("interval between mirror snapshots, such as 5m, 2h or 1d"),
-  skip_auto_enable: flag("do not enable journaling on existing images that lack it"),
+  skip_auto_enable: flag("do not start to mirror the images of the pool that are not mirrored yet"),
+  confirmed: flag("agree that the other site copies again the images that leave journal mode"),
 });
 export const configureReplicationRequest = z.strictObject({ pool: poolName, image: imageName, schedule });
 export const siteRequest = z.strictObject({
@@ -60,9 +61,11 @@ export const siteRequest = z.strictObject({
   force: flag("promote even if the remote site is not demoted"),
 });
 
+const notes = z.array(text).optional().describe("what the other site's copy will lack, and other caveats");
+
 const replicatedImage = z.object({
   pool: z.string(),
-  image: z.string(),
+  image: z.string().describe("IMAGE or NAMESPACE/IMAGE"),
   type: z.string(),
   is_primary: z.boolean(),
   /**
@@ -109,11 +112,16 @@ const directory = z
 const part = plainName(128);
 const mirroredPath = {
   dir_path: directory.optional().describe("a directory"),
-  subvolume: part.optional().describe("a subvolume, instead of a directory"),
+  subvolume: part.optional().describe("a subvolume or a share, instead of a directory"),
   subvolume_group: part.optional().describe("the group of the subvolume"),
 };
 
-export const enableFileReplicationRequest = z.strictObject({ volume, remote: siteName, ...mirroredPath });
+export const enableFileReplicationRequest = z.strictObject({
+  volume,
+  remote: siteName,
+  ...mirroredPath,
+  confirmed: flag("agree to replace an entry of the subvolume that copies nothing"),
+});
 export const disableFileReplicationRequest = z.strictObject({
   volume,
   ...mirroredPath,
@@ -139,6 +147,17 @@ const replicatedFileSystem = z.object({
   folders: z.array(folderProgress),
 });
 export type ReplicatedFileSystem = Shape<typeof replicatedFileSystem>;
+
+/** How old the copy of a mirrored pool or directory is. */
+export const mirrorCopy = z.object({
+  source: z.string().describe("a pool, or a directory as FILESYSTEM:PATH"),
+  site: z.string().describe("the other site"),
+  direction: z.enum(["sent", "received"]).describe("`sent` if the other site has the copy"),
+  copied_at: time
+    .nullable()
+    .describe("the copy has everything that was written before this time; null if no complete copy is known"),
+});
+export type MirrorCopy = Shape<typeof mirrorCopy>;
 
 export const replicationEndpoints = {
   mirrors: {
@@ -204,7 +223,7 @@ export const replicationEndpoints = {
   enableReplication: {
     summary: "Mirror a pool, or one image, with another site",
     body: enableReplicationRequest,
-    reply: replicatedPool,
+    reply: replicatedPool.extend({ notes }),
   },
   disableReplication: {
     summary: "Stop mirroring a pool or one image",
@@ -250,7 +269,7 @@ export const replicationEndpoints = {
   enableFileReplication: {
     summary: "Mirror the snapshots of a directory or subvolume to another site",
     body: enableFileReplicationRequest,
-    reply: replicatedFileSystem,
+    reply: replicatedFileSystem.extend({ notes }),
   },
   disableFileReplication: {
     summary:

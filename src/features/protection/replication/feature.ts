@@ -1,10 +1,13 @@
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import type { Feature, Handler } from "../../../node/feature.ts";
+import { knownClusterEntry } from "../../../node/member/known-clusters.ts";
 import { placedReport, specOf } from "../../../node/services/placed-report.ts";
 import { disablePlaced, placementAfter, putSpec } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
+import { mirrorConditions } from "./conditions.ts";
 import { replicationEndpoints } from "./contract.ts";
+import { enableReplication } from "./enable-images.ts";
 import {
   disableFileReplication,
   enableFileReplication,
@@ -13,17 +16,18 @@ import {
   listFileReplication,
 } from "./file-replication.ts";
 import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
-import { followRemotes } from "./reconcilers.ts";
+import { followRemotes, reconnectMirrors } from "./reconcilers.ts";
 import { exportCluster, importEntry, importRemote, listRemotes } from "./remotes.ts";
 import { demoteSiteJob, promoteSiteJob, removeRemote, startTurn } from "./replicated-site.ts";
 import {
   configureReplication,
   disableReplication,
-  enableReplication,
   listReplication,
   replicationOf,
   resyncReplication,
 } from "./replication.ts";
+import { mirrorStateEntry } from "./stored-state.ts";
+import { watchMirrors } from "./watch.ts";
 
 function enableMirror(kind: ServiceKind): Handler<"enableMirror"> {
   return async (request, { cluster, signal, start }) => {
@@ -35,9 +39,11 @@ function enableMirror(kind: ServiceKind): Handler<"enableMirror"> {
 /** Images and files that are mirrored with another site. */
 export const feature: Feature<typeof replicationEndpoints> = {
   endpoints: replicationEndpoints,
-  entries: [importEntry],
+  entries: [importEntry, knownClusterEntry, mirrorStateEntry],
   jobs: [promoteSiteJob, demoteSiteJob],
-  reconcilers: followRemotes,
+  reconcilers: (member) => [followRemotes, reconnectMirrors, watchMirrors].flatMap((make) => make(member)),
+  conditions: (node) =>
+    mirrorConditions(mirrorStateEntry.get(node.cluster?.document.view().services ?? {}), node.now()),
   services: [imageMirrorKind, fileMirrorKind],
   handlers: {
     mirrors: (_, { cluster }) => placedReport(cluster, imageMirrorKind),

@@ -1,6 +1,7 @@
 import { command } from "../../../cli/command.ts";
 import { jsonOption } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
+import { line } from "../../../cli/render/words.ts";
 import type { ReplicatedFileSystem } from "./contract.ts";
 import { foldersData, volumeData } from "./replication-data.ts";
 
@@ -8,7 +9,7 @@ const ofFolder = (path: string, description: string) =>
   command(path, description)
     .requiredOption("--volume <name>", "the file system (see `microceph fs list`)")
     .option("--dir-path <path>", "absolute path of a directory in the file system")
-    .option("--subvolume <name>", "a subvolume, instead of --dir-path")
+    .option("--subvolume <name>", "a subvolume or a share, instead of --dir-path")
     .option("--subvolumegroup <name>", "the group of the subvolume");
 
 export const fileCommands = [
@@ -17,9 +18,15 @@ export const fileCommands = [
     "Mirror the snapshots of a directory to the file system with the same name at another site",
   )
     .requiredOption("--remote <name>", "name of the remote site")
-    .run(({ client, print }, { dirPath, subvolumegroup, ...options }) => {
-      const request = { ...options, dir_path: dirPath, subvolume_group: subvolumegroup };
-      return print(client.enableFileReplication(request), (one) => folderTable([one]));
+    .option("--yes", "agree to replace an entry of the subvolume that copies nothing")
+    .run(async ({ client, print, tell }, { dirPath, subvolumegroup, yes, ...options }) => {
+      const reply = await client.enableFileReplication({
+        ...{ ...options, dir_path: dirPath, subvolume_group: subvolumegroup },
+        // A daemon of an earlier version refuses this key.
+        ...(yes && { confirmed: true }),
+      });
+      await print(reply, (one) => folderTable([one]));
+      for (const note of reply.notes ?? []) tell(note, line);
     }),
 
   ofFolder(

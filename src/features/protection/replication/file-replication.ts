@@ -1,3 +1,4 @@
+import { basename, normalize } from "node:path/posix";
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
@@ -11,10 +12,12 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { CallsMembers, KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
+import { findShare, shareId } from "../../access/shares/stored-shares.ts";
+import { sharesDirectory } from "../../access/shares/subvolumes.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import {
   type disableFileReplicationRequest,
@@ -23,6 +26,7 @@ import {
   folderProgress,
   type ReplicatedFileSystem,
 } from "./contract.ts";
+import { checkDestination, omittedByFileMirror, subvolumeAround } from "./directories.ts";
 import { remoteOf } from "./remotes.ts";
 
 const callMs = 60_000;
@@ -109,8 +113,8 @@ async function foldersOf(
 
 /** What is mirrored of a file system, as a path. Throws USAGE, what Ceph refuses. */
 async function pathOf(
-  ceph: CephCommands,
-  asked: Omit<Shape<typeof enableFileReplicationRequest>, "remote">,
+  cluster: ReadsDocument & Pick<MemberContext, "deps">,
+  asked: Omit<Shape<typeof enableFileReplicationRequest>, "remote" | "confirmed">,
   call: CallOptions,
 ): Promise<string | null> {
   const { volume, dir_path: path, subvolume, subvolume_group: group } = asked;
@@ -120,12 +124,17 @@ async function pathOf(
   if (group !== undefined && subvolume === undefined) {
     throw new MicrocephError("USAGE", "--subvolumegroup requires --subvolume");
   }
-  if (subvolume === undefined) return path ?? null;
-  const where = ["fs", "subvolume", "getpath", volume, subvolume, ...(group === undefined ? [] : [group])];
-  return z
-    .string()
-    .min(1)
-    .parse(await ceph.run(where, call));
+  if (subvolume === undefined) return path === undefined ? null : normalize(path).replace(/(.)\/$/, "$1");
+  const getPath = (...where: string[]) =>
+    commandsOf(cluster).run(["fs", "subvolume", "getpath", volume, ...where], call);
+  const answer = await getPath(subvolume, ...(group === undefined ? [] : [group])).catch((error: unknown) => {
+    const isShare = findShare(cluster.document.view().services, subvolume)?.fs === volume;
+    if (!isRefusal(error, "ENOENT") || group !== undefined || !isShare) throw error;
+    return getPath(shareId(subvolume), basename(sharesDirectory));
+  });
+  // Ceph names the directory of the files, but the snapshots belong to its parent.
+  const files = z.string().min(1).parse(answer);
+  return subvolumeAround(files) ?? files;
 }
 
 /**
@@ -139,8 +148,8 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   const { volume, remote: site } = asked;
   const call = { deadlineMs: callMs, signal };
   const remote = await remoteOf(ceph, site, call);
-  await volumeOf(ceph, volume, call);
-  const path = await pathOf(ceph, asked, call);
+  const fileSystem = await volumeOf(ceph, volume, call);
+  const path = await pathOf(cluster, asked, call);
   if (path === null)
     throw new MicrocephError("USAGE", "specify what to mirror with --dir-path or --subvolume");
   const there = await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, (program) =>
@@ -152,6 +161,19 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
       "NOT_FOUND",
       `the site ${site} has no file system ${volume}; run this at that site: microceph fs create ${volume}`,
       { data: { name: volume, remote: site } },
+    );
+  }
+  const mirrored = await foldersOf(cluster, fileSystem, call);
+  if (!mirrored.includes(path)) await checkDestination({ cluster, signal }, volume, path, site, remote);
+  const replaced = mirrored.filter((one) => subvolumeAround(one) === path);
+  if (replaced.length > 0 && !asked.confirmed) {
+    throw new MicrocephError(
+      "REPLICATION_CONFLICT",
+      `${replaced.join(", ")} of ${volume} is registered for mirroring, but the subvolume's snapshots belong to ${path}`,
+      {
+        hint: `To mirror ${path} instead, which copies all of its snapshots to ${site}, run the command again with --yes.`,
+        data: { volume, paths: replaced },
+      },
     );
   }
   await ceph.run(["mgr", "module", "enable", module], call);
@@ -169,8 +191,9 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
     const { monHost, client, key } = remote;
     await ceph.run(words("peer_add", volume, `client.${client}@${site}`, volume, monHost, key), call);
   }
+  for (const one of replaced) await release(cluster, volume, one, call);
   await ceph.run(words("add", volume, path), call).catch(tolerate("EEXIST"));
-  return fileReplicationOf(cluster, volume, signal);
+  return { ...(await fileReplicationOf(cluster, volume, signal)), notes: [omittedByFileMirror] };
 };
 
 /**
@@ -185,12 +208,14 @@ export async function disableFileReplication(
   const { volume } = asked;
   const call = { deadlineMs: callMs, signal };
   const ceph = commandsOf(cluster);
-  const path = await pathOf(ceph, asked, call);
+  const path = await pathOf(cluster, asked, call);
   const { folders } = await fileReplicationOf(cluster, volume, signal);
   const paths = folders.map((one) => one.path);
   if (path !== null) {
-    if (!paths.includes(path)) throw new MicrocephError("NOT_FOUND", `${path} of ${volume} is not mirrored`);
-    await release(cluster, volume, path, call);
+    // Earlier versions registered the directory of a subvolume's files.
+    const named = paths.filter((one) => one === path || subvolumeAround(one) === path);
+    if (named.length === 0) throw new MicrocephError("NOT_FOUND", `${path} of ${volume} is not mirrored`);
+    for (const one of named) await release(cluster, volume, one, call);
     return { volume };
   }
   if (paths.length > 0 && !asked.force) {

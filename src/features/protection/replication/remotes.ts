@@ -9,12 +9,14 @@ import { removeRemoteConfs, writeRemoteConf } from "../../../ceph/config/remote-
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { knownClusterEntry } from "../../../node/member/known-clusters.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
 import { type RemoteRow, siteName } from "./contract.ts";
+import { updatePeers } from "./peers.ts";
 import { claimSiteName, releaseSiteName } from "./site-name.ts";
 
 const callMs = 30_000;
@@ -31,7 +33,7 @@ const peerCapabilities = {
 const secretPrefix = "microceph/remote/";
 /** The manager that mirrors files takes a name without another dot. */
 const entityPrefix = "client.remote-";
-/** In the document: a value that changes with each import, so that members write their files again. */
+/** In the document: a value that changes with each import, so that members write their files again and restart their mirror daemons. */
 export const importEntry = new EntryKind<string>({
   key: "remote.",
   schema: z.string(),
@@ -50,6 +52,8 @@ const access = z.object({
   importer: z.string().regex(/^[a-z0-9]{1,63}$/),
   /** Of `client.IMPORTER`, as MicroCeph calls the site's user; absent where another client has that name. */
   importerKey: z.string().refine(isCephKey).optional(),
+  /** The site's ID in the mesh; absent in the tokens of earlier versions. */
+  cluster: z.string().max(128).optional(),
 });
 type Remote = z.infer<typeof access>;
 
@@ -75,7 +79,10 @@ export const exportCluster: Handler<"exportCluster"> = async ({ remote }, { ceph
     ? undefined
     : await ceph.authGetOrCreate(`client.${remote}`, peerCapabilities, call);
   const { fsid } = cluster.deps.cephNode.access ?? {};
-  return { remote, token: encoded({ fsid, ...given, importer: remote, importerKey }) };
+  return {
+    remote,
+    token: encoded({ fsid, ...given, importer: remote, importerKey, cluster: cluster.options.cluster.id }),
+  };
 };
 
 /** Throws USAGE for what is none. */
@@ -126,6 +133,8 @@ export const importRemote: Handler<"importRemote"> = async (
     throw new MicrocephError("USAGE", "a different cluster responds at the addresses in the token");
   await claimSiteName(ceph, local_name, call);
   await ceph.setSecret(`${secretPrefix}${name}`, encoded(remote), call);
+  await updatePeers({ cluster, signal }, name, remote);
+  if (remote.cluster !== undefined) knownClusterEntry.put(cluster.document, remote.cluster, name);
   importEntry.put(cluster.document, randomUUID(), name);
   await writeRemoteFiles(cluster, name, signal);
   const exported = await exportedTo(ceph, call);
@@ -223,6 +232,7 @@ export async function forgetRemote(
   const ceph = commandsOf(cluster);
   // What lists the site goes last, so that a removal that was cut short can be asked for again.
   importEntry.remove(cluster.document, name);
+  knownClusterEntry.remove(cluster.document, name);
   await removeRemoteConfs(cluster.deps.cephNode.deps.paths, Object.keys(importsOf(cluster)));
   if (!(await isOtherClient(ceph, name, call))) await ceph.authRemove(`client.${name}`, call);
   const localName = (await readRemote(ceph, name, call))?.importer;

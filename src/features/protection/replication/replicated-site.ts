@@ -4,10 +4,20 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
-import { type ReplicatedPool, type SiteReply, siteRequest } from "./contract.ts";
+import { type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
+import { forcePromotion } from "./forced-promotion.ts";
+import { isBypassed } from "./kernel-clients.ts";
 import { forgetRemote, listRemotes } from "./remotes.ts";
-import { type Asker, callMs, handOverMs, here, listReplication, lookMs, specOf } from "./replication.ts";
+import { isSnapshotPrimary, readSchedules, setSchedule } from "./schedules.ts";
+import { type Asker, callMs, handOverMs, here, lookMs, specOf } from "./site-rbd.ts";
+import {
+  isPrimaryElsewhere,
+  type SurveyedImage,
+  type SurveyedPool,
+  setImageNote,
+  surveyPools,
+} from "./survey.ts";
 
 /** Throws NOT_FOUND where nothing is mirrored with that site. */
 export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof siteRequest>, call: Call) {
@@ -18,8 +28,12 @@ export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof 
   });
 }
 
-async function mirroredWith(asker: Asker, remote: string): Promise<ReplicatedPool[]> {
-  return (await listReplication(asker)).filter(({ remotes }) => remotes.includes(remote));
+async function mirroredWith(asker: Asker, remote: string): Promise<SurveyedPool[]> {
+  return (await surveyPools(asker)).filter(({ peers }) => peers.some(({ site }) => site === remote));
+}
+
+function mirroredImages(pools: readonly SurveyedPool[]): SurveyedImage[] {
+  return pools.flatMap(({ images }) => images).filter(({ mirroring }) => mirroring?.isEnabled);
 }
 
 /**
@@ -42,32 +56,99 @@ async function turnSite(
   tools: CephWork,
 ): Promise<SiteReply> {
   const rbd = here(tools);
-  const flags = force && to === "promote" ? ["--force"] : [];
-  const end = performance.now() + handOverMs;
+  const turn = (spec: string): Promise<unknown> =>
+    force && to === "promote" ? forcePromotion(tools, spec) : rbd.run("mirror", "image", to, spec);
+  if (to === "demote") await prepareDemotion(tools, remote);
+  let end = performance.now() + handOverMs;
   const changed = new Set<string>();
   let refused: string[] = [];
   for (;;) {
-    const images = (await mirroredWith(tools, remote)).flatMap((pool) => pool.images);
-    const left = images.filter(({ is_primary }) => is_primary !== (to === "promote")).map(specOf);
-    if (left.length === 0) {
-      return { remote, changed: [...changed].sort() };
-    }
-    if (performance.now() > end) {
-      const why = (refused.length > 0 ? refused : left).join("; ");
+    const pools = await mirroredWith(tools, remote);
+    const images = mirroredImages(pools);
+    const left = images.filter(({ mirroring }) => mirroring?.isPrimary !== (to === "promote")).map(specOf);
+    if (left.length === 0 || performance.now() > end) {
+      if (to === "promote") await continueSchedules(tools, images, changed);
+      const unreadable = pools.flatMap(({ pool, unreadable }) =>
+        unreadable.map(({ image, error }) => `${pool}/${image}: ${error}`),
+      );
+      if (left.length + unreadable.length === 0) return { remote, changed: [...changed].sort() };
+      const why = [...(refused.length > 0 ? refused : left), ...unreadable].join("; ");
       throw new MicrocephError("REPLICATION_INCOMPLETE", `could not ${to} some images: ${why}`, {
-        data: { remote, left: left.length },
+        data: { remote, left: left.length + unreadable.length },
       });
     }
     refused = [];
-    for (const spec of left) {
-      tools.report(Math.round((100 * (images.length - left.length)) / images.length), `${to} ${spec}`);
-      await rbd.run("mirror", "image", to, spec, ...flags).then(
-        () => changed.add(spec),
-        (error: unknown) => refused.push(`${spec}: ${messageOf(error)}`),
-      );
+    for (const [at, spec] of left.entries()) {
+      tools.report(Math.round((100 * (images.length - left.length + at)) / images.length), `${to} ${spec}`);
+      try {
+        await turn(spec);
+        // The time that one image has taken does not count against the others.
+        if (!changed.has(spec)) end = performance.now() + handOverMs;
+        changed.add(spec);
+      } catch (error) {
+        refused.push(`${spec}: ${messageOf(error)}`);
+      }
     }
     // Another site's demotion takes its time to arrive here.
     if (refused.length > 0) await delay(lookMs, undefined, { signal: tools.signal });
+  }
+}
+
+/** Refuses a demotion that would lose a kernel's writes, and notes the schedules for the other site. */
+async function prepareDemotion(tools: CephWork, remote: string): Promise<void> {
+  const pools = await mirroredWith(tools, remote);
+  const primary = mirroredImages(pools).filter(({ mirroring }) => mirroring?.isPrimary);
+  refuseDemotion(primary, pools, remote);
+  const bySnapshots = primary.filter(isSnapshotPrimary);
+  if (bySnapshots.length === 0) return;
+  const schedules = await readSchedules(tools);
+  for (const image of bySnapshots) {
+    const schedule = schedules(image);
+    // The demotion takes a mirror snapshot, which carries the note.
+    if (schedule !== undefined) await setImageNote(here(tools), image, "schedule", schedule);
+  }
+}
+
+function refuseDemotion(
+  primary: readonly SurveyedImage[],
+  pools: readonly SurveyedPool[],
+  remote: string,
+): void {
+  const mapped = primary.filter(({ kernelClients }) => kernelClients.length > 0);
+  if (mapped.length > 0) {
+    const names = mapped.map((one) => `${specOf(one)} (${one.kernelClients.join(", ")})`).join(", ");
+    throw new MicrocephError(
+      "REPLICATION_CONFLICT",
+      `a Linux kernel has mapped ${names}. The kernel would keep writing after the demotion, and those writes would never reach ${remote}`,
+      { hint: "Unmount and unmap the images on those clients, and run the command again." },
+    );
+  }
+  // After a forced promotion of the other site, this site's images must be demoted so that they can be copied again.
+  const bypassed = primary.find((image) => isBypassed(image) && !isPrimaryElsewhere(image));
+  if (bypassed === undefined) return;
+  const isWhole = pools.some(({ pool, mode }) => pool === bypassed.pool && mode === "pool");
+  throw new MicrocephError(
+    "REPLICATION_CONFLICT",
+    `the copy of ${specOf(bypassed)} at ${remote} lacks the writes of a Linux kernel`,
+    {
+      hint: `Copy it again first: \`microceph replication enable rbd ${isWhole ? bypassed.pool : specOf(bypassed)} --remote ${remote} --type snapshot --schedule 5m --yes-i-really-mean-it\`.`,
+    },
+  );
+}
+
+/** A schedule that this site has from an earlier time as the primary is replaced. */
+async function continueSchedules(
+  tools: CephWork,
+  images: readonly SurveyedImage[],
+  promoted: ReadonlySet<string>,
+): Promise<void> {
+  const noted = images.filter((image) => isSnapshotPrimary(image) && image.notes.schedule !== undefined);
+  if (noted.length === 0) return;
+  const schedules = await readSchedules(tools);
+  for (const image of noted) {
+    const [current, wanted = ""] = [schedules(image), image.notes.schedule];
+    if (current === undefined || (promoted.has(specOf(image)) && current !== wanted))
+      await setSchedule(here(tools), image, wanted);
   }
 }
 

@@ -14,7 +14,7 @@ export const routes: Routes<typeof replicationEndpoints> = {
   disableFileReplication: { method: "POST", path: "/1.0/replication/cephfs/disable", deadline: "minutes" },
   exportCluster: { method: "POST", path: "/1.0/cluster/export", deadline: "ceph" },
   remotes: { method: "GET", path: "/1.0/remotes", deadline: "ceph", aliases: ["/1.0/client/remotes"] },
-  importRemote: { method: "PUT", path: "/1.0/remotes/{name}", deadline: "ceph" },
+  importRemote: { method: "PUT", path: "/1.0/remotes/{name}", deadline: "minutes" },
   removeRemote: {
     method: "DELETE",
     path: "/1.0/remotes/{name}",

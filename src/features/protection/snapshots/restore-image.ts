@@ -1,6 +1,8 @@
 import { z } from "zod";
 import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
+import { runPythonTask } from "../../../ceph/command/python-task.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
+import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
@@ -14,11 +16,11 @@ import { poolOf } from "./target.ts";
 /** An `rbd` that was killed counts as a user of its image until its watch times out, by default after 30 seconds. */
 const staleWatchMs = 60_000;
 
-const watchersSchema = z.object({ watchers: z.array(z.object({ address: z.string() })) });
 const infoSchema = z.object({
   size: z.number(),
   data_pool: z.string().optional(),
   parent: z.object({}).optional(),
+  mirroring: z.object({ mode: z.string().optional() }).optional(),
 });
 
 /** A client caches the image's blocks, and would corrupt its file system if they changed. Throws RESTORE_REFUSED. */
@@ -27,12 +29,8 @@ export async function refuseMappedImage(
   { pool, name }: ImageSource,
   signal: AbortSignal,
 ): Promise<void> {
-  const status = await CephProgram.own(node.deps.paths).json("rbd", ["status", `${pool}/${name}`], {
-    signal,
-  });
-  const addresses = parseAnswer("rbd status", watchersSchema, status).watchers.map(({ address }) =>
-    address.replace(/:\d+\/\d+$/, ""),
-  );
+  const { clients } = await imageWatchers(node.deps.paths, `${pool}/${name}`, signal);
+  const addresses = clients.map((address) => address.replace(/:\d+\/\d+$/, ""));
   if (addresses.length === 0) return;
   throw new MicrocephError(
     "RESTORE_REFUSED",
@@ -122,7 +120,10 @@ export async function measureImage(
   return { shortage: needed <= free || isResumed ? null : { limit: "pool", pool, free, needed }, extra: 0 };
 }
 
-async function imageInfo(spec: string, { node, signal }: RestoreWork): Promise<z.output<typeof infoSchema>> {
+async function imageInfo(
+  spec: string,
+  { node, signal }: Pick<RestoreWork, "node" | "signal">,
+): Promise<z.output<typeof infoSchema>> {
   const answer = await CephProgram.own(node.deps.paths).json("rbd", ["info", spec], { signal });
   return parseAnswer("rbd info", infoSchema, answer);
 }
@@ -168,11 +169,30 @@ export async function restoreImageTo(
   });
 }
 
-/** Sets an image back to a snapshot. No client may use the image. */
-export function rollBackImage(
+/**
+ * How an image is set back in place. Mirroring by snapshots does not notice the blocks that a rollback changes, so the
+ * other site would silently keep the newer data. Such an image gets ordinary writes instead.
+ */
+export async function inPlaceMethod(
   { pool, name }: ImageSource,
-  snapshot: string,
-  work: RestoreWork,
-): Promise<void> {
-  return runWithProgress(["snap", "rollback", `${pool}/${name}@${snapshot}`], "rolling the image back", work);
+  work: Pick<RestoreWork, "node" | "signal">,
+): Promise<"rollback" | "rewrite"> {
+  const { mirroring } = await imageInfo(`${pool}/${name}`, work);
+  return mirroring?.mode === "snapshot" ? "rewrite" : "rollback";
+}
+
+/** Sets an image back to a snapshot. No client may use the image. */
+export async function rollBackImage(source: ImageSource, snapshot: string, work: RestoreWork): Promise<void> {
+  const { pool, name } = source;
+  const step = "rolling the image back";
+  if ((await inPlaceMethod(source, work)) === "rollback")
+    return runWithProgress(["snap", "rollback", `${pool}/${name}@${snapshot}`], step, work);
+  const onLine = (line: string): void => {
+    if (/^\d+$/.test(line)) work.report(5 + Math.floor(0.9 * Number(line)), step);
+  };
+  await runPythonTask(
+    work.node.deps.paths,
+    { module: "image_rewrite", directory: import.meta.dirname, request: { pool, name, snapshot }, onLine },
+    { deadlineMs: copyTimeoutMs, signal: work.signal },
+  );
 }

@@ -9,7 +9,7 @@ import type { RestoreRequest } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { type KnowsHolds, refuseSecondRestore } from "./holds.ts";
 import { namePrefixes, restoredImageName, restoredPath } from "./names.ts";
-import { refuseMappedImage } from "./restore-image.ts";
+import { inPlaceMethod, refuseMappedImage } from "./restore-image.ts";
 import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
 import { timeInName } from "./retention.ts";
 import { describedEntry, requireSnapshot } from "./snapshots.ts";
@@ -101,6 +101,7 @@ async function planImage(
     );
   }
   if (request.in_place) await refuseReadOnlyCopy(node, source, signal);
+  const method = request.in_place ? await inPlaceMethod(source, { node, signal }) : null;
   if (request.in_place) await refuseMappedImage(node, source, signal);
   else if (await hasImage(node, `${source.pool}/${to}`, signal)) {
     throw new MicrocephError("NAME_TAKEN", `the image ${source.pool}/${to} already exists`, {
@@ -108,7 +109,7 @@ async function planImage(
     });
   }
   // A rollback shares its blocks with the snapshot.
-  return { path: "", to, bytes: null, isMeasured: request.in_place };
+  return { path: "", to, bytes: null, isMeasured: method === "rollback" };
 }
 
 async function planFiles(

@@ -13,6 +13,7 @@ import { partialMember } from "../../../../support/partial-member.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
+const subvolumeFiles = "/volumes/_nogroup/one/5571d4e2-1440-4785-9300-178cc1e3d12e";
 let folders: string[];
 /** The daemon that copies them lets them go at the second look. */
 let going: Set<string>;
@@ -33,7 +34,7 @@ async function run(words: readonly string[]): Promise<unknown> {
     const mdsmap = { fs_name: "home", metadata_pool: 1, data_pools: [2], info: {} };
     return { standbys: [], filesystems: [{ id: 7, mdsmap }] };
   }
-  if (line === "fs subvolume getpath home one") return "/volumes/_nogroup/one/uuid";
+  if (line === "fs subvolume getpath home one") return subvolumeFiles;
   const [verb = "", volume, what = ""] = words.slice(3);
   if (volume !== "home") throw refusal("ENOENT");
   if (verb === "peer_list") {
@@ -145,7 +146,11 @@ describe("folders that are mirrored", () => {
   it("are named by a path or a subvolume", async () => {
     const no = { volume: "home", force: false };
     const one = { ...no, subvolume: "one" };
-    await expect(disableFileReplication(cluster, one, signal)).rejects.toThrow("/volumes/_nogroup/one/uuid");
+    await expect(disableFileReplication(cluster, one, signal)).rejects.toThrow("/volumes/_nogroup/one of");
+    // Earlier versions registered this path.
+    folders = [subvolumeFiles];
+    await disableFileReplication(cluster, one, signal);
+    expect(asked).toEqual([`remove ${subvolumeFiles}`]);
     for (const both of [
       { ...one, dir_path: "/a" },
       { ...no, subvolume_group: "all" },
