@@ -746,7 +746,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The pool cannot be removed because it is in use.",
     remedy:
-      "First disable or remove the service that uses the pool (`microceph disable rgw --all`, `microceph fs remove NAME`). If the message names images or buckets, flatten, move or delete them.",
+      "First disable or remove the service that uses the pool (`microceph disable rgw --all`, `microceph fs remove NAME`). If the message names images or buckets, flatten, move or delete them. If they could not be checked, --force skips them.",
   },
   SETTING_REFUSED: {
     http: 409,
@@ -781,13 +781,15 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning: "The S3 user still owns buckets.",
-    remedy: "Empty and remove the buckets first, or add --purge-data to delete them with all their objects.",
+    remedy:
+      "Empty and remove the buckets first, or add --delete-objects --yes-i-really-mean-it to delete them with all their objects.",
   },
   BUCKET_NOT_EMPTY: {
     http: 409,
     exit: 4,
     meaning: "The bucket still holds objects, or earlier versions of objects.",
-    remedy: "Empty the bucket first, or add --purge-data to delete the bucket with everything in it.",
+    remedy:
+      "Empty the bucket first, or add --delete-objects --yes-i-really-mean-it to delete the bucket with everything in it.",
   },
   ALERT_NOT_DELIVERED: {
     http: 502,

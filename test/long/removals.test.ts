@@ -61,19 +61,32 @@ labSuite("removals", () => {
       "x-amz-object-lock-retain-until-date: 2037-01-01T00:00:00Z",
     ];
     const s3 = await userWithLock("alice", "drafts", "records", ...retention);
-    expect(await refusal("s3 user remove alice --purge-data")).toMatch(/object lock.*: records /);
+    expect(await refusal(`s3 user remove alice --delete-objects ${confirm}`)).toMatch(
+      /object lock.*: records /,
+    );
     expect([await s3("GET", "drafts/one"), await s3("GET", "records/one")]).toEqual(["evidence", "evidence"]);
   });
 
   it("of a tenant's user wait for the end of a legal hold", async () => {
     const s3 = await userWithLock("acme$tina", "drafts", "held", "x-amz-object-lock-legal-hold: ON");
-    expect(await refusal("s3 user remove acme$tina --purge-data")).toMatch(/object lock.*: acme\/held /);
+    expect(await refusal(`s3 user remove acme$tina --delete-objects ${confirm}`)).toMatch(
+      /object lock.*: acme\/held /,
+    );
     expect(await s3("GET", "held/one")).toBe("evidence");
     const [, version] = /<VersionId>(.*?)</.exec(await s3("GET", "held?versions=")) ?? [];
     const release = "<LegalHold><Status>OFF</Status></LegalHold>";
     await s3("PUT", "held/one?legal-hold=", "-H", "Content-Type: text/xml", "--data-binary", release);
-    expect(await s3("DELETE", `held/one?versionId=${encodeURIComponent(version ?? "")}`)).toBe("");
-    await run("s3 user remove acme$tina --purge-data");
+    const deleteVersion = (id = ""): Promise<string> =>
+      s3("DELETE", `held/one?versionId=${encodeURIComponent(id)}`);
+    expect([await s3("DELETE", "held/one"), await deleteVersion(version)]).toEqual(["", ""]);
+    // Only a delete marker is left, which Ceph does not count as an object.
+    expect(await refusal(`s3 user remove acme$tina --delete-objects ${confirm}`)).toMatch(
+      /delete markers: acme\/held .*USER_HAS_BUCKETS/s,
+    );
+    expect(await s3("GET", "drafts/one")).toBe("evidence");
+    const [, marker] = /<VersionId>(.*?)</.exec(await s3("GET", "held?versions=")) ?? [];
+    expect(await deleteVersion(marker)).toBe("");
+    await run(`s3 user remove acme$tina --delete-objects ${confirm}`);
     expect(await run("s3 bucket list --format csv")).toMatch(/^drafts,alice,1,.*\nrecords,alice,1,.*\n$/);
   });
 
@@ -82,15 +95,28 @@ labSuite("removals", () => {
     await run("pool create scratch --pg-num 4 --application rgw");
     await run("disable rgw --all");
     for (const pool of ["default.rgw.buckets.data", "default.rgw.meta", ".rgw.root"])
-      expect(await refusal(`pool remove ${pool} ${confirm}`)).toMatch(/object lock.*contracts.*POOL_NEEDED/s);
+      expect(await refusal(`pool remove ${pool} --force ${confirm}`)).toMatch(
+        /object lock.*contracts.*POOL_NEEDED/s,
+      );
     await run(`pool remove scratch ${confirm}`);
-    // The check must not make `radosgw-admin` create a pool again that has just been removed.
     await shell(
       "for name in records contracts; do radosgw-admin bucket rm --bucket=$name --purge-objects; done",
     );
+    await run(`pool remove default.rgw.buckets.non-ec ${confirm}`);
+
+    // `radosgw-admin` cannot read the buckets while the log pool is full.
+    await shell("ceph osd pool set-quota default.rgw.log max_objects 1");
+    await until("the log pool to be full", async () =>
+      (await shell("ceph osd pool ls detail")).includes("full_quota"),
+    );
+    const removeIndex = `pool remove default.rgw.buckets.index ${confirm}`;
+    expect(await refusal(removeIndex)).toMatch(/could not be checked: all buckets.*--force/s);
+    await run(`${removeIndex} --force`);
+
+    // The check must not make `radosgw-admin` create a pool again that has just been removed.
     const pools = async (): Promise<string[]> =>
       (await shell("ceph osd pool ls")).match(/^.*\.rgw\..*$/gm) ?? [];
-    for (const pool of (await pools()).reverse()) await run(`pool remove ${pool} ${confirm}`);
+    for (const pool of await pools()) await run(`pool remove ${pool} ${confirm}`);
     expect(await pools()).toEqual([]);
   });
 
@@ -129,16 +155,20 @@ labSuite("removals", () => {
       expect(await checksumOf(`guests/${name}`)).toBe(golden);
   });
 
-  it("of a pool are refused while its images are mirrored", async () => {
+  it("of a pool are refused while its primary images are mirrored", async () => {
     await createPools("mirrored", "lost");
     // Images that have already lost their parent or their data pool must not prevent other removals.
     await shell(`rbd create lost/base --size 8M; rbd snap create lost/base@gold
       rbd clone --rbd-default-clone-format 2 lost/base@gold guests/orphan; rbd create guests/hollow --size 8M --data-pool lost
       ceph tell 'mon.*' config set mon_allow_pool_delete true; ceph osd pool rm lost lost --yes-i-really-really-mean-it`);
     await shell(`rbd create mirrored/disk --size 8M; rbd mirror pool enable mirrored image
-      rbd mirror pool peer add mirrored client.west@west; rbd mirror image enable mirrored/disk snapshot`);
-    expect(await refusal(`pool remove mirrored ${confirm}`)).toMatch(/mirrored\/disk.*POOL_NEEDED/s);
+      rbd mirror pool peer add mirrored client.west@west; rbd mirror image enable mirrored/disk snapshot
+      rbd create mirrored/copy --size 8M; rbd mirror image enable mirrored/copy snapshot; rbd mirror image demote mirrored/copy`);
+    const text = await refusal(`pool remove mirrored --force ${confirm}`);
+    expect(text).toMatch(/mirrored\/disk.*POOL_NEEDED/s);
+    expect(text).not.toContain("mirrored/copy");
     await shell("rbd mirror image disable mirrored/disk");
+    expect(await refusal("pool remove mirrored")).toMatch(/1 mirrored image.*DATA_LOSS_UNCONFIRMED/s);
     await run(`pool remove mirrored ${confirm}`);
   });
 
@@ -162,7 +192,7 @@ labSuite("removals", () => {
   it("end the policy of a file system, which its absence from the monitors only suspends", async () => {
     await run("fs create home");
     await run("snapshot policy set fs:home --keep 5min");
-    await shell(`ceph fs fail home ${confirm}; ceph fs rm home ${confirm}`);
+    await shell(`ceph fs fail home || ceph fs fail home ${confirm}; ceph fs rm home ${confirm}`);
     const isNoticed = async (): Promise<boolean> =>
       (await warnings()).includes("fs:home") || !(await policies()).includes("fs:home");
     await until("the leader to miss the file system", isNoticed);
@@ -182,5 +212,26 @@ labSuite("removals", () => {
     await shell("rbd rm disks/guest");
     await run(`fs remove home ${confirm}`);
     expect([await policies(), await warnings()]).toEqual(["", ""]);
+  });
+
+  it("skip unreadable images with --force, but not a clone beside them", async () => {
+    await createPools("origin", "damaged");
+    await run("fs create work");
+    // The image `bad` has a corrupt header. The rule of the pool `stuck` reaches no OSD, so that pool never answers.
+    await shell(`rbd create origin/base --size 8M; rbd snap create origin/base@gold
+      rbd clone --rbd-default-clone-format 2 origin/base@gold damaged/web; rbd create damaged/bad --size 8M
+      id=$(rbd info damaged/bad | sed -n 's/.*block_name_prefix: rbd_data[.]//p')
+      rados -p damaged setomapval rbd_header.$id size x
+      ceph osd crush add-bucket nowhere root; ceph osd crush rule create-replicated nowhere nowhere osd
+      ceph osd pool create stuck 1 1 replicated nowhere`);
+    expect(await refusal(`pool remove origin --force ${confirm}`)).toMatch(
+      /damaged\/web \(clone\).*POOL_NEEDED/s,
+    );
+    expect(await refusal(`pool remove stuck ${confirm}`)).toMatch(/could not be checked: damaged .*--force/s);
+    expect(await refusal(`pool remove damaged ${confirm}`)).toMatch(/could not be checked: stuck .*--force/s);
+    expect(await run(`pool remove stuck --force ${confirm}`)).toContain("could be checked: damaged.");
+    expect(await refusal(`fs remove work ${confirm}`)).toMatch(/could not be checked: damaged .*--force/s);
+    expect(await run(`fs remove work --force ${confirm}`)).toContain("could be checked: damaged.");
+    expect(await run(`pool remove damaged ${confirm}`)).toBe("Removed pool damaged.\n");
   });
 });

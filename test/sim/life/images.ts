@@ -45,7 +45,7 @@ export class SimImages {
       const parentPools = [parent && this.#poolName(parent.image.poolId)].flatMap((one) => one ?? []);
       return pools.includes(pool) ? { name: `${pool}/${name}`, inTrash: false, dataPoolId, parentPools } : [];
     });
-    return { images, mirrored: [], unreadable: null };
+    return { images, mirrored: [], unreadable: [] };
   }
 
   /** Runs `rbd`. Every option must be one word. */

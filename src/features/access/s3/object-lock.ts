@@ -16,14 +16,19 @@ export async function usesObjectLock(run: RadosgwAdmin, stats: BucketStats): Pro
   return (data.bucket_info.flags & lockFlag) !== 0;
 }
 
-/** The names of the buckets that may hold a locked object. */
-export async function lockedBuckets(run: RadosgwAdmin, buckets: readonly BucketStats[]): Promise<string[]> {
-  const locked: string[] = [];
-  for (const stats of buckets) {
-    if (bucketRow(stats).objects > 0 && (await usesObjectLock(run, stats))) locked.push(qualifiedName(stats));
-  }
-  return locked;
+/** FLAG_DELETE_MARKER in Ceph's cls_rgw_types.h. */
+const markerFlag = 0x4;
+const indexEntries = z.array(z.object({ flags: z.int().default(0) }));
+
+/**
+ * Whether a bucket with object lock cannot be removed yet. Such a bucket is never purged, because a locked object could
+ * arrive at any moment. Delete markers, which Ceph does not count as objects, therefore also prevent its removal.
+ */
+export async function holdsVersions(run: RadosgwAdmin, stats: BucketStats): Promise<boolean> {
+  if (bucketRow(stats).objects > 0) return true;
+  const args = ["bucket", "list", `--bucket=${qualifiedName(stats)}`, "--max-entries=100"];
+  return indexEntries.parse(await run(args, adminTimeoutMs)).some(({ flags }) => (flags & markerFlag) !== 0);
 }
 
 export const lockRemedy =
-  "Delete the objects with an S3 client when their retention periods and legal holds have ended.";
+  "Delete all versions and delete markers with an S3 client when the retention periods and legal holds have ended.";

@@ -8,7 +8,7 @@ import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import { type BucketStats, bucketRow } from "./bucket-stats.ts";
 import { existingBucket, findBucket } from "./find-bucket.ts";
-import { lockRemedy, usesObjectLock } from "./object-lock.ts";
+import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
 
 /** `marker` identifies the bucket that the user meant. A later bucket with the same name has another marker. */
@@ -24,7 +24,8 @@ export async function checkBucketRemoval(
   const stats = await existingBucket(run, name);
   const removal = { name, marker: stats.marker, purgeData };
   const isLocked = await usesObjectLock(run, stats);
-  if (bucketRow(stats).objects > 0 && (isLocked || !purgeData)) throw notEmpty(name, stats, isLocked);
+  const isRefused = isLocked ? await holdsVersions(run, stats) : !purgeData && bucketRow(stats).objects > 0;
+  if (isRefused) throw notEmpty(name, stats, isLocked);
   return removal;
 }
 
@@ -79,8 +80,8 @@ function notEmpty(name: string, stats: BucketStats, isLocked: boolean): Microcep
       : `${counted(objects, "object")} (${formatBytes(bytes)}), including earlier versions`;
   const message = `the bucket ${name} of ${stats.owner} still holds ${contents}`;
   const hint = isLocked
-    ? `The bucket uses object lock, so --purge-data cannot be used. ${lockRemedy}`
-    : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --purge-data`;
+    ? `The bucket uses object lock, so --delete-objects cannot be used. ${lockRemedy}`
+    : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --delete-objects --yes-i-really-mean-it`;
   return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint });
 }
 

@@ -12,7 +12,7 @@ import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
-import { lockedBuckets, lockRemedy } from "./object-lock.ts";
+import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf } from "./radosgw-admin.ts";
 import { removeBucket } from "./remove-bucket.ts";
 
@@ -115,7 +115,7 @@ export class S3Users {
         );
       }
       report(90, `removing ${name}`);
-      // With `--purge-data`, this would also delete the locked objects of a bucket that was created in the meantime.
+      // With Ceph's `--purge-data`, this would also delete the locked objects of a bucket that was created meanwhile.
       await this.#admin(["user", "rm", `--uid=${name}`], name);
     } catch (error) {
       // An earlier run of this job has already removed the user.
@@ -131,12 +131,19 @@ export class S3Users {
     // For a user in an account, Ceph lists the account's buckets.
     const buckets = listed.filter(({ owner }) => owner === name);
     if (!purgeData && buckets.length > 0) throw hasBuckets(name);
-    const locked = await lockedBuckets(this.#run, buckets);
-    if (locked.length === 0) return buckets;
+    const withLock: BucketStats[] = [];
+    const locked: string[] = [];
+    for (const stats of buckets) {
+      if (!(await usesObjectLock(this.#run, stats))) continue;
+      withLock.push(stats);
+      if (await holdsVersions(this.#run, stats)) locked.push(qualifiedName(stats));
+    }
+    // Ceph may still refuse to remove a bucket with object lock. That must happen before any object is deleted.
+    if (locked.length === 0) return [...withLock, ...buckets.filter((stats) => !withLock.includes(stats))];
     throw new MicrocephError(
       "USER_HAS_BUCKETS",
-      `the S3 user ${name} has buckets that use object lock and still hold objects: ${locked.join(", ")}`,
-      { hint: `--purge-data cannot be used for these buckets. ${lockRemedy}`, data: { buckets: locked } },
+      `the S3 user ${name} has buckets that use object lock and still hold objects or delete markers: ${locked.join(", ")}`,
+      { hint: `--delete-objects cannot be used for these buckets. ${lockRemedy}`, data: { buckets: locked } },
     );
   }
 

@@ -11,12 +11,16 @@ const zoneList = z.object({ zones: z.array(z.string()) });
 type ZoneReader = Pick<DaemonDeps, "paths" | "run" | "log">;
 type PoolTagger = Pick<CephCommands, "pools" | "run">;
 
-/** The pools that the output of `radosgw-admin zone get` names, each as `POOL` or `POOL:NAMESPACE`. */
-export function poolsOfZone(zone: unknown): string[] {
+/**
+ * The pools that the output of `radosgw-admin zone get` names, each as `POOL` or `POOL:NAMESPACE`.
+ * @param onlyField limits the result to the fields with this name, such as `index_pool`
+ */
+export function poolsOfZone(zone: unknown, onlyField?: string): string[] {
   if (typeof zone !== "object" || zone === null) return [];
   return Object.entries(zone).flatMap(([field, value]) => {
     const namesPool = typeof value === "string" && (field.endsWith("_pool") || field === "domain_root");
-    return namesPool ? [value.split(":")[0] ?? ""] : poolsOfZone(value);
+    if (!namesPool) return poolsOfZone(value, onlyField);
+    return field === (onlyField ?? field) ? [value.split(":")[0] ?? ""] : [];
   });
 }
 
@@ -39,17 +43,19 @@ export async function tagZonePools(node: ZoneReader, ceph: PoolTagger, call: Cal
   }
 }
 
-export async function poolsOfAllZones(
-  { paths, run }: ZoneReader,
-  { signal }: CallOptions,
-): Promise<string[]> {
+async function poolsOfAllZones({ paths, run }: ZoneReader, { signal }: CallOptions): Promise<string[]> {
   const ask = async (...args: string[]): Promise<unknown> => {
     const options = { deadlineMs: readTimeoutMs, ...(signal && { signal }) };
     return JSON.parse((await run("radosgw-admin", [...args, ...adminConnection(paths)], options)).stdout);
   };
-  const pools: string[] = [];
+  return poolsOfZone(await readZones(ask));
+}
+
+/** The configuration of every zone. Reading it needs only the root pool. */
+export async function readZones(ask: (...args: string[]) => Promise<unknown>): Promise<unknown[]> {
+  const zones: unknown[] = [];
   for (const zone of zoneList.parse(await ask("zone", "list")).zones) {
-    pools.push(...poolsOfZone(await ask("zone", "get", `--rgw-zone=${zone}`)));
+    zones.push(await ask("zone", "get", `--rgw-zone=${zone}`));
   }
-  return pools;
+  return zones;
 }

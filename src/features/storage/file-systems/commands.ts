@@ -5,6 +5,7 @@ import type { Table } from "../../../cli/render/table.ts";
 import { bytes as bytesText } from "../../../cli/render/words.ts";
 import { packagedRuntime } from "../../../process/runtime.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
+import { type Removal, removalText } from "../pools/removal-text.ts";
 import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
 import type { FileSystemRow } from "./contract.ts";
 
@@ -34,8 +35,11 @@ export const commands: CliCommand[] = [
   command("fs remove", "Remove a file system, its pools and all files")
     .argument("<name>", "file system to remove")
     .option(confirmOption, "agree to delete all files in the file system")
-    .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
-      printResult(client.removeFileSystem({ name, confirmed }), () => `Removed file system ${name}.\n`),
+    .option("--force", "continue even if images that might need its pools cannot be checked")
+    .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed, force }) =>
+      printResult(client.removeFileSystem({ name, confirmed, force }), (result: Removal) =>
+        removalText(`file system ${name}`, result),
+      ),
     ),
 ];
 

@@ -55,10 +55,12 @@ export const fileSystemEndpoints = {
     reply: z.object({ path: z.string() }),
   },
   removeFileSystem: {
-    summary: "Remove a file system, its pools and all files. The job's result is {name}",
+    summary:
+      "Remove a file system, its pools and all files. The job's result is {name, unchecked?}, where unchecked lists the pools whose images could not be checked",
     params: fileSystemParams,
     body: z.strictObject({
       confirmed: flag("agree to delete all files in the file system"),
+      force: flag("continue even if images that might need its pools cannot be checked"),
     }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -18,8 +18,11 @@ export const feature: Feature<typeof fileSystemEndpoints> = {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),
     createFolder: (request, { ceph, signal }) => createFolder(ceph, request, signal),
-    removeFileSystem: async ({ name, confirmed }, { cluster, signal, start }) => {
-      return start(removeFileSystemJob, await checkFileSystemRemoval(cluster, name, confirmed, signal));
+    removeFileSystem: async ({ name, confirmed, force }, { cluster, signal, start }) => {
+      return start(
+        removeFileSystemJob,
+        await checkFileSystemRemoval(cluster, name, confirmed, signal, () => force),
+      );
     },
   },
 };

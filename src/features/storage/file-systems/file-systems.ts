@@ -9,9 +9,9 @@ import { expectedRoles } from "../../../node/member/expected-roles.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
+import { type MaySkip, type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
 import { createStorage, planStorage, type WantedPool } from "../pools/new-storage.ts";
-import { checkSize, deleteCreatedPools, deletePools, usageOf } from "../pools/pools.ts";
+import { checkSize, deleteCreatedPools, deletePools, uncheckedPools, usageOf } from "../pools/pools.ts";
 import type { StorageLayout } from "../pools/storage-layout.ts";
 import type { CreatedFileSystem, FileSystemRow, fileSystemRequest } from "./contract.ts";
 import { attachErasurePool, awaitsErasurePool, erasurePoolOf } from "./erasure-data.ts";
@@ -174,6 +174,7 @@ const doomedFileSystem = z.object({
   name: z.string(),
   id: z.int(),
   pools: z.array(z.object({ pool: z.string(), id: z.int() })),
+  unchecked: uncheckedPools,
 });
 type DoomedFileSystem = Shape<typeof doomedFileSystem>;
 
@@ -183,6 +184,7 @@ export async function checkFileSystemRemoval(
   name: string,
   confirmed: boolean,
   signal: AbortSignal,
+  maySkip: MaySkip = () => false,
 ): Promise<DoomedFileSystem> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
@@ -196,7 +198,8 @@ export async function checkFileSystemRemoval(
   }
   const own = pools.filter(({ id }) => id === one.metadata || one.data.includes(id));
   refuseSharedPools(name, own);
-  await refuseDependentImages(cluster, { subject: `the file system ${name}`, doomed: own, pools }, signal);
+  const deletion = { subject: `the file system ${name}`, doomed: own, pools, maySkip };
+  const { unchecked } = await refuseDependentImages(cluster, deletion, signal);
   if (!confirmed) {
     const bytes = (await listFileSystems(cluster, signal)).find((row) => row.name === name)?.bytes ?? null;
     const held = bytes === null ? "all its files" : `its files (${bytes} bytes)`;
@@ -204,7 +207,7 @@ export async function checkFileSystemRemoval(
       data: { name, bytes },
     });
   }
-  return { name, id: one.id, pools: own.map((pool) => ({ pool: pool.name, id: pool.id })) };
+  return { name, id: one.id, pools: own.map((pool) => ({ pool: pool.name, id: pool.id })), unchecked };
 }
 
 /** A pool that was added to a file system by hand may also hold images or buckets. Throws POOL_NEEDED. */
@@ -227,13 +230,13 @@ export const removeFileSystemJob = defineJob({
   kind: "fs.remove",
   request: doomedFileSystem,
   needs: "ceph",
-  run: async ({ name, id, pools }, work) => {
+  run: async ({ name, id, pools, unchecked }, work) => {
     const { ceph, report, signal } = work;
     const call = { deadlineMs: callMs, signal };
     // Another one of this name may have been made since this was asked for.
     if ((await present(ceph, call)).all.some((one) => one.id === id && one.name === name)) {
       // After a crash, images may have begun to use the file system's pools since the request.
-      await checkFileSystemRemoval(work.cluster, name, true, signal);
+      await checkFileSystemRemoval(work.cluster, name, true, signal, (pool) => unchecked.includes(pool));
       report(20, `taking ${name} offline`);
       await runConfirmed(ceph, ["fs", "fail", name], call);
       await ceph.run(["fs", "rm", name, "--yes-i-really-mean-it"], call);
@@ -242,6 +245,6 @@ export const removeFileSystemJob = defineJob({
       work.daemon.notifyStorageRemoved({ kind: "fs", name });
     report(50, "removing the file system's pools");
     await deletePools(ceph, pools, work);
-    return { name };
+    return { name, ...(unchecked.length > 0 && { unchecked }) };
   },
 });

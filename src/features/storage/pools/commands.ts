@@ -8,6 +8,7 @@ import { counted } from "../../../ids/counted.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { changeClass, consentOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
+import { type Removal, removalText } from "./removal-text.ts";
 import { classOption, erasureOption, storageText } from "./storage-options.ts";
 import { deviceClasses } from "./storage-values.ts";
 
@@ -65,8 +66,11 @@ export const commands: CliCommand[] = [
   command("pool remove", "Remove a pool and all its data")
     .argument("<name>", "pool to remove")
     .option(confirmOption, "agree to delete all its data")
-    .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
-      printResult(client.removePool({ pool: name, confirmed }), () => `Removed pool ${name}.\n`),
+    .option("--force", "continue even if images or S3 buckets that might need the pool cannot be checked")
+    .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed, force }) =>
+      printResult(client.removePool({ pool: name, confirmed, force }), (result: Removal) =>
+        removalText(`pool ${name}`, result),
+      ),
     ),
 
   command("pool set-class", "Move pools to another device class, after showing how much data moves")

@@ -191,10 +191,12 @@ export const poolEndpoints = {
     body: conversionRequest,
   },
   removePool: {
-    summary: "Remove a pool and all its data. The job's result is {pool}",
+    summary:
+      "Remove a pool and all its data. The job's result is {pool, unchecked?}, where unchecked lists the pools whose images could not be checked",
     params: z.strictObject({ pool: poolName }),
     body: z.strictObject({
       confirmed: flag("agree to delete all its data"),
+      force: flag("continue even if images or S3 buckets that might need the pool cannot be checked"),
     }),
   },
   planReplicas: {

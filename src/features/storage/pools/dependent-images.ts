@@ -24,45 +24,67 @@ function listed(names: readonly string[]): string {
   return names.slice(0, mostNames).join(", ") + more;
 }
 
-/**
- * Throws POOL_NEEDED if deleting the pools `doomed` would destroy an image in another pool, or would end the mirroring
- * of an image.
- * @param subject what is to be removed, such as "the pool templates"
- */
+/** Whether a removal may continue although the images in this pool could not be checked. */
+export type MaySkip = (pool: string) => boolean;
+
+export interface PoolDeletion {
+  /** What is to be removed, such as "the pool templates". */
+  readonly subject: string;
+  readonly doomed: readonly Pool[];
+  readonly maySkip: MaySkip;
+}
+
+export interface ImageCheck {
+  /** The pools whose images could not all be checked. */
+  readonly unchecked: string[];
+  /** The images in the deleted pools that are copies of another site's images. */
+  readonly copies: string[];
+}
+
+/** Reads the images that a deletion concerns, and throws as `judgeImageLinks`. */
 export async function refuseDependentImages(
   cluster: ReadsImages,
-  { subject, doomed, pools }: { subject: string; doomed: readonly Pool[]; pools: readonly Pool[] },
+  { pools, ...deletion }: PoolDeletion & { readonly pools: readonly Pool[] },
   signal: AbortSignal,
-): Promise<void> {
-  const isDoomed = (pool: Pool): boolean => doomed.some(({ id }) => id === pool.id);
+): Promise<ImageCheck> {
+  const isDoomed = (pool: Pool): boolean => deletion.doomed.some(({ id }) => id === pool.id);
   const imagePools = pools.filter(mayHoldImages);
-  if (imagePools.length === 0) return;
+  if (imagePools.length === 0) return { unchecked: [], copies: [] };
   const request = {
     linksIn: imagePools.flatMap((pool) => (isDoomed(pool) ? [] : pool.name)),
     mirroredIn: imagePools.flatMap((pool) => (isDoomed(pool) ? pool.name : [])),
   };
-  const { images, mirrored, unreadable } = await readImageLinks(
-    cluster.deps.cephNode.deps.paths,
-    request,
-    signal,
-  );
+  return judgeImageLinks(deletion, await readImageLinks(cluster.deps.cephNode.deps.paths, request, signal));
+}
+
+/**
+ * Throws POOL_NEEDED if the deletion would destroy an image in another pool, if it would end the mirroring of an image
+ * to another site, or if a pool could not be checked and may not be skipped.
+ */
+export function judgeImageLinks(
+  { subject, doomed, maySkip }: PoolDeletion,
+  { images, mirrored, unreadable }: ImageLinks,
+): ImageCheck {
   refuseDestruction(subject, doomed, images);
-  if (unreadable !== null) {
+  const primary = mirrored.flatMap(({ name, isPrimary }) => (isPrimary ? name : []));
+  if (primary.length > 0) {
     throw new MicrocephError(
       "POOL_NEEDED",
-      `${subject} was not removed, because images in the pool ${unreadable.pool} might need it, and cannot be read (${unreadable.reason})`,
+      `${subject} holds images that are mirrored to another site: ${listed(primary)}`,
       {
-        hint: `Run \`microceph doctor\` to find out why the pool ${unreadable.pool} does not answer. Repair or remove that pool, and then try again.`,
+        hint: `First stop the mirroring with \`microceph replication disable rbd ${shellWord(primary[0]?.split("/")[0] ?? "")}\`. That command deletes the copies at the other site, unless you have promoted them there.`,
+        data: { images: primary },
       },
     );
   }
-  if (mirrored.length === 0) return;
+  const unchecked = unreadable.map(({ pool }) => pool);
+  if (unchecked.every(maySkip)) return { unchecked, copies: mirrored.map(({ name }) => name) };
   throw new MicrocephError(
     "POOL_NEEDED",
-    `${subject} holds images that are mirrored with another site: ${listed(mirrored)}`,
+    `${subject} was not removed, because images in these pools might need it and could not be checked: ${unreadable.map(({ pool, reason }) => `${pool} (${reason})`).join(", ")}`,
     {
-      hint: `First stop the mirroring with \`microceph replication disable rbd ${shellWord(mirrored[0]?.split("/")[0] ?? "")}\`. That command deletes the copies at the other site, unless you have promoted them there.`,
-      data: { images: mirrored },
+      hint: `Run \`microceph doctor\` to find out why the images cannot be read. To continue without checking them, add --force. An unchecked image is then destroyed if it is a clone of an image in ${subject}, or stores its data there.`,
+      data: { unchecked },
     },
   );
 }

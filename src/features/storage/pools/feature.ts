@@ -55,8 +55,11 @@ export const feature: Feature<typeof poolEndpoints> = {
   handlers: {
     pools: (_, { cluster, signal }) => listPools(cluster, signal),
     createPool: (request, { cluster, signal }) => createPool(cluster, request, signal),
-    removePool: async ({ pool, confirmed }, { cluster, signal, start }) =>
-      start(removePoolJob, { pool, ...(await checkPoolRemoval(cluster, pool, confirmed, signal)) }),
+    removePool: async ({ pool, confirmed, force }, { cluster, signal, start }) =>
+      start(removePoolJob, {
+        pool,
+        ...(await checkPoolRemoval(cluster, pool, confirmed, signal, () => force)),
+      }),
     planPoolClass: async (request, { cluster, signal }) =>
       (await previewPoolClass(cluster, request, { deadlineMs: 20_000, signal })).plan,
     setPoolClass: (request, { start }) => start(setPoolClassJob, request),

@@ -5,6 +5,8 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { runProgram } from "../../../process/run-program.ts";
 
 const timeoutMs = 120_000;
+/** After this time, the scan reports what it has found so far. */
+const scanSeconds = 100;
 
 const imageLinks = z.object({
   images: z.array(
@@ -17,9 +19,9 @@ const imageLinks = z.object({
       parentPools: z.array(z.string()),
     }),
   ),
-  mirrored: z.array(z.string()),
-  /** The first pool whose images could not be read. The lists are then incomplete. */
-  unreadable: z.object({ pool: z.string(), reason: z.string() }).nullable(),
+  mirrored: z.array(z.object({ name: z.string(), isPrimary: z.boolean() })),
+  /** The pools in which some images could not be read. `images` still lists their other images. */
+  unreadable: z.array(z.object({ pool: z.string(), reason: z.string() })),
 });
 export type ImageLinks = z.output<typeof imageLinks>;
 
@@ -35,7 +37,10 @@ export async function readImageLinks(
   const python = pythonModuleCommand(import.meta.dirname, "image_links");
   const { stdout, stderr } = await runProgram("setpriv", ["--pdeathsig", "KILL", ...python.argv], {
     deadlineMs: timeoutMs,
-    env: { ...python.env, MICROCEPH_IMAGE_LINKS: JSON.stringify({ ...pools, conf, keyring }) },
+    env: {
+      ...python.env,
+      MICROCEPH_IMAGE_LINKS: JSON.stringify({ ...pools, conf, keyring, seconds: scanSeconds }),
+    },
     signal,
   });
   // If Python cannot import the module, it reports the error and runs `ceph --version`, which succeeds.

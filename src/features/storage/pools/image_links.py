@@ -3,10 +3,11 @@
 import json
 import os
 import sys
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import partial
+from threading import Thread
 from typing import Any, NoReturn
 
 import rados
@@ -58,38 +59,67 @@ def describe(cluster: rados.Rados, context: rados.Ioctx, prefix: str, entry: Row
     return []
 
 
-def images_of(cluster: rados.Rados, pool: str) -> Iterator[Row]:
-    workers = ThreadPoolExecutor(PARALLEL_IMAGES)
+def list_images(cluster: rados.Rados, pool: str) -> Iterator[tuple[rados.Ioctx, str, Row]]:
     for prefix, context in containers(cluster, pool):
-        entries = [*rbd.RBD().list2(context), *rbd.RBD().trash_list(context)]
-        for rows in workers.map(partial(describe, cluster, context, prefix), entries):
-            yield from rows
-    workers.shutdown()
+        for listing in (rbd.RBD().list2, rbd.RBD().trash_list):
+            for entry in listing(context):
+                yield context, prefix, entry
 
 
-def mirrored_images(cluster: rados.Rados, pool: str) -> list[str]:
-    """A pool that cannot be read is not mirrored any more, and its owner must be able to remove it."""
-    with suppress(rbd.Error):
-        if list(rbd.RBD().mirror_peer_list(cluster.open_ioctx(pool))):
-            return [
-                prefix + status["name"]
-                for prefix, context in containers(cluster, pool)
-                for status in rbd.RBD().mirror_image_status_list(context)
-            ]
-    return []
+def list_mirrored(cluster: rados.Rados, pool: str) -> Iterator[tuple[rados.Ioctx, str, Row]]:
+    if list(rbd.RBD().mirror_peer_list(cluster.open_ioctx(pool))):
+        for prefix, context in containers(cluster, pool):
+            for status in rbd.RBD().mirror_image_status_list(context):
+                yield context, prefix, status
+
+
+def describe_mirrored(_cluster: rados.Rados, context: rados.Ioctx, prefix: str, entry: Row) -> list[Row]:
+    with rbd.Image(context, name=entry["name"], read_only=True) as image:
+        return [{"name": prefix + entry["name"], "isPrimary": bool(image.mirror_image_get_info()["primary"])}]
+
+
+class Scan(Thread):
+    """Reads the images of one pool. An image that fails or hangs does not hide the others."""
+
+    def __init__(self, cluster: rados.Rados, pool: str, listing: Callable, reader: Callable) -> None:
+        super().__init__(daemon=True)
+        self.cluster, self.pool, self.listing, self.reader = cluster, pool, listing, reader
+        self.rows: list[Row] = []
+        self.failures: list[str] = []
+
+    def run(self) -> None:
+        with ThreadPoolExecutor(PARALLEL_IMAGES) as workers:
+            try:
+                for image in self.listing(self.cluster, self.pool):
+                    workers.submit(self.read, *image)
+            except Exception as error:
+                self.failures.append(str(error))
+
+    def read(self, context: rados.Ioctx, prefix: str, entry: Row) -> None:
+        try:
+            self.rows.extend(self.reader(self.cluster, context, prefix, entry))
+        except Exception as error:
+            self.failures.append(f"{prefix}{entry['name']}: {error}")
 
 
 def read_links(request: Row) -> Row:
+    deadline = time.monotonic() + request["seconds"]
     cluster = rados.Rados(conffile=request["conf"], rados_id="admin", conf={**OPTIONS, "keyring": request["keyring"]})
     cluster.connect()
-    images: list[Row] = []
-    for pool in request["linksIn"]:
-        try:
-            images += images_of(cluster, pool)
-        except (rbd.Error, rados.Error) as error:
-            return {"images": images, "mirrored": [], "unreadable": {"pool": pool, "reason": str(error)}}
-    mirrored = [name for pool in request["mirroredIn"] for name in mirrored_images(cluster, pool)]
-    return {"images": images, "mirrored": mirrored, "unreadable": None}
+    links = [Scan(cluster, pool, list_images, describe) for pool in request["linksIn"]]
+    mirrors = [Scan(cluster, pool, list_mirrored, describe_mirrored) for pool in request["mirroredIn"]]
+    for scan in links + mirrors:
+        scan.start()
+    for scan in links + mirrors:
+        scan.join(max(0, deadline - time.monotonic()))
+        if scan.is_alive():
+            scan.failures.append(f"not finished after {request['seconds']} seconds")
+    # An image that cannot be read is not mirrored any more, so a failure in `mirrors` does not prevent a removal.
+    return {
+        "images": [row for scan in links for row in sorted(scan.rows, key=lambda row: row["name"])],
+        "mirrored": [row for scan in mirrors for row in sorted(scan.rows, key=lambda row: row["name"])],
+        "unreadable": [{"pool": scan.pool, "reason": scan.failures[0]} for scan in links if scan.failures],
+    }
 
 
 def main() -> NoReturn:

@@ -3,13 +3,14 @@ import type { CallOptions, CephCommands } from "../../../ceph/command/commands.t
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { counted } from "../../../ids/counted.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import type { KnowsServices, ReadsDocument, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import type { PoolRow } from "./contract.ts";
 import { companionOf, ownerIdOf } from "./data-companion.ts";
-import { type ReadsImages, refuseDependentImages } from "./dependent-images.ts";
+import { type MaySkip, type ReadsImages, refuseDependentImages } from "./dependent-images.ts";
 import { oncePermitted } from "./pool-target.ts";
 
 const callTimeoutMs = 30_000;
@@ -80,15 +81,20 @@ export async function deleteCreatedPools(ceph: CephCommands, names: readonly str
 
 /**
  * Checks that a pool may be removed. Throws NOT_FOUND, POOL_NEEDED, DATA_LOSS_UNCONFIRMED.
- * @returns the pool's ID, which distinguishes it from a later pool with the same name, and the data pool that is
- * removed with it
+ * @returns the pool's ID, which distinguishes it from a later pool with the same name, the data pool that is removed
+ * with it, and the pools whose images could not be checked
  */
 export async function checkPoolRemoval(
   cluster: ReadsDocument & KnowsServices & RunsCephCommands & ReadsImages,
   name: string,
   confirmed: boolean,
   signal: AbortSignal,
-): Promise<{ readonly id: number; readonly companions: { pool: string; id: number }[] }> {
+  maySkip: MaySkip = () => false,
+): Promise<{
+  readonly id: number;
+  readonly companions: { pool: string; id: number }[];
+  readonly unchecked: string[];
+}> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
   const pools = await ceph.pools(call);
@@ -123,14 +129,17 @@ export async function checkPoolRemoval(
   if (user !== null) throw new MicrocephError("POOL_NEEDED", `the pool ${name} is used by ${user}`);
   const companion = companionOf(pools, name);
   const doomed = companion === undefined ? [pool] : [pool, companion];
-  await refuseDependentImages(cluster, { subject: `the pool ${name}`, doomed, pools }, signal);
-  if (confirmed)
-    return { id: pool.id, companions: companion ? [{ pool: companion.name, id: companion.id }] : [] };
+  const deletion = { subject: `the pool ${name}`, doomed, pools, maySkip };
+  const { unchecked, copies } = await refuseDependentImages(cluster, deletion, signal);
+  const companions = companion ? [{ pool: companion.name, id: companion.id }] : [];
+  if (confirmed) return { id: pool.id, companions, unchecked };
+  const mirroring =
+    copies.length === 0 ? "" : `, including this site's copy of ${counted(copies.length, "mirrored image")}`;
   const bytes = (await usageOf(ceph, call))?.get(companion?.name ?? name);
   const held = bytes === undefined ? "all its data" : `its ${bytes} bytes of data`;
   throw new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",
-    `removing pool ${name} would delete ${companion ? `the pool ${companion.name} and ` : ""}${held}`,
+    `removing pool ${name} would delete ${companion ? `the pool ${companion.name} and ` : ""}${held}${mirroring}`,
     {
       data: { pool: name, bytes: bytes ?? null },
     },
@@ -147,12 +156,15 @@ const allowDeleteOption = "mon_allow_pool_delete";
 
 const storedPool = z.object({ pool: z.string(), id: z.int() });
 
+/** The pools whose images the request could not check, and skipped with `force`. The job may skip no others. */
+export const uncheckedPools = z.array(z.string()).default([]);
+
 /** The job of `pool remove`. */
 export const removePoolJob = defineJob({
   kind: "pool.remove",
-  request: storedPool.extend({ companions: z.array(storedPool).default([]) }),
+  request: storedPool.extend({ companions: z.array(storedPool).default([]), unchecked: uncheckedPools }),
   needs: "ceph",
-  run: async ({ pool, id, companions }, work) => {
+  run: async ({ pool, id, companions, unchecked }, work) => {
     const { ceph, cluster, signal } = work;
     const call = { deadlineMs: callTimeoutMs, signal };
     const current = (await ceph.pools(call)).find((one) => one.id === id);
@@ -160,7 +172,7 @@ export const removePoolJob = defineJob({
       if (current === undefined) return;
       if (current.name !== pool) throw noPool(pool);
       // After a crash, the pool may have gained users since the request.
-      await checkPoolRemoval(cluster, pool, true, signal);
+      await checkPoolRemoval(cluster, pool, true, signal, (other) => unchecked.includes(other));
     };
     await check().catch(async (error: unknown) => {
       // An interrupted run may have left Ceph's protection against deletion disabled.
@@ -171,7 +183,7 @@ export const removePoolJob = defineJob({
     await deletePools(ceph, [{ pool, id }, ...companions], work);
     if (!(await ceph.pools(call)).some(({ name }) => name === pool))
       work.daemon.notifyStorageRemoved({ kind: "pool", name: pool });
-    return { pool };
+    return { pool, ...(unchecked.length > 0 && { unchecked }) };
   },
 });
 

@@ -9,7 +9,7 @@ export const routes: Routes<typeof poolEndpoints> = {
   planPool: { method: "POST", path: "/1.0/pools-op/create/plan", deadline: "ceph" },
   planConversion: { method: "POST", path: "/1.0/pools-op/convert/plan", deadline: "ceph" },
   convertPools: { method: "POST", path: "/1.0/pools-op/convert", deadline: "ceph" },
-  removePool: { method: "DELETE", path: "/1.0/pools/{pool}", deadline: "ceph" },
+  removePool: { method: "DELETE", path: "/1.0/pools/{pool}", deadline: "minutes" },
   planReplicas: { method: "POST", path: "/1.0/pools-op/plan", deadline: "ceph" },
   setReplicas: { method: "PUT", path: "/1.0/pools-op", deadline: "ceph" },
 };

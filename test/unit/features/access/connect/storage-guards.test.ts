@@ -15,9 +15,11 @@ const call = { cluster: { document: { view: () => ({ services }) } } } as unknow
 
 it("names the clients of a pool or file system whose removal is not confirmed yet", () => {
   const removePool = (pool: string, confirmed: boolean) => () =>
-    storageGuards.removePool?.({ pool, confirmed }, call);
+    storageGuards.removePool?.({ pool, confirmed, force: false }, call);
   expect(removePool("images", false)).toThrow("these clients use it: laptop");
   expect(removePool("images", true)).not.toThrow();
   expect(removePool("other", false)).not.toThrow();
-  expect(() => storageGuards.removeFileSystem?.({ name: "files", confirmed: false }, call)).toThrow("laptop");
+  expect(() =>
+    storageGuards.removeFileSystem?.({ name: "files", confirmed: false, force: false }, call),
+  ).toThrow("laptop");
 });

@@ -15,6 +15,7 @@ function gateways(objects: number, lock: object = { object_lock_enabled: false }
     const { bucket } = state;
     if (command === "metadata list") return bucket === undefined ? [] : ["photos"];
     if (command === "metadata get") return { data: { bucket_info: { flags: 34 } } };
+    if (command === "bucket list") return [{ flags: 7 }];
     if (command === "bucket stats") {
       if (bucket === undefined) throw new MicrocephError("PROGRAM_FAILED", "failure: (2002)");
       return {
@@ -84,6 +85,11 @@ describe("the removal of a bucket", () => {
   it.each([{ object_lock_enabled: true }, {}])("deletes no object that may be locked (%j)", async (lock) => {
     const { run } = gateways(1, lock);
     await expect(checkBucketRemoval(run, "photos", true)).rejects.toMatchObject({ code: "BUCKET_NOT_EMPTY" });
+  });
+
+  it("is refused before its job starts if a bucket with object lock holds only delete markers", async () => {
+    const { run } = gateways(0, { object_lock_enabled: true });
+    await expect(checkBucketRemoval(run, "photos", true)).rejects.toThrow("still holds delete markers");
   });
 
   it("does not mistake a bucket that cannot be read for a removed one", async () => {

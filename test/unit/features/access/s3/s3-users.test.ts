@@ -9,6 +9,8 @@ const failed = (text: string): MicrocephError => new MicrocephError("PROGRAM_FAI
 class FakeGateways {
   readonly users = new Map<string, Map<string, number>>();
   readonly locked = new Set<string>();
+  /** The buckets that hold a delete marker. */
+  readonly marked = new Set<string>();
   /** Objects that one call removes before its deadline. */
   perCall = Number.POSITIVE_INFINITY;
   readonly asked: string[] = [];
@@ -32,7 +34,10 @@ class FakeGateways {
       }
       case "metadata list":
         return this.#stats().map(({ marker }) => marker);
+      case "bucket list":
+        return this.marked.has(value("bucket")) ? [{ flags: 7 }] : [];
       case "bucket rm":
+        if (this.marked.has(value("bucket")) && !words.includes("--purge-objects")) return null;
         return this.#removeBucket(value("bucket"));
       case "user info":
         if (buckets === undefined) throw failed("could not fetch user info: no user info saved");
@@ -139,6 +144,23 @@ describe("a user who is removed", () => {
     fake.before = (words) => void (words.startsWith("bucket rm") && fake.locked.add("photos"));
     await expect(users.remove("alice", true, () => {})).rejects.toMatchObject({ code: "BUCKET_NOT_EMPTY" });
     expect(fake.users.get("alice")?.get("photos")).toBe(3);
+  });
+
+  it("keeps all its buckets while one with object lock holds a delete marker", async () => {
+    const { fake, users } = gateways();
+    fake.users.get("alice")?.set("records", 0);
+    fake.locked.add("records");
+    fake.marked.add("records");
+    await expect(users.checkRemoval("alice", true)).rejects.toThrow("delete markers: records");
+    fake.marked.clear();
+    // This marker arrives after the job's own check.
+    fake.before = (words) => void (words.startsWith("bucket rm") && fake.marked.add("records"));
+    await expect(users.remove("alice", true, () => {})).rejects.toMatchObject({ code: "BUCKET_NOT_EMPTY" });
+    expect(fake.users.get("alice")?.size).toBe(3);
+    fake.before = () => {};
+    fake.marked.clear();
+    await users.remove("alice", true, () => {});
+    expect([...fake.users.keys()]).toEqual(["bob"]);
   });
 
   it("keeps its buckets unless they are meant", async () => {
