@@ -27,6 +27,7 @@ import { isMaintained } from "../../../src/node/member/maintained.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
 import type { NodeContext, RemovedStorage } from "../../../src/node/node-context.ts";
 import { runProgram } from "../../../src/process/run-program.ts";
+import { initialFormat } from "../../../src/version/formats.ts";
 import { type Member, type NewDisk, Refusal, type Report, Violation, type World } from "../../life/world.ts";
 import { SimBuckets } from "./buckets.ts";
 import { healthChecks, simulatedFsid } from "./ceph-answers.ts";
@@ -445,7 +446,7 @@ export class SimWorld implements World {
       },
     };
     const stored = new Map<string, unknown>();
-    const store = Object.assign(stored, { put: stored.set });
+    const store = Object.assign(stored, { put: stored.set, requiredFormat: () => initialFormat });
     const stateOf = (peer: PeerId) => this.#presenceOf(peer);
     const cluster = {
       ...{ self, handle, journal, document, cephView: this.#view, losses: this.#losses, wake: nothing },
