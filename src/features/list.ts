@@ -54,7 +54,7 @@ export const list = {
   "storage/pools": { api: await import("./storage/pools/routes.ts"), words: ["pool"] },
   "storage/file-systems": { api: await import("./storage/file-systems/routes.ts"), words: ["fs"] },
   "access/shares": { api: await import("./access/shares/routes.ts"), words: ["share"] },
-  "protection/snapshots": { api: await import("./protection/snapshots/routes.ts"), words: ["snapshot"] },
+  "storage/snapshots": { api: await import("./storage/snapshots/routes.ts"), words: ["snapshot"] },
   "access/users": { api: await import("./access/users/routes.ts"), words: ["user"] },
   "protection/backup": { api: await import("./protection/backup/routes.ts"), words: ["backup"] },
   "access/connect": { api: await import("./access/connect/routes.ts"), words: ["connect"] },

@@ -8,7 +8,7 @@ import type { PageLinks } from "../../src/features/admin/page-server/contract.ts
 import type { Advice } from "../../src/features/monitoring/advise/contract.ts";
 import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
 import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
-import type { SnapshotList } from "../../src/features/protection/snapshots/contract.ts";
+import type { SnapshotList } from "../../src/features/storage/snapshots/contract.ts";
 import { BackupHost } from "../lab/support/backup-data.ts";
 import { browserOn, picture, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";

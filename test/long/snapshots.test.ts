@@ -2,8 +2,8 @@
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import type { Restored } from "../../src/features/protection/snapshots/contract.ts";
 import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
+import type { Restored } from "../../src/features/storage/snapshots/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";

@@ -65,8 +65,7 @@ const jobs: readonly Job[] = [
       "features/access/ingress/reconcilers.ts": "is one long run of a reconciler",
       "features/cluster/shutdown/member-shutdown.ts": "reads its deadline from the injected clock",
       "features/protection/replication/replicated-site.ts": backOff,
-      "features/protection/snapshots/restore-files.ts":
-        "pauses between the end of an update and the next one",
+      "features/storage/snapshots/restore-files.ts": "pauses between the end of an update and the next one",
       "features/storage/capacity/capacity-watch.ts": "lets changes settle before it reads them",
       "features/storage/disks/osd-removal.ts": "starts its deadline only after a first check of any length",
       "process/give-memory-back.ts": "pauses between two collections",
@@ -79,7 +78,7 @@ const jobs: readonly Job[] = [
   {
     job: "computes the week of a time",
     isDoneBy: (code) => /\+ 3\) \/ 7\b/.test(code),
-    allowed: { "features/protection/snapshots/periods.ts": mechanism },
+    allowed: { "features/storage/snapshots/periods.ts": mechanism },
   },
   {
     job: "parses the units of a duration",

@@ -22,8 +22,8 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/cluster/mgr-modules/modules.ts": "nfs is the name of one of Ceph's manager modules",
   "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
   "features/access/shares/": "a share is offered by SMB and NFS",
-  "features/protection/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
-  "features/protection/snapshots/restore-plan.ts": "it asks the SMB gateway which files are open",
+  "features/storage/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
+  "features/storage/snapshots/restore-plan.ts": "it asks the SMB gateway which files are open",
   "features/access/users/feature.ts": "it waits until the SMB gateway has applied a change",
   "features/admin/accounts/activity.ts": "it writes the names of protocols in capitals",
   "features/cluster/certificates/gateway-store.ts":

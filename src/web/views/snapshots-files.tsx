@@ -2,7 +2,7 @@ import { File, FileSymlink, Folder, History } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { Restored, SnapshotFiles, SnapshotRow } from "../../features/protection/snapshots/contract.ts";
+import type { Restored, SnapshotFiles, SnapshotRow } from "../../features/storage/snapshots/contract.ts";
 import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useStatus } from "../context.ts";

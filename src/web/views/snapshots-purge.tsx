@@ -1,11 +1,11 @@
 import type { VNode } from "preact";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { PurgePlan } from "../../features/protection/snapshots/contract.ts";
+import type { PurgePlan } from "../../features/storage/snapshots/contract.ts";
 import {
   purgedSentences,
   purgeWarnings,
   snapshotsByTarget,
-} from "../../features/protection/snapshots/purge-text.ts";
+} from "../../features/storage/snapshots/purge-text.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";

@@ -1,8 +1,8 @@
 import { CalendarClock, CalendarOff, Camera, FolderOpen, History, Trash2 } from "lucide";
 import type { VNode } from "preact";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { PolicyRow, SnapshotRow } from "../../features/protection/snapshots/contract.ts";
-import { waitsForCopiesText } from "../../features/protection/snapshots/purge-text.ts";
+import type { PolicyRow, SnapshotRow } from "../../features/storage/snapshots/contract.ts";
+import { waitsForCopiesText } from "../../features/storage/snapshots/purge-text.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
 import { useCanChange } from "../context.ts";
 import { useAnswer } from "../hooks.ts";

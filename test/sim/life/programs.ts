@@ -2,8 +2,8 @@
 import { vi } from "vitest";
 import { adminConnection } from "../../../src/ceph/command/rbd.ts";
 import * as radosgwAdmin from "../../../src/features/access/s3/radosgw-admin.ts";
-import * as fileTasks from "../../../src/features/protection/snapshots/file-task.ts";
 import * as imageLinks from "../../../src/features/storage/pools/image-links.ts";
+import * as fileTasks from "../../../src/features/storage/snapshots/file-task.ts";
 import * as programs from "../../../src/process/run-program.ts";
 import type { SimBuckets } from "./buckets.ts";
 import type { SimImages } from "./images.ts";

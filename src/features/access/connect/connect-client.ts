@@ -13,7 +13,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { accessOf } from "../../../node/runtime-of.ts";
 import { connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "../../cluster/config/older-keys.ts";
-import { sharesOf } from "../shares/stored-shares.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { clientRow, monitorFacts } from "./client-monitors.ts";
 import { hostsOf, monitorList } from "./monitor-list.ts";

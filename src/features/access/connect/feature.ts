@@ -1,5 +1,5 @@
 import type { Feature } from "../../../node/feature.ts";
-import { sharesOf } from "../shares/stored-shares.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";

@@ -1,5 +1,5 @@
 import { byProperty, type MergeRule, rivalsFor } from "../../../state/document/merge-rule.ts";
-import { clientsText, commonClients } from "./common-clients.ts";
+import { clientsText, commonClients } from "../../storage/share-volumes/common-clients.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 
 const strictestFirst = ["all", "root", "none"] as const;

@@ -6,7 +6,7 @@ import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
 import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
-import { gatewayFaultConditions } from "../../lifecycle/upgrade/version-conditions.ts";
+import { gatewayFaultConditions } from "../../cluster/restarts/version-conditions.ts";
 import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";

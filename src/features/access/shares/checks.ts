@@ -7,8 +7,17 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import { daemonLimit } from "../../../node/member/voter-control.ts";
 import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
-import { refuseSnapshotsInUse } from "../../protection/snapshots/share-guard.ts";
 import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { type Share, type ShareSettings, shareSettings } from "../../storage/share-volumes/share-schema.ts";
+import { findShare, pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import {
+  changeTimeoutMs,
+  fileSystemsWithShares,
+  readSubvolume,
+  subvolumeIdentity,
+} from "../../storage/share-volumes/subvolumes.ts";
+import { refuseSnapshotsInUse } from "../../storage/snapshots/share-guard.ts";
 import { clientRecords } from "../connect/records.ts";
 import { assertNfsPackages } from "../nfs/following.ts";
 import { nfsKind } from "../nfs/kind.ts";
@@ -18,14 +27,10 @@ import { checkSmbGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
 import { accountNamed } from "../users/users.ts";
 import { chooseFileSystem } from "./choose-file-system.ts";
-import { clientListsOf } from "./client-lists.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import type { ShareRemoval } from "./jobs.ts";
 import { changedSettings, newSettings } from "./settings.ts";
-import { type Share, type ShareSettings, shareSettings } from "./share-schema.ts";
-import { findShare, pseudoPathOf, sharesOf } from "./stored-shares.ts";
-import { changeTimeoutMs, fileSystemsWithShares, readSubvolume, subvolumeIdentity } from "./subvolumes.ts";
 
 // Everything that can refuse a request about a share, before anything is changed.
 

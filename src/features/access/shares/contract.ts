@@ -2,11 +2,11 @@ import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../../api/contract/shape.ts";
 import { newPoolName } from "../../storage/pools/contract.ts";
+import { protocol, shareName } from "../../storage/share-volumes/names.ts";
+import { userName } from "../../storage/share-volumes/user-names.ts";
 import { enableIngressRequest } from "../ingress/contract.ts";
 import { typedNfsClient } from "../nfs/names.ts";
 import { newUser } from "../users/contract.ts";
-import { userName } from "../users/names.ts";
-import { protocol, shareName } from "./names.ts";
 
 const userNames = z.array(userName).max(500).default([]);
 const clients = z.array(typedNfsClient).max(64);

@@ -1,6 +1,7 @@
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { shareEntry, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { prepareUser } from "../users/pending-user.ts";
 import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
@@ -10,7 +11,6 @@ import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
 import { reportShare, reportShares } from "./report.ts";
 import { keepExportsAligned } from "./share-exports.ts";
-import { shareEntry, sharesOf } from "./stored-shares.ts";
 
 const notOffered = defineCondition<{ name: string }>({
   code: "SHARE_NOT_OFFERED",

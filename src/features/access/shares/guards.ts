@@ -1,11 +1,11 @@
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
+import { pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { subvolumeDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
 import { exportsOf } from "../nfs/stored-exports.ts";
-import type { ShareSettings } from "./share-schema.ts";
-import { pseudoPathOf, sharesOf } from "./stored-shares.ts";
-import { subvolumeDirectory } from "./subvolumes.ts";
 
 type Exported = Pick<NfsExport, "pseudo" | "fs" | "path" | "readOnly">;
 

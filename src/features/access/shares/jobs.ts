@@ -5,10 +5,25 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
-import { endPolicy, prepareSchedules, setDefaultPolicy } from "../../protection/snapshots/policies.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
 import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import {
+  type Share,
+  type ShareSettings,
+  share,
+  shareSettings,
+} from "../../storage/share-volumes/share-schema.ts";
+import { findShare, pseudoPathOf, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
+import {
+  changeTimeoutMs,
+  deleteSubvolume,
+  ensureSubvolume,
+  setQuota,
+  subvolumeIdentity,
+} from "../../storage/share-volumes/subvolumes.ts";
+import { endPolicy, prepareSchedules, setDefaultPolicy } from "../../storage/snapshots/policies.ts";
 import { createExport } from "../nfs/nfs.ts";
 import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";
@@ -20,7 +35,6 @@ import {
   refuseOtherShare,
   shareNamed,
 } from "./checks.ts";
-import { clientListsOf } from "./client-lists.ts";
 import { type ShareChange, setShareRequest } from "./contract.ts";
 import { whileDisksSettle } from "./first-disks.ts";
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
@@ -28,15 +42,6 @@ import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";
 import { changedSettings } from "./settings.ts";
 import { isExportOf } from "./share-exports.ts";
-import { type Share, type ShareSettings, share, shareSettings } from "./share-schema.ts";
-import { findShare, pseudoPathOf, shareEntry, shareId } from "./stored-shares.ts";
-import {
-  changeTimeoutMs,
-  deleteSubvolume,
-  ensureSubvolume,
-  setQuota,
-  subvolumeIdentity,
-} from "./subvolumes.ts";
 
 const callTimeoutMs = 30_000;
 const mdsTimeoutMs = 180_000;

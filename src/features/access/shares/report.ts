@@ -16,12 +16,16 @@ import {
   virtualIpCandidates,
   virtualIpHolders,
 } from "../../../node/services/placed-report.ts";
-import { suggestedKeep } from "../../protection/snapshots/stored-policies.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { admitsNobody } from "../../storage/share-volumes/common-clients.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { pseudoPathOf } from "../../storage/share-volumes/stored-shares.ts";
+import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
+import { suggestedKeep } from "../../storage/snapshots/stored-policies.ts";
 import { clientRecords } from "../connect/records.ts";
 import { reachesAllOf } from "../connect/share-access.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import { hostNames } from "../lan-name/member-plan.ts";
-import { admitsNobody } from "../nfs/common-clients.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { shownExports } from "../nfs/stored-exports.ts";
 import { smbAddress } from "../smb/address.ts";
@@ -29,11 +33,7 @@ import { isApplied } from "../smb/applied.ts";
 import { smbKind } from "../smb/kind.ts";
 import { servedShares } from "../smb/served.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
-import { clientListsOf } from "./client-lists.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
-import type { Share } from "./share-schema.ts";
-import { pseudoPathOf } from "./stored-shares.ts";
-import { readSubvolume } from "./subvolumes.ts";
 
 const callTimeoutMs = 8_000;
 

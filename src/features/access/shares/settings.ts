@@ -1,7 +1,7 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { clientListsOf, withClientLists } from "./client-lists.ts";
+import { clientListsOf, withClientLists } from "../../storage/share-volumes/client-lists.ts";
+import type { ClientLists, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
-import type { ClientLists, ShareSettings } from "./share-schema.ts";
 
 /** The settings of a new share. Throws USAGE. */
 export function newSettings(request: CreateShareRequest, fs: string): ShareSettings {

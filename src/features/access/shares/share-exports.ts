@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { findShare, pseudoPathOf, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
 import { exportEntry, exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
-import { clientListsOf } from "./client-lists.ts";
-import type { Share } from "./share-schema.ts";
-import { findShare, pseudoPathOf, shareEntry, shareId } from "./stored-shares.ts";
 
 export function isExportOf(share: Share, { pseudo, fs, path }: NfsExport): boolean {
   return pseudo === pseudoPathOf(share) && fs === share.fs && path === share.path;

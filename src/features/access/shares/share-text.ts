@@ -2,7 +2,7 @@ import type { Table } from "../../../cli/render/table.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import { timeMachineAdvice } from "../../protection/snapshots/time-machine-advice.ts";
+import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
 import { mountCommand } from "../nfs/mount-command.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
 

@@ -2,7 +2,7 @@ import { entityOf } from "../../../ceph/daemons/keyed-daemon.ts";
 import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { hostPort } from "../../../ids/host-port.ts";
-import { sharesDirectory } from "../shares/subvolumes.ts";
+import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import { smbAnnouncements } from "./announcements.ts";
 import { gatewayMemoryBytes } from "./connection-limit.ts";
 import { LocalSmbGateway } from "./local-gateway.ts";

@@ -14,7 +14,7 @@ import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
-import { sharesOf } from "../shares/stored-shares.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { gatewayEviction } from "./fence.ts";
 import { writtenFilesIn } from "./locks.ts";

@@ -1,6 +1,6 @@
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { updatePreviousVersions } from "../shares/previous-versions.ts";
+import { updatePreviousVersions } from "../../storage/share-volumes/previous-versions.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { smbKind } from "./kind.ts";
 import { desiredOf } from "./served.ts";

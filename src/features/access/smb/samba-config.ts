@@ -1,10 +1,10 @@
 import { dirname } from "node:path";
 import { configText } from "../../../ceph/config/config-text.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { versionsDirectory } from "../shares/previous-versions.ts";
-import { fileOwnerId } from "../shares/stored-shares.ts";
+import { versionsDirectory } from "../../storage/share-volumes/previous-versions.ts";
+import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
+import { fileOwnerName } from "../../storage/share-volumes/user-names.ts";
 import type { Account } from "../users/accounts.ts";
-import { fileOwnerName } from "../users/names.ts";
 import type { ServedShare } from "./served.ts";
 import type { SmbSettings } from "./spec.ts";
 

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { clientListsOf } from "../shares/client-lists.ts";
-import { type Share, share } from "../shares/share-schema.ts";
-import { sharesOf } from "../shares/stored-shares.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { type Share, share } from "../../storage/share-volumes/share-schema.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { type Account, accountsOf, usableAccounts } from "../users/accounts.ts";
 
 /** A share as the gateway serves it, with every user who has access named in one of the two lists. */

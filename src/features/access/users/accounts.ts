@@ -4,7 +4,7 @@ import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { byProperty } from "../../../state/document/merge-rule.ts";
-import { userName } from "./names.ts";
+import { userName } from "../../storage/share-volumes/user-names.ts";
 
 /** Neither Debian nor systemd assigns the numbers in this range to a user, and an unprivileged container has them. */
 const userIds = { first: 60_601, count: 500 } as const;

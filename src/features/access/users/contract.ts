@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { type Shape, time } from "../../../api/contract/shape.ts";
-import { userName } from "./names.ts";
+import { userName } from "../../storage/share-volumes/user-names.ts";
 
 const password = z
   .string()

@@ -1,7 +1,7 @@
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { shareEntry, sharesWithout } from "../shares/stored-shares.ts";
+import { shareEntry, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
 import { type Account, accountEntry, accountsOf, passwordKey, uidFor } from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
 import { ntHash } from "./nt-hash.ts";

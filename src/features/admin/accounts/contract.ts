@@ -1,8 +1,8 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { json, name, type Shape, time } from "../../../api/contract/shape.ts";
-import { userName } from "../../access/users/names.ts";
 import { recordedChange } from "../../cluster/certificates/contract.ts";
+import { userName } from "../../storage/share-volumes/user-names.ts";
 import { outcome, role } from "./state.ts";
 
 export const accountPassword = z

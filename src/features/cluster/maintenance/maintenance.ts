@@ -20,7 +20,7 @@ import { runJobOn } from "../../../node/member-job.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { outageWarnings, placedServices } from "../../monitoring/incidents/placed-services.ts";
+import { outageWarnings, placedServices } from "../services/redundancy.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,

@@ -1,8 +1,8 @@
 import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
 import { nodeHelp } from "../../../cli/option-values.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { initCommand } from "../../admin/guided-setup/commands.ts";
 import type { MigrationReply } from "./contract.ts";
-import { initCommand } from "./init-command.ts";
 import { clusterTable } from "./member-table.ts";
 import { removalCommands } from "./removal-commands.ts";
 import { sqlCommand } from "./sql-command.ts";

@@ -6,9 +6,9 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import { chosenOlderKeys } from "../../cluster/config/older-keys.ts";
 import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
+import { tooOldConditions, versionConditions } from "../../cluster/restarts/version-conditions.ts";
 import { keyConditions } from "./key-conditions.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
-import { tooOldConditions, versionConditions } from "./version-conditions.ts";
 
 const refreshReady = defineCondition<{ pending: string; name: string }>({
   code: "REFRESH_READY",

@@ -1,7 +1,7 @@
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { sharesOf } from "../../access/shares/stored-shares.ts";
-import { suggestedKeep } from "../../protection/snapshots/stored-policies.ts";
-import { timeMachineAdvice } from "../../protection/snapshots/time-machine-advice.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { suggestedKeep } from "../../storage/snapshots/stored-policies.ts";
+import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
 import type { Recommendation } from "./contract.ts";
 
 /** Snapshot policies that waste space. The topics are a closed list in the API, so these count as a limit. */

@@ -8,13 +8,13 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
+import { placedServices } from "../../cluster/services/redundancy.ts";
 import type { CephEvidence } from "./ceph-evidence.ts";
 import type { DiskHealth, Incident } from "./contract.ts";
 import { deriveIncidents } from "./derive.ts";
 import { diskHealthOf } from "./disk-health.ts";
 import { EvidenceWatch } from "./evidence-watch.ts";
 import type { DaemonExit, DiskFacts } from "./facts.ts";
-import { placedServices } from "./placed-services.ts";
 
 /**
  * The incidents that this node knows of now. It only reads memory, so it needs no leader, quorum or monitor. A caller

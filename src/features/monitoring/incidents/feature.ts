@@ -3,12 +3,12 @@ import { readDeviceRecords } from "../../../ceph/daemons/osd-device-records.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { singleHostConditions } from "../../cluster/services/redundancy.ts";
 import { incidentEndpoints } from "./contract.ts";
 import { currentDiskHealth, currentIncidents } from "./current.ts";
 import { watchDevices } from "./devices/device-watch.ts";
 import { switchLeds } from "./devices/locate.ts";
 import { EvidenceWatch } from "./evidence-watch.ts";
-import { singleHostConditions } from "./placed-services.ts";
 import { repairCopies } from "./repair-copies.ts";
 
 /** Turns symptoms into incidents, one for each root cause, and watches the disks for signs of failure. */

@@ -4,9 +4,9 @@ import { isMicrocephError } from "../../../errors/microceph-error.ts";
 import { bucketDetails, bucketStats } from "../../access/s3/bucket-stats.ts";
 import { rootPool } from "../../access/s3/gateway-pools.ts";
 import type { RadosgwAdmin } from "../../access/s3/radosgw-admin.ts";
-import type { Share } from "../../access/shares/share-schema.ts";
-import { readSubvolume } from "../../access/shares/subvolumes.ts";
 import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
 
 const shareTimeoutMs = 5_000;
 const bucketTimeoutMs = 60_000;

@@ -7,10 +7,10 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { shellWord } from "../../../ids/shell-word.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
 import { createPool } from "../../storage/pools/new-pools.ts";
-import { holdsOn, type KnowsHolds } from "../snapshots/holds.ts";
-import { shortage, writableBytes } from "../snapshots/restore-space.ts";
-import { hasImage, type ReachesSources } from "../snapshots/sources.ts";
-import { snapshotStore } from "../snapshots/store.ts";
+import { holdsOn, type KnowsHolds } from "../../storage/snapshots/holds.ts";
+import { shortage, writableBytes } from "../../storage/snapshots/restore-space.ts";
+import { hasImage, type ReachesSources } from "../../storage/snapshots/sources.ts";
+import { snapshotStore } from "../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
 import { confirmFrozen, frozenState } from "./frozen-image.ts";
 import { helperCommand } from "./helper.ts";

@@ -3,7 +3,7 @@ import { time } from "../../../api/contract/shape.ts";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { findShare, shareId, sharesOf } from "../../access/shares/stored-shares.ts";
+import { findShare, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { type Catalog, readCatalog } from "./catalog.ts";
 import type { ShareProtection } from "./contract.ts";
 import type { Repository } from "./repository.ts";

@@ -1,15 +1,15 @@
 import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
-import type { FileNaming } from "../../access/shares/file-naming.ts";
+import type { FileNaming } from "../../storage/share-volumes/file-naming.ts";
 import {
   type Shortage,
   shortage,
   shortageRemedy,
   shortageText,
   type WritableBytes,
-} from "../snapshots/restore-space.ts";
-import type { Target } from "../snapshots/target.ts";
+} from "../../storage/snapshots/restore-space.ts";
+import type { Target } from "../../storage/snapshots/target.ts";
 import { helperCommand } from "./helper.ts";
 import type { RunOptions } from "./repository.ts";
 import type { Restoring } from "./restoring.ts";

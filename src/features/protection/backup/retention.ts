@@ -1,4 +1,4 @@
-import { dayMs, newestOfPeriods } from "../snapshots/periods.ts";
+import { dayMs, newestOfPeriods } from "../../storage/snapshots/periods.ts";
 
 export const keepRule = {
   pattern: /^[1-9]\d{0,3}(?:h|d|w|mo|y)(?:,[1-9]\d{0,3}(?:h|d|w|mo|y))*$/,

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { SnapshotStore } from "../snapshots/store.ts";
+import type { SnapshotStore } from "../../storage/snapshots/store.ts";
 
 /** The snapshot is also removed after a cancellation, so the removal has a deadline of its own. */
 const removalTimeoutMs = 30_000;

@@ -5,7 +5,7 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { sharesOf } from "../../access/shares/stored-shares.ts";
+import { sharesOf } from "../share-volumes/stored-shares.ts";
 
 const cephDefaultBytes = 2 ** 40;
 /**

@@ -1,9 +1,12 @@
 // One value of each kind of entry, and the edits that an owner can make to it.
 
-import { clientListsOf, withClientLists } from "../../../../src/features/access/shares/client-lists.ts";
-import type { Share } from "../../../../src/features/access/shares/share-schema.ts";
 import { servedShares } from "../../../../src/features/access/smb/served.ts";
 import { defaultPlan } from "../../../../src/features/protection/backup/stored-targets.ts";
+import {
+  clientListsOf,
+  withClientLists,
+} from "../../../../src/features/storage/share-volumes/client-lists.ts";
+import type { Share } from "../../../../src/features/storage/share-volumes/share-schema.ts";
 import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
 import { alice, sampleShare } from "../../features/access/shares/samples.ts";
 import { peer } from "./fixture.ts";

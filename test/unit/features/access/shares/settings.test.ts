@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { clientListsOf } from "../../../../../src/features/access/shares/client-lists.ts";
 import { createShareRequest, setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
-import { shareName } from "../../../../../src/features/access/shares/names.ts";
 import { changedSettings, newSettings } from "../../../../../src/features/access/shares/settings.ts";
-import type { Share } from "../../../../../src/features/access/shares/share-schema.ts";
-import { shareId } from "../../../../../src/features/access/shares/stored-shares.ts";
+import { clientListsOf } from "../../../../../src/features/storage/share-volumes/client-lists.ts";
+import { shareName } from "../../../../../src/features/storage/share-volumes/names.ts";
+import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
+import { shareId } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
 import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
 import { shareKey } from "../../../../support/entry-keys.ts";
 import { sampleShare } from "./samples.ts";

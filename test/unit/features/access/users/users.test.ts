@@ -1,7 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { sharesOf } from "../../../../../src/features/access/shares/stored-shares.ts";
 import { uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
-import { userName } from "../../../../../src/features/access/users/names.ts";
 import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
 import {
   addPendingUser,
@@ -9,6 +7,8 @@ import {
   prepareUser,
 } from "../../../../../src/features/access/users/pending-user.ts";
 import { addUser, listUsers, removeUser } from "../../../../../src/features/access/users/users.ts";
+import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
+import { userName } from "../../../../../src/features/storage/share-volumes/user-names.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { alice, bob, sampleShare, servicesWith } from "../shares/samples.ts";

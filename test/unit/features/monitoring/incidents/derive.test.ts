@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
+import { outageWarnings } from "../../../../../src/features/cluster/services/redundancy.ts";
 import { rollbackConditions } from "../../../../../src/features/lifecycle/host-rollback/rollback-plan.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { outageWarnings } from "../../../../../src/features/monitoring/incidents/placed-services.ts";
 import {
   all,
   type Change,

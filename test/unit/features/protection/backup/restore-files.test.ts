@@ -4,11 +4,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { FileNaming } from "../../../../../src/features/access/shares/file-naming.ts";
 import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
 import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
 import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
+import type { FileNaming } from "../../../../../src/features/storage/share-volumes/file-naming.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
 

@@ -1,0 +1,92 @@
+import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { mention, say } from "../../../health/text.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
+import { placedOn, specOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
+import type { ServiceFacts } from "../../monitoring/incidents/facts.ts";
+
+/** The services that are enabled, as the journal and the document have them. */
+export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFacts[] {
+  const { services } = cluster.deps.cephNode.kinds;
+  const holders = virtualIpCandidates(cluster);
+  return services.flatMap((kind) => {
+    const spec = specOf(cluster, kind);
+    if (spec === null || spec.count + spec.targets.length === 0) return [];
+    const placed = placedOn(cluster, kind);
+    const hosts = placed.flatMap(([member, daemon]) => (daemon === undefined ? [] : [member]));
+    const canMove = placed.some(([{ alive }, daemon]) => alive && daemon === undefined);
+    return {
+      kind: kind.type,
+      title: kind.title,
+      outage: kind.outage,
+      nodes: hosts.map(({ id, name }) => ({ id, name })),
+      movable: hosts.filter(({ id }) => canMove && !spec.targets.includes(id)).map(({ id }) => id),
+      ...(kind.followsVirtualIp?.(spec) && {
+        standbys: holders.filter(({ id }) => !hosts.some((host) => host.id === id)).map(({ name }) => name),
+        isStarting: placed.every(([, daemon]) => daemon === undefined || daemon.open),
+      }),
+    };
+  });
+}
+
+/** `obstacles` say why other members cannot take over; null if the service does not follow the virtual IP. */
+const notRedundant = defineCondition<{
+  member: MemberRef;
+  kind: string;
+  title: string;
+  obstacles: readonly string[] | null;
+}>({
+  code: "SERVICE_NOT_REDUNDANT",
+  severity: "info",
+  subject: ({ member, kind }) => ({ member, service: kind }),
+  problem: ({ member: { name }, title }) =>
+    say`only ${name} runs the ${title}, so the service is offline whenever ${name} is offline`,
+  advice: ({ kind, obstacles }) => {
+    if (obstacles === null)
+      return say`${mention("serviceHelp", { name: kind })} shows how to choose its {hosts|nodes}`;
+    return obstacles.length > 0
+      ? say`${obstacles.join("; ")}`
+      : say`another {host|node} can take over if you set up a virtual IP on two {members|nodes}: see ${mention("serviceHelp", { name: "ingress" })}`;
+  },
+});
+
+/** Names the services that go offline with one host, in a cluster that has other hosts for them. */
+export function singleHostConditions({ cluster }: Pick<NodeContext, "cluster">): Condition[] {
+  if (cluster === null || cluster.journal.members().size < 2) return [];
+  return placedServices(cluster).flatMap(({ kind, title, nodes: [node, second], standbys }) => {
+    if (node === undefined || second !== undefined || standbys?.length) return [];
+    return notRedundant.raise({
+      member: node,
+      kind,
+      title,
+      obstacles: standbys ? failoverObstacles(cluster) : null,
+    });
+  });
+}
+
+function failoverObstacles(cluster: KnowsMembers): string[] {
+  const { nodes } = cluster.document.view();
+  const obstacles = namedMembers(cluster).flatMap(({ id, name }) => {
+    const obstacle = nodes[id]?.gatewayObstacle;
+    return obstacle === undefined ? [] : `${name} cannot take over, because ${obstacle}`;
+  });
+  return obstacles.sort();
+}
+
+/** What goes offline while these members are off, because no other member runs it. */
+export function outageWarnings(
+  services: readonly ServiceFacts[],
+  off: readonly string[],
+  node: string,
+): string[] {
+  return services
+    .filter(
+      ({ nodes }) => nodes.some(({ name }) => name === node) && nodes.every(({ name }) => off.includes(name)),
+    )
+    .map(({ title, outage, standbys = [] }) =>
+      standbys.some((host) => !off.includes(host))
+        ? `the ${title} and the virtual IP move to another member, which interrupts its clients briefly`
+        : `no other member runs the ${title}. While ${node} is down: ${outage}`,
+    );
+}

@@ -1,0 +1,124 @@
+import { formatBytes } from "../../../ids/byte-size.ts";
+import { fieldsOf, type Json } from "../../../ids/json.ts";
+import {
+  type ConcurrentEdit,
+  type Fields,
+  type MergeRule,
+  rivalsFor,
+} from "../../../state/document/merge-rule.ts";
+import { clientListsOf, withClientLists } from "./client-lists.ts";
+import { clientsText, commonClients } from "./common-clients.ts";
+import type { Share } from "./share-schema.ts";
+
+const clientFields = { smb: "SMB clients", nfs: "NFS clients" } as const;
+const userPrefix = "access of ";
+const [none, read, write] = [0, 1, 2];
+
+/** Each user's access and each protocol's client list is a field. Of two edits of a field, the narrower one wins. */
+export const shareMerge: MergeRule<Share> = {
+  split: (share) => {
+    const { name, fs, path, createdAt, writer, users, readOnlyUsers, clients, clientsByProtocol, ...others } =
+      share;
+    const lists = clientListsOf(share);
+    return {
+      ...others,
+      directory: { name, fs, path, createdAt, writer },
+      [clientFields.smb]: lists.smb.toSorted(),
+      [clientFields.nfs]: lists.nfs.toSorted(),
+      ...Object.fromEntries(users.map((user) => [userPrefix + user, "write"])),
+      ...Object.fromEntries(readOnlyUsers.map((user) => [userPrefix + user, "read"])),
+    };
+  },
+  join: (fields) => {
+    const { directory, [clientFields.smb]: smb, [clientFields.nfs]: nfs, ...others } = fields;
+    const share = {
+      ...Object.fromEntries(Object.entries(others).filter(([field]) => !field.startsWith(userPrefix))),
+      ...(directory as object),
+      users: usersWith("write", fields),
+      readOnlyUsers: usersWith("read", fields),
+    } as Share;
+    return withClientLists(share, { smb: smb as string[], nfs: nfs as string[] });
+  },
+  explain,
+  restrict: (merged, edits) => {
+    const isOn = (protocol: "smb" | "nfs"): boolean =>
+      rivalsFor(protocol, merged, edits).every((one) => one[protocol]);
+    // Whoever has turned a protocol on has done so for the clients that the list had then.
+    const clientsOf = (protocol: "smb" | "nfs"): string[] =>
+      edits
+        .filter(
+          ({ value, changed }) =>
+            changed.includes(clientFields[protocol]) || (changed.includes(protocol) && value[protocol]),
+        )
+        .map(({ value }) => clientListsOf(value)[protocol])
+        .reduce(commonClients, clientListsOf(merged)[protocol]);
+    const share = { ...merged, smb: isOn("smb"), nfs: isOn("nfs"), ...commonUsers(merged, edits) };
+    return withClientLists(share, { smb: clientsOf("smb"), nfs: clientsOf("nfs") });
+  },
+};
+
+export function isUserField(field: string): boolean {
+  return field.startsWith(userPrefix);
+}
+
+function explain(
+  field: string,
+  wanted: Json | undefined,
+  inEffect: Json | undefined,
+): string | null | undefined {
+  const both = (text: (value: Json | undefined) => string): string =>
+    `${text(inEffect)} instead of ${text(wanted)}`;
+  if (isUserField(field))
+    return `${both((level) => `${level ?? "no"} access`)} for ${field.slice(userPrefix.length)}`;
+  if (field === clientFields.smb || field === clientFields.nfs)
+    return `${field}: ${both((list) => clientsText(list as string[]))}`;
+  if (field === "quotaBytes")
+    return both((bytes) => (bytes ? `a quota of ${formatBytes(Number(bytes))}` : "no quota"));
+  if (field === "allUsers")
+    return both((all) => (all ? "access for all users" : "access for the listed users"));
+  if (field !== "directory") return undefined;
+  // Two members have created the same share.
+  const [ours, theirs] = [wanted, inEffect].map((directory) => fieldsOf(directory ?? null));
+  if (ours?.path === theirs?.path && ours?.fs === theirs?.fs && ours?.writer === theirs?.writer) return null;
+  return `the directory ${theirs?.path} of the file system ${theirs?.fs}, which is written by ${theirs?.writer}`;
+}
+
+/** A change of `allUsers` concerns every user, and a share that admits all users cannot exclude one. */
+function commonUsers(
+  merged: Share,
+  edits: readonly ConcurrentEdit<Share>[],
+): Pick<Share, "allUsers" | "users" | "readOnlyUsers"> {
+  const named = edits.flatMap(({ value, changed }) => [
+    ...value.users,
+    ...value.readOnlyUsers,
+    ...changed.flatMap((field) => (field.startsWith(userPrefix) ? field.slice(userPrefix.length) : [])),
+  ]);
+  const access = [...new Set(named)].sort().map((user) => {
+    const concerned = edits.filter(
+      ({ changed }) => changed.includes(userPrefix + user) || changed.includes("allUsers"),
+    );
+    const levels = [merged, ...concerned.map(({ value }) => value)].map((share) => accessOf(share, user));
+    return { user, level: Math.min(...levels) };
+  });
+  const allUsers =
+    rivalsFor("allUsers", merged, edits).every((one) => one.allUsers) &&
+    access.every(({ level }) => level > none);
+  const usersAt = (wanted: number): string[] =>
+    access.flatMap(({ user, level }) => (level === wanted ? user : []));
+  return {
+    allUsers,
+    users: usersAt(write).filter((user) => !allUsers || merged.users.includes(user)),
+    readOnlyUsers: usersAt(read),
+  };
+}
+
+function accessOf({ allUsers, users, readOnlyUsers }: Share, user: string): number {
+  if (readOnlyUsers.includes(user)) return read;
+  return allUsers || users.includes(user) ? write : none;
+}
+
+function usersWith(access: "read" | "write", fields: Fields): string[] {
+  return Object.keys(fields).flatMap((field) =>
+    field.startsWith(userPrefix) && fields[field] === access ? field.slice(userPrefix.length) : [],
+  );
+}

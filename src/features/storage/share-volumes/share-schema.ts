@@ -1,0 +1,40 @@
+import { z } from "zod";
+import { nfsClient } from "../../access/nfs/names.ts";
+import { maxClients } from "./common-clients.ts";
+import { fileSystemName, protocol, shareName } from "./names.ts";
+import { userName } from "./user-names.ts";
+
+/** If the list is empty, clients may connect from any address. */
+const clientList = z.array(nfsClient).max(maxClients);
+/** While NFS is off, its empty list means that the operator has not chosen NFS clients yet. */
+const clientLists = z.object({ smb: clientList, nfs: clientList });
+export type ClientLists = z.output<typeof clientLists>;
+
+/** What the operator has chosen for a share. */
+export const shareSettings = z.object({
+  name: shareName,
+  fs: fileSystemName,
+  smb: z.boolean(),
+  nfs: z.boolean(),
+  /** The only protocol that may change files. It never changes, because gateways do not apply a change at the same moment. */
+  writer: protocol,
+  /** Whether users that neither list names may read and write. */
+  allUsers: z.boolean(),
+  users: z.array(userName).max(500),
+  readOnlyUsers: z.array(userName).max(500),
+  /** Read the two fields with `clientListsOf`, and write them with `withClientLists`. */
+  clients: clientList,
+  clientsByProtocol: clientLists.exactOptional(),
+  quotaBytes: z.int().min(1).nullable(),
+  timeMachine: z.boolean(),
+});
+export type ShareSettings = z.output<typeof shareSettings>;
+
+/** A share as the document stores it. */
+export const share = shareSettings.extend({
+  /** The directory of the share's subvolume in its file system. */
+  path: z.string().regex(/^\/volumes(?:\/\w[\w.-]*)+$/),
+  /** RFC 3339. It tells a share from a later one with the same name. */
+  createdAt: z.iso.datetime(),
+});
+export type Share = z.output<typeof share>;

@@ -1,0 +1,116 @@
+import { describe, expect, it, vi } from "vitest";
+import { feature } from "../../../../../src/features/storage/snapshots/feature.ts";
+import { runPurge } from "../../../../../src/features/storage/snapshots/purge-job.ts";
+import {
+  planPurge,
+  refuseOverfullOsd,
+  refuseUnconfirmedPurge,
+} from "../../../../../src/features/storage/snapshots/purge-plan.ts";
+import { purgedSentences } from "../../../../../src/features/storage/snapshots/purge-text.ts";
+import { commandsOf } from "../../../../../src/node/runtime-of.ts";
+import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
+import { cluster, leader, signal } from "../../../../support/snapshot-cluster.ts";
+
+async function withSnapshots() {
+  const { state, member, keep, advance } = cluster();
+  await keep("24h");
+  state.snapshots.push("mine", "backup-1");
+  const plan = () => planPurge(member, commandsOf(member), [], signal);
+  const work = { cluster: member, memory: null, remember: () => undefined, report: () => undefined, signal };
+  const confirm = async () => {
+    const request = { ...(await plan()), confirmedAt: state.now };
+    return () => runPurge(request, work);
+  };
+  const hold = (snapshot: string, failed: boolean): void => {
+    state.services[holdKey("job")] = {
+      target: "photos",
+      snapshots: [snapshot],
+      inPlace: true,
+      member: leader,
+      failed,
+    };
+  };
+  return { state, member, advance, plan, confirm, hold };
+}
+
+describe("a purge", () => {
+  it("says what would be lost, and deletes nothing without a confirmation", async () => {
+    const { state, plan } = await withSnapshots();
+    const planned = await plan();
+    expect(() => refuseUnconfirmedPurge(planned)).toThrow(
+      /^this would delete 2 snapshots of share:photos \(1 scheduled, mine\)\. .* only from a backup$/,
+    );
+    expect(state.snapshots).toHaveLength(3);
+  });
+
+  it("is confirmed only with its targets, so that it cannot delete more than was listed", async () => {
+    const { state, member } = await withSnapshots();
+    const start = vi.fn();
+    const call = { cluster: member, ceph: commandsOf(member), signal, start };
+    const purge = (targets: string[]) =>
+      feature.handlers.purgeSnapshots({ targets, confirmed: true }, call as never);
+    await expect(purge([])).rejects.toMatchObject({
+      code: "DATA_LOSS_UNCONFIRMED",
+      hint: expect.stringContaining("microceph snapshot purge share:photos --yes-i-really-mean-it"),
+    });
+    expect(start).not.toHaveBeenCalled();
+    await purge(["share:photos"]);
+    expect(start.mock.calls[0]?.[1].removed).toEqual([
+      { target: "share:photos", snapshots: state.snapshots.filter((name) => name !== "backup-1").toSorted() },
+    ]);
+  });
+
+  it("spares a backup's snapshot and later ones, can run twice, and is not undone by the schedule", async () => {
+    const { state, confirm, advance } = await withSnapshots();
+    const purge = await confirm();
+    state.snapshots.push("later");
+    await purge();
+    expect(purgedSentences(await purge())).toEqual([
+      "Deleted 2 snapshots of share:photos (1 scheduled, mine).",
+      "Kept for a restore, a backup or a clone: 1 snapshot of share:photos (backup-1).",
+      "Ceph frees the space in the background.",
+    ]);
+    await advance(1);
+    expect(state.snapshots).toEqual(["backup-1", "later"]);
+  });
+
+  it("spares the snapshots of a restore that has stopped, or that began after the confirmation", async () => {
+    const { state, plan, confirm, hold } = await withSnapshots();
+    const purge = await confirm();
+    hold("mine", true);
+    expect((await plan()).spared).toEqual([{ target: "share:photos", snapshots: ["backup-1", "mine"] }]);
+    await purge();
+    expect(state.snapshots).toEqual(["mine", "backup-1"]);
+  });
+
+  it("does not continue after a long interruption", async () => {
+    const { state, confirm } = await withSnapshots();
+    const purge = await confirm();
+    state.now += 16 * 60_000;
+    await expect(purge()).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
+    expect(state.snapshots).toHaveLength(3);
+  });
+
+  it("includes the files that a removed share has left, but no pool in which snapshots hold nothing", async () => {
+    const { state, plan } = await withSnapshots();
+    delete state.services[shareKey("photos")];
+    expect((await plan()).removed).toHaveLength(1);
+    state.clones = 0;
+    expect((await plan()).removed).toEqual([]);
+  });
+
+  it("is refused instead of waiting if an OSD is too full to record it", async () => {
+    const { state, member } = cluster();
+    const check = () => refuseOverfullOsd(member, commandsOf(member), signal);
+    Object.assign(state, { isFull: true, fill: 0.96 });
+    await check();
+    state.fill = 0.98;
+    await expect(check()).rejects.toMatchObject({ code: "CEPH_REFUSED" });
+  });
+
+  it("does not promise space while copies are missing", async () => {
+    const { state, plan } = await withSnapshots();
+    state.groupState = "active+undersized";
+    expect(purgedSentences(await plan()).at(-1)).toMatch(/frees the space only after the offline node/);
+  });
+});

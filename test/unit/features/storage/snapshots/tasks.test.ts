@@ -1,0 +1,416 @@
+// The Python side of a restore, on a local directory in which `.snap` holds ordinary copies.
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
+
+const modules = resolve(import.meta.dirname, "../../../../../src/features/storage/snapshots");
+const defaults = {
+  live: "live",
+  snapshot: "old",
+  temporary: "job",
+  naming: "exact",
+  inPlace: false,
+  deletes: false,
+  writable: {},
+};
+/** Python compiles each module once for all tests, and writes nothing into the checkout. */
+const bytecode = mkdtempSync(join(tmpdir(), "snapshot-bytecode-"));
+let root: string;
+
+const shell = (script: string): string =>
+  execFileSync("sh", ["-ec", script], { cwd: root, encoding: "utf8" }).trim();
+const takeSnapshot = (name: string): string => shell(`mkdir .snap/${name}; cp -a live .snap/${name}/`);
+/** Every name with its type, mode, owner, time, link count and link target, and every file's checksum. */
+const describeTree = (path: string): string =>
+  shell(
+    `cd "${path}"; find . -printf '%p %y %m %U:%G %T@ %n %l\\n' | sort; find . -type f -exec cksum {} + | sort`,
+  );
+
+/** A local file system has none of Ceph's attributes, so the request's `ceph` provides those of the directory `live`. */
+const program = `import json, os, sys, snapshot_tasks
+attributes, read = json.loads(sys.argv[1]), os.getxattr
+def getxattr(file, name, **options):
+    is_provided = name in attributes and os.path.samestat(os.stat(file), os.stat("live"))
+    return str(attributes[name]).encode() if is_provided else read(file, name, **options)
+os.getxattr = getxattr
+snapshot_tasks.main()`;
+
+function run(action: string, { ceph = {}, ...request }: Record<string, unknown>): unknown {
+  const output = execFileSync("/usr/bin/python3", ["-c", program, JSON.stringify(ceph)], {
+    cwd: root,
+    env: { ...process.env, PYTHONPATH: modules, PYTHONPYCACHEPREFIX: bytecode, PYTHONDONTWRITEBYTECODE: "" },
+    input: JSON.stringify({ action, ...defaults, ...request }),
+    encoding: "utf8",
+  });
+  return JSON.parse(output.trim().split("\n").at(-1) ?? "");
+}
+
+function replace(path: string, openFiles: readonly string[] = [], options: object = {}): unknown {
+  const openList = join(root, "open.json");
+  writeFileSync(openList, JSON.stringify(openFiles));
+  return run("replace", { path, safety: "safety", openList, ...options });
+}
+
+/** Replaces the files in `live` with those that a script creates, and takes a snapshot of them. */
+function startOver(snapshot: string, script: string): void {
+  shell(`rm -rf live .snap/${snapshot}; mkdir live; cd live; ${script}`);
+  takeSnapshot(snapshot);
+}
+
+/** Each line of each current file, after the file's path. */
+const contents = (): string[] => shell("cd live; grep -r . | LC_ALL=C sort").split("\n");
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "snapshot-tasks-"));
+  shell(`mkdir -p .snap outside live/dir/sub; echo secret >outside/file; cd live/dir
+    echo one >file; echo two >sub/linked; ln sub/linked twin; ln -s ../../outside/file link; mkfifo -m 640 pipe
+    truncate -s 20M sparse; echo end >>sparse; echo odd >"$(printf 'caf\\351')"
+    chmod 4750 file; chmod 2750 sub; touch -h -d '2020-01-02 03:04:05.678' * .`);
+  takeSnapshot("old");
+});
+afterEach(() => rmSync(root, { recursive: true }));
+afterAll(() => rmSync(bytecode, { recursive: true }));
+
+describe("a restore to a new name", () => {
+  const request = { path: "dir", to: "copy" };
+
+  it("keeps modes, times, links and holes, and appears only when it is complete", () => {
+    expect(run("stage", request)).toMatchObject({ result: { files: 7 } });
+    expect(shell("ls live")).toBe("dir");
+    expect(run("publish", request)).toEqual({ result: {} });
+    expect(describeTree("live/copy")).toBe(describeTree(".snap/old/live/dir"));
+    expect(Number(shell("du -m live/copy/sparse | cut -f1"))).toBeLessThan(5);
+    expect(run("publish", request)).toEqual({ result: {} });
+    expect(shell("ls -A live")).toBe("copy\ndir");
+  });
+
+  it("repairs what a killed run has left, even a file with the right size and time", () => {
+    run("stage", request);
+    shell(`cd live/.microceph-restore-job/restored; echo ONE >file; chmod 4750 file; touch -r sparse file; rm twin
+      echo half >sub/.microceph-restore-job`);
+    run("stage", request);
+    run("publish", request);
+    expect(describeTree("live/copy")).toBe(describeTree(".snap/old/live/dir"));
+  });
+
+  it("never replaces a name that was taken meanwhile, and can discard its copy", () => {
+    run("stage", { path: "dir/file", to: "copy" });
+    shell("echo mine >live/copy");
+    expect(run("publish", request)).toMatchObject({ error: { code: "NAME_TAKEN" } });
+    run("discard", request);
+    expect(shell("ls -A live; cat live/copy")).toBe("copy\ndir\nmine");
+  });
+
+  it("creates missing parents as they were", () => {
+    shell("rm -r live/dir");
+    for (const action of ["stage", "publish"]) run(action, { path: "dir/sub/linked", to: "dir/sub/back" });
+    expect(shell("cat live/dir/sub/back; stat -c %a live/dir/sub")).toBe("two\n2750");
+  });
+});
+
+describe("a restore in place", () => {
+  it("leaves an open file alone, and a change that kept the size and the time", () => {
+    shell("cd live/dir; echo ONE >file; echo other >sparse; touch -r pipe file");
+    takeSnapshot("safety");
+    shell("cd live/dir; echo NEW >file; touch -r pipe file");
+    expect(replace("dir", ["dir/sparse"])).toMatchObject({ result: { skipped: ["dir/file", "dir/sparse"] } });
+    expect(shell("cd live/dir; cat file sparse")).toBe("NEW\nother");
+  });
+
+  it("brings back changed and deleted files, and leaves unchanged ones alone", () => {
+    shell("cd live/dir; echo ONE >file; chmod 4750 file; touch -r sparse file; rm -r sub link; chmod 700 .");
+    const inode = shell("stat -c %i live/dir/sparse");
+    takeSnapshot("safety");
+    expect(replace("")).toEqual({ result: { files: 7, deleted: 0, skipped: [], skippedCount: 0 } });
+    expect(describeTree("live")).toBe(describeTree(".snap/old/live"));
+    expect(shell("stat -c %i live/dir/sparse")).toBe(inode);
+  });
+
+  it("keeps newer files, entries of another type, and changes that the safety snapshot lacks", () => {
+    shell("cd live/dir; echo new >newer; rm pipe; mkdir pipe; echo inner >pipe/inner");
+    takeSnapshot("safety");
+    shell("echo unsaved >live/dir/sub/linked");
+    expect(replace("dir/sub")).toMatchObject({ result: { skipped: ["dir/sub/linked"] } });
+    replace("dir");
+    expect(shell("cd live/dir; test -p pipe; cat newer 'pipe (replaced)/inner' sub/linked")).toBe(
+      "new\ninner\nunsaved",
+    );
+  });
+
+  it("changes nothing without its safety snapshot", () => {
+    shell("echo changed >live/dir/file");
+    expect(replace("dir")).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(shell("cat live/dir/file")).toBe("changed");
+  });
+
+  it("writes through no symbolic link", () => {
+    shell("cd live/dir; rm -r file sub; ln -s ../../outside/file file; ln -s ../../outside sub");
+    const outside = describeTree("outside");
+    takeSnapshot("safety");
+    expect(replace("dir/sub/linked")).toMatchObject({ error: { code: "RESTORE_REFUSED" } });
+    for (const action of ["inspect", "stage"])
+      expect(run(action, { path: "dir/file", to: "dir/sub/copy" })).toMatchObject({
+        error: { code: "RESTORE_REFUSED" },
+      });
+    replace("dir");
+    expect(shell("cat live/dir/file live/dir/sub/linked")).toBe("one\ntwo");
+    expect(describeTree("outside")).toBe(outside);
+  });
+});
+
+describe("a resource fork", () => {
+  const smb = { naming: "mapped" };
+  beforeEach(() => startOver("old", "echo data >a; echo fork >._a; echo plain >b"));
+
+  it("goes with its file to a new name, and never takes over one that was left behind", () => {
+    const request = { path: "a", to: "copy", ...smb };
+    expect(run("stage", request)).toMatchObject({ result: { files: 1 } });
+    for (const _ of [1, 2]) expect(run("publish", request)).toEqual({ result: {} });
+    expect(shell("cat live/copy live/._copy")).toBe("data\nfork");
+    shell("rm live/copy");
+    expect(run("inspect", { ...request, path: "b" })).toMatchObject({ error: { code: "NAME_TAKEN" } });
+  });
+
+  it.each([[["a", "b"]], [[""]]])(
+    "is restored in place, or removed if the snapshot lacks it: %j",
+    (paths) => {
+      startOver("safety", "echo bad | tee a ._a b ._b; echo new | tee c ._c");
+      for (const path of paths) replace(path, [], smb);
+      expect(contents()).toEqual(["._a:fork", "._c:new", "a:data", "b:plain", "c:new"]);
+    },
+  );
+
+  it("stays with its file if a client is changing either of them", () => {
+    startOver("safety", "echo bad | tee a ._a b ._b");
+    shell("echo edited | tee live/a live/._b");
+    expect(replace("", [], smb)).toMatchObject({ result: { skipped: ["a", "b"] } });
+    expect(contents()).toEqual(["._a:bad", "._b:edited", "a:edited", "b:bad"]);
+  });
+
+  it.each([
+    ["in one run", ":"],
+    ["after a crash", "mv ._a '._a (replaced)'"],
+  ])("moves aside with a file that is in the way of a directory, %s", (_, earlierRun) => {
+    startOver("old", "mkdir a");
+    startOver("safety", "echo new | tee a ._a");
+    shell(`cd live; ${earlierRun}`);
+    replace("", [], smb);
+    expect(contents()).toEqual(["._a (replaced):new", "a (replaced):new"]);
+  });
+
+  it("is an ordinary file without SMB", () => {
+    startOver("safety", "echo bad | tee a ._a");
+    replace("a");
+    expect(contents()).toEqual(["._a:bad", "a:data"]);
+  });
+});
+
+describe("the spelling of a path on an SMB share", () => {
+  const inspect = (path: string, to?: string, naming = "mapped"): unknown =>
+    run("inspect", { path, to, naming });
+  beforeEach(() =>
+    startOver(
+      "old",
+      "mkdir Work; cd Work; touch Caf\u00e9 'a\uf022b\uf029' 'c\uf026d' 'e\\f' Twin twin Maße",
+    ),
+  );
+
+  it.each([
+    ["work/CAFE\u0301", "Work/Caf\u00e9"],
+    ["\\Work\\caf\u00e9\\", "Work/Caf\u00e9"],
+    ["Work/A:B.", "Work/a\uf022b\uf029"],
+    ["Work/c\\d", "Work/c\uf026d"],
+    ["Work/e\\f", "Work/e\\f"],
+    ["work/twin", "Work/twin"],
+    ["\\", ""],
+  ])("finds %j", (typed, path) => {
+    expect(inspect(typed)).toMatchObject({ result: { path } });
+  });
+
+  it.each(["Work/Masse", "Work\\..\\Work", "..\\..\\old"])("does not find %j", (typed) => {
+    expect(inspect(typed)).toMatchObject({ error: { code: "NOT_FOUND" } });
+  });
+
+  it("names the candidates of an ambiguous path", () => {
+    expect(inspect("work/TWIN")).toEqual({
+      error: {
+        code: "USAGE",
+        message: 'the path Work/TWIN is ambiguous, because it can mean "Work/Twin" or "Work/twin"',
+      },
+    });
+  });
+
+  it("applies to listings and destinations", () => {
+    expect(run("browse", { path: "WORK\\", naming: "ignore-case" })).toMatchObject({
+      result: { truncated: false },
+    });
+    expect(inspect("Work", "WORK\\New\\why?.")).toMatchObject({ result: { to: "Work/New/why\uf025\uf029" } });
+    expect(inspect("Work", "WORK/why?", "ignore-case")).toMatchObject({ result: { to: "Work/why?" } });
+    expect(inspect("Work", "work/CAFE\u0301")).toMatchObject({ error: { code: "NAME_TAKEN" } });
+    for (const to of ["\\", "..\\out", "Work\\.snap\\new"])
+      expect(inspect("Work", to), to).toMatchObject({ error: { code: "USAGE" } });
+  });
+
+  it("does not publish a copy under a name that was taken in another case", () => {
+    const request = { path: "Work/twin", to: "copy", naming: "mapped" };
+    run("stage", request);
+    shell("touch live/COPY");
+    expect(run("publish", request)).toMatchObject({ error: { code: "NAME_TAKEN" } });
+  });
+
+  it("is exact without SMB", () => {
+    expect(inspect("work", undefined, "exact")).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(inspect("Work", "work\\?", "exact")).toMatchObject({ result: { to: "work\\?" } });
+  });
+});
+
+describe("a restore in place over names in another case", () => {
+  const smb = { naming: "mapped" };
+  beforeEach(() => startOver("old", "mkdir Work; echo good >Work/Report; ln Work/Report link"));
+
+  it("leaves one good file, in the directory that clients see", () => {
+    startOver("safety", "mkdir work; echo bad | tee work/report work/._report work/REPORT");
+    replace("Work/Report", [], smb);
+    expect(contents()).toEqual(["work/Report:good"]);
+  });
+
+  it("gives a restored directory its former name, and can run again", () => {
+    startOver("safety", "mkdir work; echo bad >work/report; echo new >work/new");
+    for (const _ of [1, 2]) expect(replace("", [], smb)).toMatchObject({ result: { skipped: [] } });
+    expect(contents()).toEqual(["Work/Report:good", "Work/new:new", "link:good"]);
+    expect(shell("stat -c %h live/link")).toBe("2");
+  });
+
+  it("removes a twin of the restored name, unless NFS clients write to the share", () => {
+    startOver("safety", "mkdir Work; echo bad | tee Work/Report Work/report");
+    replace("Work", [], { naming: "ignore-case" });
+    expect(contents()).toEqual(["Work/Report:good", "Work/report:bad"]);
+    replace("Work", [], smb);
+    expect(contents()).toEqual(["Work/Report:good"]);
+  });
+
+  it("leaves an open file and its directory as they are", () => {
+    startOver("safety", "mkdir work; echo bad >work/report");
+    expect(replace("Work", ["work/report"], smb)).toMatchObject({ result: { skipped: ["work/report"] } });
+    expect(contents()).toEqual(["work/report:bad"]);
+  });
+
+  it("refuses a path through either of two directories", () => {
+    startOver("safety", "mkdir work WORK");
+    expect(run("inspect", { path: "Work/Report", inPlace: true, ...smb })).toMatchObject({
+      error: { code: "USAGE", message: expect.stringContaining('"WORK" or "work"') },
+    });
+  });
+
+  it("keeps both files without SMB", () => {
+    startOver("safety", "mkdir Work; echo other >Work/report");
+    replace("Work");
+    expect(contents()).toEqual(["Work/Report:good", "Work/report:other"]);
+  });
+});
+
+describe("a restore in place that deletes", () => {
+  const deletes = { deletes: true, naming: "mapped" };
+
+  it("leaves exactly the snapshot's tree, and follows no link", () => {
+    shell(`cd live/dir; mv file file.locked; echo fork >._file.locked; mkdir -p new/deep; echo new | tee new/deep/file new/.microceph-restore-earlier
+      rm -r pipe sub; mkdir pipe; echo inner >pipe/inner; ln -s ../../outside sub; ln -s ../../../outside new/out`);
+    takeSnapshot("safety");
+    expect(replace("", [], deletes)).toMatchObject({ result: { deleted: 5, skipped: [] } });
+    expect(describeTree("live")).toBe(describeTree(".snap/old/live"));
+    expect(shell("cat outside/file")).toBe("secret");
+  });
+
+  it("keeps what clients write meanwhile, other restores' files, and everything outside its path", () => {
+    startOver("old", "mkdir d");
+    startOver(
+      "safety",
+      "mkdir -p d/sub d/.microceph-restore-1; cd d; echo old | tee ../other open edited forked sub/gone .microceph-restore-1/a",
+    );
+    shell("cd live/d; mkdir empty; echo new | tee edited ._forked sub/created");
+    expect(replace("d", ["d/open"], deletes)).toMatchObject({
+      result: { deleted: 1, skipped: ["d/edited", "d/empty", "d/forked", "d/open", "d/sub/created"] },
+    });
+    expect(shell("cd live; find . -mindepth 1 | LC_ALL=C sort | cut -c3- | xargs")).toBe(
+      "d d/._forked d/.microceph-restore-1 d/.microceph-restore-1/a d/edited d/empty d/forked d/open d/sub d/sub/created other",
+    );
+  });
+});
+
+describe("the space that a restore needs", () => {
+  const ceph = { "ceph.quota.max_bytes": 30, "ceph.dir.rbytes": 20, "ceph.dir.layout.pool": "data" };
+  const measure = (request: object): unknown => run("measure", { ceph, inPlace: true, ...request });
+  const fits = { result: { shortage: null } };
+  beforeEach(() => startOver("old", "mkdir d; printf %020d 1 >d/a; ln d/a d/link"));
+
+  it.each(["", "d"])("exceeds the quota after ransomware, unless the restore of %j deletes", (path) => {
+    startOver("safety", "mkdir d; printf %020d 2 >d/a.locked");
+    const space = {
+      shortage: { limit: "quota", directory: "live", quota: 30, used: 20, needed: 20 },
+      extra: 20,
+    };
+    expect(measure({ path })).toEqual({ result: space });
+    expect(run("inspect", { ceph, inPlace: true, path })).toMatchObject({ result: { space } });
+    expect(measure({ path, deletes: true })).toMatchObject(fits);
+  });
+
+  it("exceeds the quota of a directory below the restored one", () => {
+    startOver("safety", "printf %020d 2 >other");
+    expect(measure({ live: "." })).toMatchObject({ result: { shortage: { directory: "live", needed: 20 } } });
+  });
+
+  it("counts a replaced file as free in the quota, but not in the pool", () => {
+    startOver("safety", "mkdir d; printf %020d 2 >d/a");
+    expect(measure({ writable: { data: 20 } })).toMatchObject(fits);
+    expect(measure({ writable: { data: 19 } })).toMatchObject({
+      result: { shortage: { limit: "pool", pool: "data", free: 19, needed: 20 } },
+    });
+  });
+
+  it("counts nothing that is restored already", () => {
+    expect(measure({ writable: { data: 0 } })).toMatchObject(fits);
+    const copy = { path: "d", to: "copy", inPlace: false };
+    expect(measure(copy)).toMatchObject({ result: { shortage: { needed: 20 } } });
+    run("stage", copy);
+    expect(measure(copy)).toMatchObject(fits);
+  });
+
+  it.each(["", "d/a"])("includes no leftover of an earlier job, which the restore of %j deletes", (path) => {
+    startOver("safety", "mkdir -p d/.microceph-restore-copy; printf %020d 2 >d/.microceph-restore-earlier");
+    expect(measure({ path })).toMatchObject(fits);
+    replace(path);
+    expect(shell("find live -name '.microceph*'")).toBe("live/d/.microceph-restore-copy");
+  });
+
+  it("counts no holes towards the pool", () => {
+    startOver("old", "truncate -s 10G disk");
+    shell("rm live/disk");
+    expect(measure({ ceph: { "ceph.dir.layout.pool": "data" }, writable: { data: 1000 } })).toMatchObject(
+      fits,
+    );
+  });
+});
+
+describe("browsing", () => {
+  it("lists directories first, and reads through no symbolic link", () => {
+    shell(`ln -s "${root}/outside" live/out`);
+    takeSnapshot("linked");
+    expect(run("browse", { snapshot: "linked" })).toMatchObject({
+      result: {
+        entries: [
+          { name: "dir", type: "directory" },
+          { name: "out", type: "symlink" },
+        ],
+        truncated: false,
+      },
+    });
+    expect(run("browse", { snapshot: "linked", path: "out" })).toMatchObject({
+      error: { code: "NOT_FOUND" },
+    });
+    expect(run("inspect", { snapshot: "linked", path: "out/file" })).toMatchObject({
+      error: { code: "NOT_FOUND" },
+    });
+  });
+});
