@@ -19,7 +19,8 @@ export const list = {
   "admin/accounts": { api: await import("./admin/accounts/routes.ts"), words: ["account"] },
   "admin/page-server": { api: await import("./admin/page-server/routes.ts"), words: ["ui", "disable"] },
   "access/lan-name": { api: await import("./access/lan-name/routes.ts"), words: ["name", "disable"] },
-  "lifecycle/members": { api: await import("./lifecycle/members/routes.ts"), words: ["cluster", "init"] },
+  "lifecycle/members": { api: await import("./lifecycle/members/routes.ts"), words: ["cluster"] },
+  "admin/guided-setup": { api: null, words: ["init"] },
   "lifecycle/roles": { api: await import("./lifecycle/roles/routes.ts"), words: ["cluster"] },
   "lifecycle/adopt": { api: await import("./lifecycle/adopt/routes.ts"), words: ["cluster"] },
   "lifecycle/move-in": { api: await import("./lifecycle/move-in/routes.ts"), words: ["cluster"] },
@@ -61,5 +62,5 @@ export const list = {
   "cluster/config": { api: await import("./cluster/config/routes.ts"), words: ["cluster", "client"] },
   "cluster/log": { api: await import("./cluster/log/routes.ts"), words: ["log"] },
   "cluster/jobs": { api: await import("./cluster/jobs/routes.ts"), words: ["jobs"] },
-  "cluster/events": { api: null, words: ["events", "metrics"] },
+  "monitoring/events": { api: null, words: ["events", "metrics"] },
 };

@@ -23,7 +23,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
   "features/access/shares/": "a share is offered by SMB and NFS",
   "features/storage/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
-  "features/storage/snapshots/restore-plan.ts": "it asks the SMB gateway which files are open",
+  "features/storage/share-volumes/": "a share has settings for SMB and for NFS",
   "features/access/users/feature.ts": "it waits until the SMB gateway has applied a change",
   "features/admin/accounts/activity.ts": "it writes the names of protocols in capitals",
   "features/cluster/certificates/gateway-store.ts":
@@ -32,6 +32,12 @@ const exceptions: Readonly<Record<string, string>> = {
   "web/": "the web page is a client of every feature",
   "features/lifecycle/upgrade/contract.ts": "the released routes list the services that can be restarted",
   "features/cluster/restarts/installed-programs.ts": "the released reply has a field for each gateway",
+  "features/storage/snapshots/restore-plan.ts": "only the SMB gateway reports a share's open files",
+  "features/storage/pools/dependent-images.ts": "rgw and nfs are names of pool applications in Ceph",
+  "features/access/users/commands.ts": "it says when the SMB gateway has not applied a change",
+  "features/cluster/services/redundancy.ts": "its advice names the help of the virtual IP",
+  "features/monitoring/incidents/service-effect.ts": "its advice names the help of the virtual IP",
+  "health/remedies.ts": "it lists the commands that advice may name",
   "process/programs.ts": "the AppArmor profile is generated from this list of binaries",
 };
 

@@ -221,3 +221,54 @@ describe("the structure of src", () => {
     expect(wrong.map(({ file, from }) => `${relative(source, file)} imports ${from}`)).toEqual([]);
   });
 });
+
+describe("the features", () => {
+  /** From the bottom to the top. */
+  const groups = ["cluster", "storage", "access", "protection", "lifecycle", "monitoring", "admin"];
+  const partsOf = (file: string) => relative(join(source, "features"), file).split("/");
+  const isInFeature = (file: string) => roomOf(file) === "features" && partsOf(file).length > 2;
+  const featureOf = (file: string) => partsOf(file).slice(0, 2).join("/");
+  const levelOf = (file: string) => groups.indexOf(partsOf(file)[0] ?? "");
+  const between = internal.filter(
+    ({ file, target }) => isInFeature(file) && isInFeature(target) && featureOf(file) !== featureOf(target),
+  );
+  const documented = new Map(
+    groups.flatMap((group) =>
+      [
+        ...readFileSync(join(source, "features", group, "README.md"), "utf8").matchAll(
+          /^\| `([\w-]+)` \|[^|]+\|([^|]*)\|$/gm,
+        ),
+      ].map(([, name, modules]) => [`${group}/${name}`, modules?.match(/[\w/-]+/g) ?? []]),
+    ),
+  );
+
+  it("are each listed in the README of their group", () => {
+    expect(new Set(sourceFiles().filter(isInFeature).map(featureOf))).toEqual(new Set(documented.keys()));
+  });
+
+  it("import only their own group and the groups below it", () => {
+    const upward = between.filter(({ file, target }) => levelOf(target) > levelOf(file));
+    expect(upward.map(({ file, from }) => `${relative(source, file)} imports ${from}`)).toEqual([]);
+  });
+
+  it("import exactly the modules that the READMEs list as public, apart from contracts and routes", () => {
+    const imported = between
+      .map(({ target }) => partsOf(target).join("/").replace(/\.ts$/, ""))
+      .filter((module) => !/\/(contract|routes)$/.test(module));
+    const listed = [...documented].flatMap(([feature, modules]) => modules.map((one) => `${feature}/${one}`));
+    expect([...new Set(imported)].sort()).toEqual(listed.sort());
+  });
+
+  it("form no import cycle of more than three features", () => {
+    const importsBy = Map.groupBy(between, ({ file }) => featureOf(file));
+    const reach = (from: string): Set<string> => {
+      const seen = new Set([from]);
+      for (const one of seen) for (const { target } of importsBy.get(one) ?? []) seen.add(featureOf(target));
+      return seen;
+    };
+    const cycles = [...importsBy.keys()].map((one) =>
+      [...reach(one)].filter((other) => reach(other).has(one)),
+    );
+    expect(cycles.filter((cycle) => cycle.length > 3)).toEqual([]);
+  });
+});

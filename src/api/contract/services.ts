@@ -62,3 +62,8 @@ export const placedReport = z.object({
     .describe("what the service needs before it can start; null if nothing is missing"),
 });
 export type PlacedReport = Shape<typeof placedReport>;
+
+/** The files that a gateway's clients have open for writing. */
+export const openFiles = z.array(
+  z.object({ directory: z.string().describe("the share's path"), file: z.string() }),
+);

@@ -4,10 +4,10 @@ import { coloured, paintFor, plain } from "../../../src/cli/render/paint.ts";
 import { printable, printableData, printableJson } from "../../../src/cli/render/sanitize.ts";
 import { borderedTable, compactTable, csvTable, fitted } from "../../../src/cli/render/table.ts";
 import { ago, bytes, left, naturally, serviceOrder } from "../../../src/cli/render/words.ts";
-import { eventLine } from "../../../src/features/cluster/events/event-line.ts";
 import { admissionText } from "../../../src/features/cluster/mesh/admission-text.ts";
 import { meshStatusText, referenceOf } from "../../../src/features/cluster/mesh/status-text.ts";
 import { clusterTable } from "../../../src/features/lifecycle/members/member-table.ts";
+import { eventLine } from "../../../src/features/monitoring/events/event-line.ts";
 import type { StatusReport } from "../../../src/features/monitoring/status/contract.ts";
 import {
   deploymentSummary,

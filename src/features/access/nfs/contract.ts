@@ -3,7 +3,8 @@ import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { disableServiceRequest, placedReport, placementRequest } from "../../../api/contract/services.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { ipAddress } from "../../../ids/address.ts";
-import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "./names.ts";
+import { clientAddress } from "../../storage/share-volumes/names.ts";
+import { nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "./names.ts";
 
 export const enableNfsRequest = placementRequest.extend({
   cluster_id: nfsClusterId.describe(
@@ -46,7 +47,7 @@ const nfsExportRow = z.object({
   read_only: z.boolean(),
   squash: nfsSquash.describe("which client users are mapped to the user nobody"),
   clients: z
-    .array(nfsClient)
+    .array(clientAddress)
     .describe(
       "addresses and networks that are allowed to mount the export; an empty list allows all clients",
     ),

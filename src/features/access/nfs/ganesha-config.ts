@@ -2,7 +2,8 @@ import { z } from "zod";
 import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { ipAddress, isIpNetwork } from "../../../ids/address.ts";
-import { type NfsIdentity, nfsClient, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
+import { clientAddress } from "../../storage/share-volumes/names.ts";
+import { type NfsIdentity, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
 
 const port = z.int().min(1).max(65_535);
 /** The settings of a gateway: where it listens, and which NFS versions it accepts. */
@@ -27,7 +28,7 @@ export const nfsExport = z.object({
   readOnly: z.boolean(),
   squash: nfsSquash,
   /** If the list is empty, every client that reaches the gateway may mount the export. */
-  clients: z.array(nfsClient).max(64),
+  clients: z.array(clientAddress).max(64),
   /** Set if the export belongs to a share, and so must not outlive it. */
   ofShare: z.literal(true).exactOptional(),
 });

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { clientAddress } from "../../storage/share-volumes/names.ts";
 
 /** A path that can be written between quotation marks in a configuration file. */
 const asPath = (text: z.ZodString): z.ZodString =>
@@ -24,14 +25,13 @@ export const typedNfsPath = asPath(
   z.string().overwrite((path) => path.replace(/\/{2,}/g, "/").replace(/(.)\/$/, "$1")),
 );
 /** Only numeric addresses and networks are allowed, because ganesha would resolve a host name at each request. */
-export const nfsClient = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 /** Also accepts the forms of exports(5): `192.168.1.*`, `192.168.1.0/255.255.255.0`, and `*` for all clients. */
 export const typedNfsClient = z
   .string()
   .max(64)
   .overwrite(clientOf)
   .refine(
-    (text) => text === "*" || nfsClient.safeParse(text).success,
+    (text) => text === "*" || clientAddress.safeParse(text).success,
     "must be IP addresses or networks, such as 192.0.2.7 or 192.0.2.0/24; host names are not supported",
   );
 

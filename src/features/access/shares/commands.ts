@@ -6,8 +6,9 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
+import { unconfirmedText } from "../smb/unconfirmed-text.ts";
 import type { ShareChange } from "./contract.ts";
-import { shareTable, shareText, unconfirmedText } from "./share-text.ts";
+import { shareTable, shareText } from "./share-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
 
 const clientHelp = (protocols: string): string =>

@@ -128,6 +128,3 @@ function stateText({ endpoints }: ShareRow): string {
   if (endpoints.length === 0) return "offered by neither SMB nor NFS";
   return problems.join("; ") || "served";
 }
-
-export const unconfirmedText =
-  "The SMB gateway has not confirmed the change yet. Check `microceph share list`.\n";

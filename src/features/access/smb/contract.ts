@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { placedReport, port } from "../../../api/contract/services.ts";
+import { openFiles, placedReport, port } from "../../../api/contract/services.ts";
 import { nodeReference, type Shape } from "../../../api/contract/shape.ts";
 
 const enableSmbRequest = z.strictObject({
@@ -30,7 +30,7 @@ export const smbEndpoints = {
   },
   smbOpenFiles: {
     summary: "The files that clients of this node's SMB gateway have open for writing",
-    reply: z.array(z.object({ directory: z.string().describe("the share's path"), file: z.string() })),
+    reply: openFiles,
   },
   smbApplied: {
     summary:

@@ -7,6 +7,7 @@ import { smbAnnouncements } from "./announcements.ts";
 import { gatewayMemoryBytes } from "./connection-limit.ts";
 import { LocalSmbGateway } from "./local-gateway.ts";
 import { smbPlacement } from "./placement.ts";
+import { routes } from "./routes.ts";
 import { sambaPackages } from "./samba.ts";
 import { type SmbConfig, type SmbSpec, smbConfig, smbFingerprint, smbSpec } from "./spec.ts";
 
@@ -38,6 +39,7 @@ export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
   listensAt: ({ port }) => ({ address: null, ports: [port] }),
   placement: async (round) => smbPlacement(round),
   followsVirtualIp: ({ targets }) => targets.length === 0,
+  openFilesRoute: routes.smbOpenFiles.path,
   url: ({ port }, address) => `smb://${hostPort(address, port)}`,
   announce: smbAnnouncements,
   summary: ({ port }) => ({ port }),

@@ -3,7 +3,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { savedText } from "../../../files/saved-text.ts";
-import { unconfirmedText } from "../shares/share-text.ts";
+import { unconfirmedText } from "../smb/unconfirmed-text.ts";
 import type { ChangedUser } from "./contract.ts";
 
 export const passwordOption = [

@@ -1,6 +1,6 @@
 import type { AvailableDisk } from "../../../api/contract/disks.ts";
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
-import { command } from "../../../cli/command.ts";
+import { type CliCommand, command } from "../../../cli/command.ts";
 import { printable } from "../../../cli/render/sanitize.ts";
 import { line } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
@@ -11,10 +11,12 @@ import type { DiskReport } from "../../storage/disks/contract.ts";
 /** Milliseconds between two looks at whether the cluster has taken this node. */
 const lookMs = 1_000;
 
-export const initCommand = command(
+const initCommand = command(
   "init",
   "Set up this node interactively: create or join a cluster, issue join tokens, add disks",
 ).run((session) => new Guide(session).run());
+
+export const commands: CliCommand[] = [initCommand];
 
 /** Questions on standard error, answers from standard input, one line each; what it does is what commands do. */
 class Guide {

@@ -4,7 +4,23 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { placedOn, specOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
-import type { ServiceFacts } from "../../monitoring/incidents/facts.ts";
+
+/** An enabled service, such as a gateway. */
+export interface ServiceFacts {
+  readonly kind: string;
+  /** What one instance is called in a sentence. */
+  readonly title: string;
+  /** The sentence for the state in which no instance serves. */
+  readonly outage: string;
+  /** The members that have an instance. */
+  readonly nodes: readonly MemberRef[];
+  /** The IDs of the members whose instance the cluster moves elsewhere after the grace period. */
+  readonly movable: readonly string[];
+  /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
+  readonly standbys?: readonly string[];
+  /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
+  readonly isStarting?: boolean;
+}
 
 /** The services that are enabled, as the journal and the document have them. */
 export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFacts[] {

@@ -1,7 +1,6 @@
 import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
 import { nodeHelp } from "../../../cli/option-values.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { initCommand } from "../../admin/guided-setup/commands.ts";
 import type { MigrationReply } from "./contract.ts";
 import { clusterTable } from "./member-table.ts";
 import { removalCommands } from "./removal-commands.ts";
@@ -71,7 +70,6 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  initCommand,
   ...tokenCommands,
   ...removalCommands,
   sqlCommand,

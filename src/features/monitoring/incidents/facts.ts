@@ -4,6 +4,7 @@ import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import type { Condition, MemberRef } from "../../../health/condition.ts";
 import type { OsdFault } from "../../../health/osd-faults.ts";
 import type { OsdDevice } from "../../../state/document/cluster-document.ts";
+import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
 
 /** An OSD, as its host and Ceph last reported it. */
 export interface DiskFacts {
@@ -36,23 +37,6 @@ export interface DaemonExit {
   readonly kind: string;
   readonly osd?: number | undefined;
   readonly error: string | null;
-}
-
-/** An enabled service, such as a gateway. */
-export interface ServiceFacts {
-  readonly kind: string;
-  /** What one instance is called in a sentence. */
-  readonly title: string;
-  /** The sentence for the state in which no instance serves. */
-  readonly outage: string;
-  /** The members that have an instance. */
-  readonly nodes: readonly MemberRef[];
-  /** The IDs of the members whose instance the cluster moves elsewhere after the grace period. */
-  readonly movable: readonly string[];
-  /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
-  readonly standbys?: readonly string[];
-  /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
-  readonly isStarting?: boolean;
 }
 
 /** Everything from which incidents are derived. It is plain data, and all of it is in the member's memory. */

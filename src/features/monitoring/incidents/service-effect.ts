@@ -1,7 +1,7 @@
 import { hasCode, type MemberRef } from "../../../health/condition.ts";
 import { say, type Text, worded } from "../../../health/text.ts";
+import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
 import { listed } from "../../storage/capacity/words.ts";
-import type { ServiceFacts } from "./facts.ts";
 import type { Situation } from "./situation.ts";
 
 export const notAnswering = "SERVICE_NOT_ANSWERING";

@@ -1,7 +1,7 @@
 import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
 import { mayRun, run, say, type Text } from "../../../health/text.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
-import { sharesDirectory } from "../../access/shares/subvolumes.ts";
+import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import { subvolumeAround } from "./directories.ts";
 import type { MirrorProblem, MirrorState } from "./stored-state.ts";
 

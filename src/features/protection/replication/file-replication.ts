@@ -16,9 +16,9 @@ import type { CallsMembers, KnowsMembers, ReadsDocument } from "../../../node/me
 import { readFrom } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
-import { findShare, shareId } from "../../access/shares/stored-shares.ts";
-import { sharesDirectory } from "../../access/shares/subvolumes.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { findShare, shareId } from "../../storage/share-volumes/stored-shares.ts";
+import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import {
   type disableFileReplicationRequest,
   type enableFileReplicationRequest,

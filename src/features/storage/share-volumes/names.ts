@@ -23,6 +23,9 @@ export const shareName = z
     "this name is reserved by Samba; choose another name",
   );
 
+/** The address or subnet of a client. */
+export const clientAddress = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
+
 export const protocol = z.enum(["smb", "nfs"]);
 
 export const fileSystemName = z.string().regex(/^[A-Za-z0-9._-]{1,200}$/);

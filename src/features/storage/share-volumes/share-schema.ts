@@ -1,11 +1,10 @@
 import { z } from "zod";
-import { nfsClient } from "../../access/nfs/names.ts";
 import { maxClients } from "./common-clients.ts";
-import { fileSystemName, protocol, shareName } from "./names.ts";
+import { clientAddress, fileSystemName, protocol, shareName } from "./names.ts";
 import { userName } from "./user-names.ts";
 
 /** If the list is empty, clients may connect from any address. */
-const clientList = z.array(nfsClient).max(maxClients);
+const clientList = z.array(clientAddress).max(maxClients);
 /** While NFS is off, its empty list means that the operator has not chosen NFS clients yet. */
 const clientLists = z.object({ smb: clientList, nfs: clientList });
 export type ClientLists = z.output<typeof clientLists>;

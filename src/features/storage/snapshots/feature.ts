@@ -1,7 +1,6 @@
 import type { Feature } from "../../../node/feature.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
 import { unawareMembers } from "../../../node/services/known-kinds.ts";
-import { smbKind } from "../../access/smb/kind.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";
@@ -43,7 +42,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     if (cluster === null) return [];
     const { services, nodes } = cluster.document.view();
     // Snapshot policies and SMB were introduced by the same version.
-    const older = unawareMembers(cluster, smbKind).find(
+    const older = unawareMembers(cluster, cluster.deps.cephNode.kinds.service("smb")).find(
       ({ id }) => id === lease.holder && nodes[id] !== undefined,
     );
     return [

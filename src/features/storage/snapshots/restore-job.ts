@@ -6,6 +6,7 @@ import type {
   CallsMembers,
   HasClocks,
   KnowsMembers,
+  KnowsServices,
   WritesDocument,
   WritesLog,
 } from "../../../node/member/member-roles.ts";
@@ -46,6 +47,7 @@ export const restoreJob = defineJob({
 });
 
 type Restorer = ReachesSources &
+  KnowsServices &
   KnowsMembers &
   KnowsHolds &
   CallsMembers &
@@ -176,7 +178,7 @@ async function restoreCopy(
 
 /** The checkpoint lies between the safety snapshot and the first change. */
 async function restoreInPlace(
-  cluster: KnowsMembers & CallsMembers & KnowsHolds,
+  cluster: KnowsMembers & KnowsServices & CallsMembers & KnowsHolds,
   source: Source,
   plan: RestorePlan,
   safety: string,

@@ -1,14 +1,19 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { CallsMembers, HasClocks, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { filesOpenForWriting } from "../../access/smb/open-files.ts";
+import type {
+  CallsMembers,
+  HasClocks,
+  KnowsMembers,
+  KnowsServices,
+} from "../../../node/member/member-roles.ts";
 import { findShare, sharesOf } from "../share-volumes/stored-shares.ts";
 import { sharesDirectory } from "../share-volumes/subvolumes.ts";
 import type { RestoreRequest } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { type KnowsHolds, refuseSecondRestore } from "./holds.ts";
 import { namePrefixes, restoredImageName, restoredPath } from "./names.ts";
+import { filesOpenForWriting } from "./open-files.ts";
 import { inPlaceMethod, refuseMappedImage } from "./restore-image.ts";
 import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
 import { timeInName } from "./retention.ts";
@@ -41,7 +46,7 @@ export const restorePlan = z.object({
 });
 export type RestorePlan = Shape<typeof restorePlan>;
 
-type Planner = ReachesSources & KnowsHolds & HasClocks & KnowsMembers & CallsMembers;
+type Planner = KnowsServices & ReachesSources & KnowsHolds & HasClocks & KnowsMembers & CallsMembers;
 type Details = Pick<RestorePlan, "path" | "bytes" | "isMeasured"> & { readonly to: string };
 
 const inspection = describedEntry.extend({
@@ -158,7 +163,7 @@ function refuseShareFiles(cluster: ReachesSources, { fs }: FileSource, written: 
 
 /** The files of a share that SMB clients have open for writing. An open stream or resource fork counts as its file. */
 export async function openFilesOf(
-  cluster: KnowsMembers & CallsMembers,
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
   { target }: FileSource,
   signal: AbortSignal,
 ): Promise<string[]> {
@@ -172,7 +177,7 @@ export async function openFilesOf(
 
 /** A client that has a replaced file open would go on writing to the old file, and lose its work. Throws RESTORE_REFUSED. */
 export async function refuseOpenFiles(
-  cluster: KnowsMembers & CallsMembers,
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
   source: FileSource,
   path: string,
   signal: AbortSignal,

@@ -30,10 +30,9 @@ export const commands: CliCommand[] = [
     .conflicts("alerts")
     .run(async ({ client, io, tell }, { alerts, grafana }) => {
       const show = (text: string): void => tell(text.split("\n"), (lines) => lines.join("\n"), io.stdout);
-      if (alerts)
-        return show(await yamlText((await import("../../monitoring/prometheus/alert-rules.ts")).alertRules));
+      if (alerts) return show(await yamlText((await import("../prometheus/alert-rules.ts")).alertRules));
       if (!grafana) return show(await client.metrics());
-      const { grafanaDashboard } = await import("../../monitoring/prometheus/grafana-dashboard.ts");
+      const { grafanaDashboard } = await import("../prometheus/grafana-dashboard.ts");
       show(`${JSON.stringify(grafanaDashboard, null, 2)}\n`);
     }),
 ];
