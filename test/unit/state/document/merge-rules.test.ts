@@ -204,7 +204,7 @@ test("client lists without a common client admit nobody", () =>
       expect(document.lostEdits().map(({ text }) => text)).toEqual(
         Array(2).fill(
           expect.stringMatching(
-            /the share photos, .* SMB clients: no client at all instead of 10\.0\.0\.[12]\./,
+            /the share photos, .* SMB clients: no client at all instead of 10\.0\.0\.[12]$/,
           ),
         ),
       );
