@@ -10,7 +10,7 @@ import sys
 from typing import NoReturn
 
 # A package has all modules in one directory, but the source tree does not.
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "snapshots"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "storage", "snapshots"))
 
 import backup_bucket
 import backup_contents
