@@ -14,6 +14,7 @@ import { accessOf } from "../../../node/runtime-of.ts";
 import { connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "../../cluster/config/older-keys.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { clientRow, monitorFacts } from "./client-monitors.ts";
 import { hostsOf, monitorList } from "./monitor-list.ts";
@@ -80,6 +81,11 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   const endpoints = monitorList({ ...monitorFacts(cluster), monitors });
   const mode = await readEncryption(ceph, call);
   const encryption = mode === "custom" ? "off" : mode;
+  const [pools, fileSystems] = await Promise.all([ceph.pools(call), fileSystemsOf(ceph, call)]);
+  const storageIds = {
+    pool: pools.find((one) => one.name === storage.pool)?.id ?? null,
+    fs: fileSystems.find((one) => one.name === storage.fs)?.id ?? null,
+  };
   const addresses = [...new Set(endpoints.flatMap(hostsOf))];
   const chosen = request.fs !== undefined || previous?.chosen === true;
   const record = { name, kind, ...storage, addresses, ...(chosen && { chosen }) };
@@ -100,7 +106,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
       ...(replaced ? formerFilesNotes(replaced, record) : []),
       ...(exposure === null ? [] : [`Warning: ${exposure}`]),
     ],
-    script: setupScript({ ...record, fsid, key, endpoints, encryption }),
+    script: setupScript({ ...record, fsid, key, endpoints, encryption, storageIds }),
   };
 };
 

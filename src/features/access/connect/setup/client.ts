@@ -10,6 +10,8 @@ export type KeyedClient = Client & {
   readonly key: string;
   readonly endpoints: readonly Endpoints[];
   readonly encryption: EncryptionMode;
+  /** Ceph's IDs of the client's pool and file system. */
+  readonly storageIds: { readonly pool: number | null; readonly fs: number | null };
 };
 
 /** The shell commands for one kind of client. They may call the functions that `scripts.ts` defines. */

@@ -7,6 +7,7 @@ import {
   plainEndpoints,
   userOf,
 } from "./client.ts";
+import { moveRestoredVolumes } from "./kubernetes-volumes.ts";
 
 type Driver = "rbd" | "cephfs";
 
@@ -94,7 +95,8 @@ spec:
 ${client.fs === null ? "" : `  cephFs: {subVolumeGroup: "${client.folder}"${mountOptions}}`}
 ${drivers.map((driver) => storageClass(client, driver)).join("\n")}
 EOF
-echo "Use this storageClassName in your claims: ${drivers.map((driver) => `${label}-${driver}`).join(" or ")}"`;
+echo "Use this storageClassName in your claims: ${drivers.map((driver) => `${label}-${driver}`).join(" or ")}"
+${moveRestoredVolumes(client)}`;
   },
 
   undo(client) {

@@ -20,6 +20,7 @@ const sample = (fields: Partial<KeyedClient>): KeyedClient => ({
   mount: "/mnt/files",
   pool: "images",
   image: "disk",
+  storageIds: { pool: fields.pool === null ? null : 2, fs: fields.fs === null ? null : 1 },
   ...fields,
 });
 
@@ -56,7 +57,7 @@ describe.each(variants)("the scripts for $kind with the file system $fs and the 
   it("can be pasted into a terminal, and name no missing value", () => {
     for (const line of scripts.flat()) {
       expect(line).toMatch(/^[ -~]{1,1000}$/);
-      expect(line).not.toMatch(/(?<!\/dev\/)\bnull\b|\bundefined\b|\/ceph\.conf/);
+      expect(line).not.toMatch(/(?<!\/dev\/|\\":)\bnull\b|\bundefined\b|\/ceph\.conf/);
     }
   });
 
