@@ -37,7 +37,7 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
   const restore = async (fields: Fields, report: Report): Promise<Outcome> => {
     const request = { name, id, sources: [fields.raw("source")], as: fields.text("as") };
     const { result } = await finish(await call("restoreBackup", request), report);
-    const { restored, skipped, omissions = [] } = result as unknown as RestoreResult;
+    const { restored, skipped, omissions = [], access = [] } = result as unknown as RestoreResult;
     if (restored[0] === undefined)
       throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
     return (
@@ -45,6 +45,11 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
         <Notice tone="ok">
           The restore has finished: <b>{titleOf(restored[0].to)}</b>
         </Notice>
+        {access.map(({ source, text }) => (
+          <Notice key={source} tone="warning">
+            Check the restored access. {text}
+          </Notice>
+        ))}
         {skipped.map(({ reason }) => (
           <Notice key={reason} tone="warning">
             {reason}.

@@ -134,13 +134,18 @@ export function verifiedText({ id, samples, read }: VerifyResult): string {
   return `No errors were found. The check read ${part}, and restored and compared ${counted(samples, "sample")} of the backup ${id}.\n`;
 }
 
-export function restoredText({ id, at, omissions = [], restored, skipped }: RestoreResult): string {
+export function restoredText({ id, at, omissions = [], restored, skipped, access = [] }: RestoreResult): string {
   const lines = [
     `${restored.length === 0 ? "Nothing was restored" : "Restored"} from the backup ${id} of ${utc(at)}:`,
     ...restored.map(({ source, to }) => `  ${source}${to === source ? "" : ` to ${to}`}`),
     ...skipped.map(({ source, reason }) => `  Note on ${source}: ${reason}.`),
     ...omissions,
   ];
+  if (access.length > 0)
+    lines.push(
+      "The restore has granted this access. If you revoked any of it after the backup, revoke it again:",
+      ...access.map(({ source, text }) => `  ${source}: ${text}`),
+    );
   if (skipped.some(({ reason }) => reason.includes("already")))
     lines.push(
       "Existing data is never overwritten. To restore a copy next to the existing data, run `microceph backup restore SOURCE` without --as.",

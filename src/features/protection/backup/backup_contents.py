@@ -39,6 +39,10 @@ class Contents:
         fork = entries.get(naming.fork_name(found[-1]) or "")
         return [entries[found[-1]]["path"], *([fork["path"]] if fork and fork["type"] == "file" else [])]
 
+    def names_in(self, directory: str) -> list[str]:
+        """The entries of a directory, which is relative to the source."""
+        return list(self._entries(posixpath.normpath(posixpath.join(self._root, directory))))
+
     def shortage(self, paths: list[str], directory: int | None, pool: str | None) -> dict[str, object] | None:
         """The limit that restoring these paths would exceed. `directory` is the one that may have a quota."""
 

@@ -7,18 +7,18 @@ import os
 import random
 import re
 import shutil
-import stat
 
 from backup_contents import Contents
+from backup_placement import DIRECTORY, VOLUMES, is_vacant, lacks_anything, merge
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
-from snapshot_names import FORK_PREFIX, Naming
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
+from snapshot_names import Naming
 from snapshot_space import pool_of
 
 SAMPLE_COUNT = 3
 # A sample is chosen among this many entries of a directory, so that a huge directory costs no time.
 LISTED_ENTRIES = 1000
-DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
+IN_PLACE_STAGING = re.compile(re.escape(STAGING_PREFIX) + "[0-9a-f]{8}")
 
 
 def random_file(excluded: list[str]) -> str | None:
@@ -46,7 +46,7 @@ def random_file(excluded: list[str]) -> str | None:
 def save(request: Request) -> None:
     """Reports samples that were read without restic, and then replaces this process with restic."""
     # An empty backup would become the newest, and the repeated restore would use it.
-    if is_empty() and os.listdir("."):
+    if is_being_filled(request["shares"]):
         raise OSError("a restore into it is unfinished; repeat the restore")
     sampled: set[str] = set()
     for _ in range(4 * SAMPLE_COUNT):
@@ -92,6 +92,12 @@ def is_empty() -> bool:
         return all(entry.name.startswith(STAGING_PREFIX) for entry in entries)
 
 
+def is_being_filled(shares: str | None) -> bool:
+    if is_empty():
+        return bool(os.listdir("."))
+    return is_vacant(shares) and any(map(IN_PLACE_STAGING.fullmatch, os.listdir(".")))
+
+
 def free_name(name: str, naming: Naming) -> str:
     """The first free name of NAME, NAME-2, and so on."""
     names = (name if number == 1 else f"{name}-{number}" for number in itertools.count(1))
@@ -105,23 +111,9 @@ def move_beside(tree: str, name: str, naming: Naming) -> str:
     return free
 
 
-def move_in_place(tree: str, name: str, naming: Naming) -> str:
+def move_in_place(tree: str, request: Request, naming: Naming) -> str:
     """Moves the restored entries here. Entries whose names were taken in the meantime go to a directory beside them."""
-    status = os.lstat(tree)
-    os.chown(".", status.st_uid, status.st_gid)
-    os.chmod(".", stat.S_IMODE(status.st_mode))
-    for attribute in os.listxattr(tree):
-        os.setxattr(".", attribute, os.getxattr(tree, attribute))
-    taken = set(map(naming.key, os.listdir(".")))
-    # A resource fork stays with its file, and moves first, so that the file appears whole.
-    for entry in sorted(os.listdir(tree), key=lambda one: not one.startswith(FORK_PREFIX)):
-        owner = entry.removeprefix(FORK_PREFIX) if naming.is_served_by_smb else entry
-        if taken.isdisjoint(map(naming.key, (entry, owner))) and not os.path.lexists(entry):
-            os.rename(f"{tree}/{entry}", entry)
-    if os.listdir(tree):
-        return move_beside(tree, name, naming)
-    os.rmdir(tree)
-    return ""
+    return "" if merge(tree, naming, request["shares"]) else move_beside(tree, request["name"], naming)
 
 
 def staging_name(request: Request, in_place: bool) -> str:
@@ -129,17 +121,34 @@ def staging_name(request: Request, in_place: bool) -> str:
     return STAGING_PREFIX + request["snapshot"] + suffix
 
 
+def belongs_in_place(request: Request, contents: Contents) -> bool:
+    if request["path"] is not None:
+        return False
+    if is_empty() or os.path.lexists(staging_name(request, True)):
+        return True
+    return is_vacant(request["shares"]) and lacks_anything(contents, request["shares"])
+
+
+def prepare_namespaces(tree: str, namespaces: dict[str, str], contents: Contents) -> None:
+    """A confined key reads only its folder's RADOS namespace, and a file gets its namespace when it is created."""
+    for folder, namespace in namespaces.items():
+        if VOLUMES in contents.names_in("") and folder in contents.names_in(VOLUMES):
+            path = f"{tree}/{VOLUMES}/{folder}"
+            os.makedirs(path, exist_ok=True)
+            os.setxattr(path, "ceph.dir.layout.pool_namespace", namespace.encode())
+
+
 def fill(request: Request) -> None:
     """Restores into a hidden directory. Running it again continues.
 
     The files are meant for an empty directory itself. Otherwise they become a copy in it, if the request allows that.
     """
-    in_place = request["path"] is None and (is_empty() or os.path.lexists(staging_name(request, True)))
+    naming, contents = Naming.of(request["naming"]), Contents(request)
+    in_place = belongs_in_place(request, contents)
     if not in_place and not request["beside"]:
         report("result", directory=None)
         return
     staging = staging_name(request, in_place)
-    naming, contents = Naming.of(request["naming"]), Contents(request)
     paths = [] if request["path"] is None else contents.find(naming, request["path"])
     if not os.path.lexists(staging):
         here = os.open(".", DIRECTORY)
@@ -154,6 +163,8 @@ def fill(request: Request) -> None:
     base = f"/proc/self/fd/{descriptor}"
     if not os.path.lexists(f"{base}/ready"):
         os.makedirs(f"{base}/partial", exist_ok=True)
+        if request["path"] is None:
+            prepare_namespaces(f"{base}/partial{request['root']}", request["namespaces"], contents)
         try:
             finish(start([*restore, "--target", f"{base}/partial"], pass_fds=[descriptor]))
             if not all(os.path.lexists(f"{base}/partial{path}") for path in paths):
@@ -185,7 +196,7 @@ def place(request: Request) -> None:
         if is_staged:
             naming = Naming.of(request["naming"])
             if in_place:
-                directory = move_in_place(tree, request["name"], naming)
+                directory = move_in_place(tree, request, naming)
             else:
                 directory = move_beside(tree, directory, naming)
         if os.path.lexists(f"{base}/ready"):
@@ -194,5 +205,5 @@ def place(request: Request) -> None:
         if is_staged:
             report("result", directory=directory)
             return
-    is_in_view = not is_empty() if in_place else os.path.lexists(directory)
+    is_in_view = not is_vacant(request["shares"]) if in_place else os.path.lexists(directory)
     report("result", directory=directory if is_in_view else None)

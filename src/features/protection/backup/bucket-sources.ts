@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { withKeyFile } from "../../../ceph/command/rbd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { CephWork } from "../../../node/define-job.ts";
@@ -22,6 +21,7 @@ import { keyOf } from "../../access/s3/signed-put.ts";
 import { type DefinitionOf, type S3UserRecord, sample } from "./catalog.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
+import { createOwner, hasS3User, restoreS3User } from "./restore-users.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
 
 type Bucket = DefinitionOf<"bucket">;
@@ -115,8 +115,8 @@ export async function untilGatewayServes({ cluster, signal }: S3Work): Promise<v
   });
 }
 
-/** Creates an S3 user with its former keys, and the gateway if there is none. Returns false if the user exists. */
-export async function restoreS3User({ name, metadata }: S3UserRecord, work: CephWork): Promise<boolean> {
+/** Enables S3 if it is disabled, and waits for a gateway. */
+export async function ensureGateway(work: CephWork): Promise<void> {
   const { cluster, daemon, signal } = work;
   if (specOf(cluster, s3Kind) === null) {
     const request = enableGatewayRequest.parse({});
@@ -124,20 +124,23 @@ export async function restoreS3User({ name, metadata }: S3UserRecord, work: Ceph
     await waitForService(await configureGateways(daemon, request, signal), work);
   }
   await untilGatewayServes(work);
-  if ((await s3UsersOf(work).list()).some((one) => one.name === name)) return false;
-  await withKeyFile(cluster.deps.cephNode.deps.paths, JSON.stringify(metadata), (file) =>
-    radosgwAdminOf(work)(["metadata", "put", `user:${name}`, `--infile=${file}`], adminTimeoutMs),
-  );
-  return true;
 }
 
-/** Creates the bucket, or continues to fill the one that an interrupted restore of the same backup has left. */
-export async function restoreBucket(bucket: Bucket, restoring: Restoring): Promise<Outcome> {
-  const { work, repository, entry, resumed, remember, onMessage } = restoring;
+/**
+ * Creates the bucket, or continues to fill the one that an interrupted restore of the same backup has left.
+ * @param lostUsers the users that were lost with their cluster. Any other missing owner was removed on purpose, and so
+ * does not get its keys back.
+ */
+export async function restoreBucket(
+  bucket: Bucket,
+  restoring: Restoring,
+  lostUsers: readonly S3UserRecord[],
+): Promise<Outcome> {
+  const { work, repository, entry, resumed, remember, announce, onMessage } = restoring;
   const { ceph, signal } = work;
   const call = { deadlineMs: 30_000, signal };
   const tools = { run: radosgwAdminOf(work), users: s3UsersOf(work), signal };
-  await restoreS3User(bucket.owner, work);
+  await ensureGateway(work);
   const finished = resumed.name === undefined ? undefined : await findBucket(tools.run, resumed.name);
   if (finished !== undefined) {
     await ceph.removeSecret(restoreKey(finished), call);
@@ -156,6 +159,10 @@ export async function restoreBucket(bucket: Bucket, restoring: Restoring): Promi
     // A crash may have come between the creation of the bucket and its mark.
     const isUnused = existing?.owner === bucket.owner.name && bucketDetails(existing).objects === 0;
     if (existing !== undefined && mark === undefined && !isUnused) continue;
+    if (!(await hasS3User(bucket.owner.name, work))) {
+      const lost = lostUsers.find((one) => one.name === bucket.owner.name);
+      await (lost ? restoreS3User(lost, work, announce) : createOwner(bucket.owner.name, work, announce));
+    }
     await createBucket(tools.users, { name, owner: bucket.owner.name }, signal);
     const key = restoreKey(existing ?? (await existingBucket(tools.run, fullName)));
     await ceph.setSecret(key, restoreMark(entry.snapshot), call);

@@ -2,9 +2,10 @@ import { z } from "zod";
 import { time } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { jsonIn } from "../../../ids/json.ts";
-import { account } from "../../access/users/accounts.ts";
+import { storageName } from "../../access/connect/contract.ts";
 import { fileSystemName } from "../../storage/share-volumes/names.ts";
 import { shareSettings } from "../../storage/share-volumes/share-schema.ts";
+import { account } from "../../access/users/accounts.ts";
 import { type SourceFailure, sourceFailure } from "./contract.ts";
 import type { Repository } from "./repository.ts";
 import { beganAt, catalogsOf, type Snapshot } from "./retention.ts";
@@ -21,7 +22,12 @@ export type S3UserRecord = z.output<typeof s3UserRecord>;
 
 const definition = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("share"), settings: shareSettings }),
-  z.object({ kind: z.literal("fs"), name: fileSystemName }),
+  z.object({
+    kind: z.literal("fs"),
+    name: fileSystemName,
+    /** The folders whose data is in a RADOS namespace of its own, for a confined key. */
+    confinedFolders: z.array(storageName).exactOptional(),
+  }),
   z.object({ kind: z.literal("image"), pool: z.string(), namespace: z.string(), name: z.string() }),
   z.object({
     kind: z.literal("bucket"),

@@ -136,7 +136,7 @@ export const commands: CliCommand[] = [
     command("backup restore", "Restore from a backup; existing data is never overwritten")
       .argument(
         "[source...]",
-        `${sourceHelp} (default: all data and users that are missing from the cluster)`,
+        `${sourceHelp}. user:NAME and s3-user:NAME restore a user with its password or keys (default: all data and users that are missing from the cluster)`,
       )
       .option(
         "--from <target>",

@@ -13,6 +13,13 @@ export const targetName = z
 const sourceRule = "must be share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME";
 const sourcePattern = /^(?:(?:share|fs|bucket):[^\p{Cc}]+|image:[^\p{Cc}]*(?:\/[^\p{Cc}]+|\*)|cluster)$/u;
 const sourceName = z.string().max(600).regex(sourcePattern, sourceRule);
+const restoredName = z
+  .string()
+  .max(600)
+  .regex(
+    new RegExp(`${sourcePattern.source}|^(?:s3-)?user:[^\\p{Cc}]+$`, "u"),
+    "must be share:NAME, fs:NAME, image:POOL/NAME, bucket:NAME, user:NAME or s3-user:NAME",
+  );
 const backupId = z.string().regex(/^[0-9a-f]{8}$/, "must be an ID that `microceph backup list` shows");
 const oneLine = z.string().regex(/^[^\p{Cc}\p{Cs}]+$/u, "must not be empty or contain control characters");
 const interval = z.int().min(60, "must be at least one minute").max(31_622_400, "must be at most one year");
@@ -74,7 +81,7 @@ const repositoryFields = {
 export const restoreSelection = z.object({
   id: backupId.optional().describe("the backup (default: the newest)"),
   sources: z
-    .array(sourceName)
+    .array(restoredName)
     .max(100)
     .default([])
     .describe("the sources to restore (default: everything that is missing from the cluster)"),
@@ -145,6 +152,8 @@ export interface RestoreResult {
   readonly omissions?: readonly string[];
   readonly restored: readonly { readonly source: string; readonly to: string }[];
   readonly skipped: readonly { readonly source: string; readonly reason: string }[];
+  /** Who has got access through the restored users and shares. Earlier versions omit this. */
+  readonly access?: readonly { readonly source: string; readonly text: string }[];
 }
 
 const targetParams = z.strictObject({ name: targetName });
@@ -203,13 +212,13 @@ export const dataBackupEndpoints = {
   },
   restoreBackup: {
     summary:
-      "Restore from a backup target without overwriting anything; the job's result: {id, at, omissions, restored, skipped}",
+      "Restore from a backup target without overwriting anything; the job's result: {id, at, omissions, restored, skipped, access}",
     params: targetParams,
     body: z.strictObject({ ...restoreSelection.shape, origin }),
   },
   restoreRepository: {
     summary:
-      "Restore from a repository that has not been added as a backup target; the job's result: {id, at, omissions, restored, skipped}",
+      "Restore from a repository that has not been added as a backup target; the job's result: {id, at, omissions, restored, skipped, access}",
     body: z.strictObject({ ...repositoryFields, ...restoreSelection.shape }),
   },
 } as const satisfies Record<string, Endpoint>;

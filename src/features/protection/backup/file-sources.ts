@@ -2,6 +2,8 @@ import { basename, dirname } from "node:path/posix";
 import { mountedCommand, mountPoint } from "../../../ceph/command/cephfs-mount.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import { namespaceOf } from "../../access/connect/folder-namespace.ts";
+import { type ClientRecord, clientRecords } from "../../access/connect/records.ts";
 import { checkServable, refuseOtherShare } from "../../access/shares/checks.ts";
 import { refuseExposure } from "../../access/shares/guards.ts";
 import { createShareJob, ensureFileSystem } from "../../access/shares/jobs.ts";
@@ -16,7 +18,8 @@ import { snapshotStore } from "../../storage/snapshots/store.ts";
 import { type DefinitionOf, type Sample, sample } from "./catalog.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
-import { restoreFiles } from "./restore-files.ts";
+import { restoreFiles, sharesIn } from "./restore-files.ts";
+import { shareAccessText } from "./restored-access.ts";
 import type { Outcome, Restoring } from "./restoring.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 
@@ -48,7 +51,12 @@ function saveFiles(
       ];
       const samples: Sample[] = [];
       await repository.run(
-        helperCommand("save-files", { restic: argv, root: path, excluded: [...excluded] }),
+        helperCommand("save-files", {
+          restic: argv,
+          root: path,
+          excluded: [...excluded],
+          shares: sharesIn(files.target),
+        }),
         {
           mount: (command) =>
             mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
@@ -71,34 +79,46 @@ export function shareBackup(node: SnapshotNode, share: Share, owner: SnapshotOwn
   };
 }
 
+function confinedFoldersOf(fs: string, clients: readonly ClientRecord[]): string[] {
+  return [...new Set(clients.flatMap((one) => (one.confined && one.fs === fs ? (one.folder ?? []) : [])))];
+}
+
 /** The files of a file system, except those of its shares, which are sources of their own. */
 export function fileSystemBackup(
   node: SnapshotNode,
   name: string,
   shares: readonly Share[],
+  clients: readonly ClientRecord[],
   owner: SnapshotOwner,
 ): BackupSource {
   const excluded = shares.filter(({ fs }) => fs === name).map(({ path }) => dirname(path).slice(1));
+  const confinedFolders = confinedFoldersOf(name, clients);
   return {
     source: `fs:${name}`,
-    definition: { kind: "fs", name },
+    definition: { kind: "fs", name, ...(confinedFolders.length > 0 && { confinedFolders }) },
     // The manager is deleting what is in `_deleting`.
     save: saveFiles(node, fileSystemSource(name), [...excluded, "volumes/_deleting"], owner),
   };
 }
 
 /** @param isServed whether the directory is in use, as opposed to one that an interrupted restore may have filled */
-async function restoreInto(files: FileSource, restoring: Restoring, isServed = true): Promise<string | null> {
+async function restoreInto(
+  files: FileSource,
+  restoring: Restoring,
+  isServed: boolean,
+  confinedFolders: readonly string[] = [],
+): Promise<string | null> {
   const { work, isNamed, newName, path } = restoring;
   return restoreFiles(restoring, {
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
     target: files.target,
     naming: files.naming,
     writable: await writableBytes(work.daemon, work.signal),
+    namespaces: Object.fromEntries(confinedFolders.map((folder) => [folder, namespaceOf(folder)])),
     mount: (argv) =>
       mountedCommand(
         work.cluster.deps.cephNode,
-        { ...filesIn(files, null), access: "write" },
+        { ...filesIn(files, null), access: confinedFolders.length > 0 ? "layout" : "write" },
         argv,
         work.signal,
       ),
@@ -114,7 +134,9 @@ export async function restoreFileSystem(
 ): Promise<Outcome> {
   const name = restoring.newName ?? definition.name;
   await ensureFileSystem(name, restoring.work);
-  const directory = await restoreInto(fileSystemSource(name), restoring);
+  const connected = confinedFoldersOf(name, clientRecords(restoring.work.cluster));
+  const confinedFolders = [...(definition.confinedFolders ?? []), ...connected];
+  const directory = await restoreInto(fileSystemSource(name), restoring, true, confinedFolders);
   return directory === null
     ? { skipped: `the file system ${name} already has files` }
     : { to: inside(`fs:${name}`, directory) };
@@ -125,20 +147,14 @@ export async function restoreShare(
   definition: DefinitionOf<"share">,
   restoring: Restoring,
 ): Promise<Outcome> {
-  const { work, newName, resumed, remember } = restoring;
+  const { work, newName, resumed, remember, announce } = restoring;
   const name = shareName.parse(newName ?? definition.settings.name);
   const services = () => work.cluster.document.view().services;
   const existing = findShare(services(), name);
   // An interrupted creation may have recorded the share without starting its gateways.
   const isServed = existing !== undefined && !resumed.createsShare;
-  const isKnown = (user: string): boolean => accountsOf(services()).some((one) => one.name === user);
-  const { users, readOnlyUsers } = definition.settings;
-  const settings = {
-    ...definition.settings,
-    name,
-    users: users.filter(isKnown),
-    readOnlyUsers: readOnlyUsers.filter(isKnown),
-  };
+  // The lists also keep the users that do not exist, because those may be restored later.
+  const settings = { ...definition.settings, name };
   if (existing === undefined) refuseExposure(services(), settings);
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
   const directory = await restoreInto(shareSource(location), restoring, isServed);
@@ -151,6 +167,8 @@ export async function restoreShare(
       const text = `the files are restored, but the share cannot be served: ${error.message}`;
       throw new MicrocephError(error.code, text, { cause: error });
     });
+    const accounts = accountsOf(services()).map((one) => one.name);
+    announce(`share:${name}`, shareAccessText(settings, accounts));
     remember({ createsShare: true });
     await createShareJob.run(work.daemon, settings, work);
   }

@@ -6,6 +6,7 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
+import { clientRecords } from "../../access/connect/records.ts";
 import { s3Kind } from "../../access/s3/kind.ts";
 import { hasGateway } from "../../access/s3/radosgw-admin.ts";
 import { accountsOf, passwordKey } from "../../access/users/accounts.ts";
@@ -81,7 +82,9 @@ export async function inventoryOf(
   ]);
   const sources = [
     ...shares.map((share) => shareBackup(node, share, owner)),
-    ...(fileSystems ?? []).map(({ name }) => fileSystemBackup(node, name, shares, owner)),
+    ...(fileSystems ?? []).map(({ name }) =>
+      fileSystemBackup(node, name, shares, clientRecords(cluster), owner),
+    ),
     ...imageSources,
     ...(s3?.sources ?? []),
     clusterBackup(work, passphrase),

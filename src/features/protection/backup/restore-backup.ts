@@ -1,15 +1,14 @@
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import type { CephWork } from "../../../node/define-job.ts";
-import { accountEntry, accountsOf, passwordKey, uidFor } from "../../access/users/accounts.ts";
-import { restoreBucket, restoreS3User } from "./bucket-sources.ts";
+import { ensureGateway, restoreBucket } from "./bucket-sources.ts";
 import {
   type Catalog,
   chooseBackup,
   type Entry,
   readCatalog,
-  type UserRecord,
+  type S3UserRecord,
   withCurrentIds,
 } from "./catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "./contract.ts";
@@ -19,7 +18,8 @@ import { omissionsOf } from "./omissions.ts";
 import { recordRestoredShare } from "./protection.ts";
 import type { Repository } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
-import { relativePath, selectEntries } from "./restore-selection.ts";
+import { isUserSelected, relativePath, selectEntries } from "./restore-selection.ts";
+import { restoreS3User, restoreUser } from "./restore-users.ts";
 import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
 
 /** What a restore has finished so far. After a crash, it continues from there, with the same backup. */
@@ -27,6 +27,7 @@ const restoreProgress = z.object({
   id: z.string(),
   restored: z.array(z.object({ source: z.string(), to: z.string() })),
   skipped: z.array(z.object({ source: z.string(), reason: z.string() })),
+  access: z.array(z.object({ source: z.string(), text: z.string() })).default([]),
   checkpoints: z.record(z.string(), checkpoint).default({}),
 });
 
@@ -37,7 +38,7 @@ interface Step {
   readonly source: string;
   readonly run: (
     show: (fraction: number, detail: string) => void,
-    memory: Pick<Restoring, "resumed" | "remember">,
+    memory: Pick<Restoring, "resumed" | "remember" | "announce">,
   ) => Promise<Outcome>;
 }
 
@@ -56,15 +57,21 @@ export async function restoreBackup(
   const resumed = restoreProgress.safeParse(work.memory).data;
   const wanted = { id: resumed?.id ?? selection.id, ownHost, isEverything: selection.sources.length === 0 };
   const snapshots = await repository.snapshots();
-  const { id } = chooseBackup(snapshots, wanted);
+  const { id, host } = chooseBackup(snapshots, wanted);
   const stored = await readCatalog(repository, id);
   const catalog = withCurrentIds(stored, snapshots);
-  const progress = resumed ?? { id, restored: [], skipped: [], checkpoints: {} };
+  const progress = resumed ?? { id, restored: [], skipped: [], access: [], checkpoints: {} };
   // JSON leaves out the fields that are undefined.
   const store = (): void => work.remember(JSON.parse(JSON.stringify(progress)));
   store();
+  const announce = (source: string, text: string): void => {
+    progress.access = [...progress.access.filter((one) => one.source !== source), { source, text }];
+    store();
+    work.daemon.log.info({ source, access: text }, "a restore grants access");
+  };
+  const lostUsers = host === ownHost ? [] : catalog.s3Users;
   // The jobs of other features run as parts of this one, without its memory and its progress.
-  const steps = stepsOf(catalog, selection, repository, {
+  const steps = stepsOf({ catalog, lostUsers }, selection, repository, {
     ...work,
     memory: null,
     remember() {},
@@ -81,23 +88,30 @@ export async function restoreBackup(
         progress.checkpoints[source] = { ...progress.checkpoints[source], ...change };
         store();
       };
-      const outcome = await run(show, { resumed: progress.checkpoints[source] ?? {}, remember });
+      const outcome = await run(show, { resumed: progress.checkpoints[source] ?? {}, remember, announce });
       if ("to" in outcome) progress.restored.push({ source, to: outcome.to });
       else progress.skipped.push({ source, reason: outcome.skipped });
       delete progress.checkpoints[source];
       store();
     } catch (error) {
       signal.throwIfAborted();
-      if (concernsTarget(error)) throw error;
+      if (isMicrocephError(error) && concernsTarget(error)) {
+        const details = { cause: error, data: error.data, hint: error.hint };
+        throw new MicrocephError(error.code, error.message + grantedText(progress), details);
+      }
       failures.push({ source, error: messageOf(error) });
     }
   }
   if (failures.length > 0) {
     const done =
       progress.restored.length > 0 ? ` (${progress.restored.length} other sources were restored)` : "";
-    throw new MicrocephError("BACKUP_INCOMPLETE", `could not restore ${failureText(failures)}${done}`, {
-      hint: "Correct the cause, and run the command again. If you gave --path, check its spelling; the path is relative to the share.",
-    });
+    throw new MicrocephError(
+      "BACKUP_INCOMPLETE",
+      `could not restore ${failureText(failures)}${done}${grantedText(progress)}`,
+      {
+        hint: "Correct the cause, and run the command again. If you gave --path, check its spelling; the path is relative to the share.",
+      },
+    );
   }
   const rewritten = stored.entries
     .filter(({ source }) => progress.restored.some((one) => one.source === source))
@@ -109,7 +123,14 @@ export async function restoreBackup(
     }));
   const skipped = [...progress.skipped, ...rewritten, ...(wanted.isEverything ? gapsOf(catalog) : [])];
   const omissions = selection.path === undefined ? omissionsOf(progress.restored) : [];
-  return { id, at: catalog.at, omissions, restored: progress.restored, skipped };
+  return { id, at: catalog.at, omissions, restored: progress.restored, skipped, access: progress.access };
+}
+
+/** The end of an error message. A repeated restore skips these users and shares, so it would not mention them. */
+function grantedText({ access }: Pick<z.output<typeof restoreProgress>, "access">): string {
+  if (access.length === 0) return "";
+  const sources = access.map(({ source }) => source).join(", ");
+  return `. The restore may already have brought back the passwords, keys or access lists of ${sources}`;
 }
 
 /** The sources that a restore of everything leaves out, or has only from an earlier day. */
@@ -134,54 +155,64 @@ export function failureText(failures: readonly SourceFailure[]): string {
 }
 
 function stepsOf(
-  catalog: Catalog,
+  { catalog, lostUsers }: { readonly catalog: Catalog; readonly lostUsers: readonly S3UserRecord[] },
   selection: RestoreSelection,
   repository: Repository,
   work: CephWork,
 ): Step[] {
   const isNamed = selection.sources.length > 0;
-  const entries = selectEntries(catalog.entries, selection);
+  const entries = selectEntries(catalog, selection);
   const path = selection.path === undefined ? undefined : relativePath(selection.path);
   const restoreEntry = (entry: Entry): Step => ({
     source: entry.source,
     run: (show, memory) =>
-      restoreSource({
-        ...memory,
-        work,
-        repository,
-        entry,
-        isNamed,
-        newName: selection.as,
-        copyName: copyNameOf(entry, catalog),
-        path,
-        onMessage: (message) => {
-          const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
-          if (counts === undefined) return;
-          const done = counts.bytes_restored + counts.bytes_done;
-          show(
-            Math.min(1, done / Math.max(1, entry.bytes)),
-            `: ${formatBytes(done)} of ${formatBytes(entry.bytes)}`,
-          );
+      restoreSource(
+        {
+          ...memory,
+          work,
+          repository,
+          entry,
+          isNamed,
+          newName: selection.as,
+          copyName: copyNameOf(entry, catalog),
+          path,
+          onMessage: (message) => {
+            const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
+            if (counts === undefined) return;
+            const done = counts.bytes_restored + counts.bytes_done;
+            show(
+              Math.min(1, done / Math.max(1, entry.bytes)),
+              `: ${formatBytes(done)} of ${formatBytes(entry.bytes)}`,
+            );
+          },
         },
-      }),
+        lostUsers,
+      ),
   });
-  // Restoring single sources never brings back a user who was removed on purpose.
-  const users = (isNamed ? [] : catalog.users).map(
-    (record): Step => ({ source: `user:${record.account.name}`, run: () => restoreUser(record, work) }),
+  const shares = catalog.entries.flatMap(({ definition }) =>
+    definition.kind === "share" ? definition.settings : [],
   );
-  const s3Users = (isNamed ? [] : catalog.s3Users).map((record): Step => {
-    const source = `s3-user:${record.name}`;
-    return {
-      source,
-      run: async () =>
-        (await restoreS3User(record, work)) ? { to: source } : { skipped: "the user already exists" },
-    };
-  });
+  const users = catalog.users.map(
+    (record): Step => ({
+      source: `user:${record.account.name}`,
+      run: (_, { announce }) => restoreUser(record, shares, work, announce),
+    }),
+  );
+  const s3Users = catalog.s3Users.map(
+    (record): Step => ({
+      source: `s3-user:${record.name}`,
+      run: async (_, { announce }) => {
+        await ensureGateway(work);
+        return restoreS3User(record, work, announce);
+      },
+    }),
+  );
+  const isSelected = ({ source }: Step): boolean => isUserSelected(source, selection);
   const isBucket = ({ definition }: Entry): boolean => definition.kind === "bucket";
   return [
-    ...users,
+    ...users.filter(isSelected),
     ...entries.filter((entry) => !isBucket(entry)).map(restoreEntry),
-    ...s3Users,
+    ...s3Users.filter(isSelected),
     ...entries.filter(isBucket).map(restoreEntry),
   ];
 }
@@ -192,7 +223,7 @@ function copyNameOf(entry: Entry, catalog: Catalog): string {
   return `restored-${at.slice(0, 16).replace(/[-:]/g, "").replace("T", "-")}`;
 }
 
-async function restoreSource(restoring: Restoring): Promise<Outcome> {
+async function restoreSource(restoring: Restoring, lostUsers: readonly S3UserRecord[]): Promise<Outcome> {
   const { definition, source, at } = restoring.entry;
   switch (definition.kind) {
     case "share": {
@@ -208,23 +239,10 @@ async function restoreSource(restoring: Restoring): Promise<Outcome> {
     case "image":
       return restoreImage(definition, restoring);
     case "bucket":
-      return restoreBucket(definition, restoring);
+      return restoreBucket(definition, restoring, lostUsers);
     case "cluster":
       return {
         skipped: "the cluster's keys and settings can be restored only with `microceph cluster restore`",
       };
   }
-}
-
-/** The hash is stored first, so that a gateway finds it as soon as it sees the account. */
-async function restoreUser(
-  { account, hash }: UserRecord,
-  { cluster, ceph, signal }: CephWork,
-): Promise<Outcome> {
-  const { name } = account;
-  const accounts = accountsOf(cluster.document.view().services);
-  if (accounts.some((one) => one.name === name)) return { skipped: "the user already exists" };
-  await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
-  accountEntry.put(cluster.document, { ...account, uid: uidFor(name, [...accounts, account]) });
-  return { to: `user:${name}` };
 }

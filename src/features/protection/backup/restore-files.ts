@@ -2,6 +2,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { FileNaming } from "../../storage/share-volumes/file-naming.ts";
+import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import {
   type Shortage,
   shortage,
@@ -21,6 +22,13 @@ interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly target: Target;
   readonly naming: FileNaming;
   readonly writable: WritableBytes;
+  /** The RADOS namespace of each folder that has one, if the destination is a file system. */
+  readonly namespaces?: Readonly<Record<string, string>>;
+}
+
+/** The directory with the shares, relative to the root of a file system; null for a share. */
+export function sharesIn({ kind }: Target): string | null {
+  return kind === "fs" ? sharesDirectory.slice(1) : null;
 }
 
 /** Only the message of a source's error reaches the user, so it contains the remedies. */
@@ -37,9 +45,9 @@ export function shortageError(lack: Shortage, target: Target): MicrocephError {
 }
 
 /**
- * Fills an empty directory. If it has files, the backup goes to a new directory in it if `mayCopy` is set. Returns the
- * name of that directory, "" for the directory itself, or null if nothing was restored. Throws RESTORE_REFUSED if the
- * files do not fit.
+ * Fills a directory that is empty, apart from what other restores have put there (`backup_placement.py`). If it has files,
+ * the backup goes to a new directory in it if `mayCopy` is set. Returns the name of that directory, "" for the directory
+ * itself, or null if nothing was restored. Throws RESTORE_REFUSED if the files do not fit.
  */
 export async function restoreFiles(
   {
@@ -50,13 +58,13 @@ export async function restoreFiles(
     resumed,
     remember,
     onMessage,
-  }: Omit<Restoring, "work" | "isNamed" | "newName">,
-  { mayCopy, target, naming, writable, ...directory }: Destination,
+  }: Omit<Restoring, "work" | "isNamed" | "newName" | "announce">,
+  { mayCopy, target, naming, writable, namespaces = {}, ...directory }: Destination,
 ): Promise<string | null> {
   const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
     let result: unknown;
     const shared = { snapshot: entry.snapshot, root: entry.path, path: path ?? null, name: copyName, naming };
-    await repository.run(helperCommand(task, { ...shared, ...request }), {
+    await repository.run(helperCommand(task, { ...shared, shares: sharesIn(target), ...request }), {
       ...directory,
       onMessage: (message) => {
         if (message.message_type === "result") result = message;
@@ -73,7 +81,13 @@ export async function restoreFiles(
     remember({ directory: undefined });
   }
   const restic = repository.restic("--no-lock");
-  const chosen = await run("fill-files", { restic, bytes: entry.bytes, writable, beside: mayCopy });
+  const chosen = await run("fill-files", {
+    restic,
+    bytes: entry.bytes,
+    writable,
+    namespaces,
+    beside: mayCopy,
+  });
   if (chosen === null) return null;
   remember({ directory: chosen });
   const placed = await run("place-files", { directory: chosen });

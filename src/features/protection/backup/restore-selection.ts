@@ -2,9 +2,9 @@ import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { bucketName } from "../../access/s3/bucket-name.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
-import { shareName } from "../../storage/share-volumes/names.ts";
 import { rbdName } from "../../storage/snapshots/target.ts";
-import { type Entry, matches } from "./catalog.ts";
+import { type Catalog, type Entry, matches } from "./catalog.ts";
+import { shareName } from "../../storage/share-volumes/names.ts";
 import type { RestoreSelection } from "./contract.ts";
 
 const nameRules: Readonly<Record<string, z.ZodType>> = {
@@ -33,17 +33,28 @@ export function checkSelection({ sources, path, as }: RestoreSelection): void {
   const kind = source.split(":")[0] ?? "";
   if (path !== undefined && kind !== "share" && kind !== "fs")
     throw usage("--path applies only to a share or a file system");
+  if (kind.endsWith("user")) throw usage("a user cannot be restored under another name; omit --as");
   if (path !== undefined) relativePath(path);
   const problem = as === undefined ? undefined : nameRules[kind]?.safeParse(as).error?.issues[0]?.message;
   if (problem !== undefined) throw usage(`the name after --as is not valid: ${problem}`);
 }
 
-/** The entries to restore. File systems come first, because only an empty one is filled in place. Throws NOT_FOUND. */
+/** Whether a user is restored, such as `user:alice`. Naming other sources never brings a user back. */
+export function isUserSelected(source: string, { sources }: Pick<RestoreSelection, "sources">): boolean {
+  return sources.length === 0 || sources.some((pattern) => matches(source, pattern));
+}
+
+/** The entries to restore. File systems come first, because they hold the files of removed shares. Throws NOT_FOUND. */
 export function selectEntries(
-  entries: readonly Entry[],
+  { entries, users, s3Users }: Pick<Catalog, "entries" | "users" | "s3Users">,
   { sources }: Pick<RestoreSelection, "sources">,
 ): Entry[] {
-  const unknown = sources.find((pattern) => !entries.some(({ source }) => matches(source, pattern)));
+  const names = [
+    ...entries.map(({ source }) => source),
+    ...users.map(({ account }) => `user:${account.name}`),
+    ...s3Users.map(({ name }) => `s3-user:${name}`),
+  ];
+  const unknown = sources.find((pattern) => !names.some((name) => matches(name, pattern)));
   if (unknown !== undefined) {
     throw new MicrocephError(
       "NOT_FOUND",

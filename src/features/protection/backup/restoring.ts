@@ -17,6 +17,9 @@ export const checkpoint = z.object({
 });
 export type Checkpoint = z.output<typeof checkpoint>;
 
+/** Records who gets access through a user or share. It is called before the access is granted, so no crash hides it. */
+export type Announce = (source: string, text: string) => void;
+
 /** The restore of one source. */
 export interface Restoring {
   readonly work: CephWork;
@@ -34,6 +37,7 @@ export interface Restoring {
   readonly resumed: Checkpoint;
   /** Changes the given fields of the checkpoint durably. */
   readonly remember: (change: Checkpoint) => void;
+  readonly announce: Announce;
   /** Takes the progress of restic and of the helper. */
   readonly onMessage: (message: Message) => void;
 }

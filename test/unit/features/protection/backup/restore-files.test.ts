@@ -81,6 +81,44 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
     expect(listing().filter((path) => /note/i.test(path))).toEqual(["NOTE", "copy/._Note", "copy/Note"]);
   });
 
+  it("fills a file system beside its shares, folders and restored copies, but only once", async () => {
+    const saved =
+      "notes/todo volumes/pods/one/file volumes/_microceph-shares:docs.meta volumes/_index/clone/one";
+    const present =
+      "volumes/microceph-shares/docs/file volumes/_microceph-shares:docs.meta restored-20260101-0200/a";
+    const create = (paths: string): string =>
+      `for f in ${paths}; do mkdir -p "$(dirname $f)"; touch $f; done`;
+    shell(`rm -rf out; mkdir -p out/volumes/pods out/volumes/_index/clone fs/files`);
+    shell(`(cd out; ${create(present)}); cd fs/files; ${create(saved)}`);
+    await use(async (repository) => {
+      await repository.run(
+        { argv: repository.restic("backup", "--tag=fs", "files") },
+        { cwd: join(base, "fs") },
+      );
+      const snapshot = (await repository.snapshots()).find(({ tags }) => tags.includes("fs"))?.id ?? "";
+      const restoring = {
+        repository,
+        entry: { ...entry, snapshot },
+        path: undefined,
+        copyName: "copy",
+        resumed: {},
+      };
+      const restoreAll = (): Promise<string | null> =>
+        restoreFiles(
+          { ...restoring, remember() {}, onMessage() {} },
+          {
+            cwd: join(base, "out"),
+            mayCopy: false,
+            target: { kind: "fs", name: "docs" },
+            naming: "exact",
+            writable: {},
+          },
+        );
+      expect([await restoreAll(), await restoreAll()]).toEqual(["", null]);
+      expect(listing()).toEqual([...present.split(" "), "notes/todo", "volumes/pods/one/file"].sort());
+    });
+  });
+
   it("counts neither holes nor further hard links towards the pool", async () => {
     const results: unknown[] = [];
     await use((repository) => {

@@ -1,0 +1,64 @@
+import { counted } from "../../../ids/counted.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import type { Share, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
+import { servedShares } from "../../access/smb/served.ts";
+import type { Account } from "../../access/users/accounts.ts";
+
+// A backup has the passwords, keys and lists of its own time, which may have been revoked since. These texts say who gets
+// access through a restore.
+
+const listed = (label: string, names: readonly string[]): string[] =>
+  names.length === 0 ? [] : [`${label} ${names.join(", ")}`];
+const addresses = (clients: readonly string[]): string => clients.join(", ") || "any address";
+
+/** @param accounts the names of the users that exist */
+export function shareAccessText(share: ShareSettings, accounts: readonly string[]): string {
+  const { smb, nfs, writer, allUsers, users, readOnlyUsers } = share;
+  const clients = clientListsOf(share);
+  const rights = (protocol: string): string => (writer === protocol ? "read and write" : "read");
+  const grants = [
+    ...listed(
+      `${rights("smb")} for`,
+      allUsers ? [`all${readOnlyUsers.length > 0 ? " other" : ""} users`] : users,
+    ),
+    ...listed("read only for", readOnlyUsers),
+  ];
+  const missing = [...users, ...readOnlyUsers].filter((name) => smb && !accounts.includes(name));
+  const remedy = `microceph backup restore ${missing.map((name) => shellWord(`user:${name}`)).join(" ")}`;
+  return [
+    ...(smb ? [`By SMB from ${addresses(clients.smb)}: ${grants.join("; ") || "no user has access"}.`] : []),
+    ...(nfs ? [`By NFS from ${addresses(clients.nfs)}: ${rights("nfs")}, without a password.`] : []),
+    ...listed("These users do not exist, and cannot sign in:", missing).map(
+      (text) => `${text}. To restore them with their passwords, run \`${remedy}\` with the same --from.`,
+    ),
+  ].join(" ");
+}
+
+/** @param shares the shares that exist when the user is restored */
+export function userAccessText(account: Account, shares: readonly Share[]): string {
+  const served = servedShares(
+    shares.filter(({ smb }) => smb),
+    [account],
+  );
+  const where = (list: "writers" | "readers"): string[] =>
+    served.flatMap((share) => (share[list].length > 0 ? share.name : []));
+  return [
+    `The user can sign in with the password that was set on ${account.passwordSetAt.slice(0, 10)}`,
+    ...listed("can write to", where("writers")),
+    ...listed("can read", where("readers")),
+  ]
+    .join(", and ")
+    .concat(".");
+}
+
+export function s3KeysText(user: string, accessKeys: readonly string[], swiftKeys: number): string {
+  const keys = [...accessKeys, ...(swiftKeys > 0 ? [counted(swiftKeys, "Swift key")] : [])];
+  return keys.length === 0
+    ? `The S3 user ${user} has no keys.`
+    : `These keys of the S3 user ${user} work again: ${keys.join(", ")}.`;
+}
+
+export function newOwnerText(user: string): string {
+  return `The bucket's owner ${user} had been removed, and was created again with a new key, which \`microceph s3 user key ${shellWord(user)}\` shows. The former keys do not work. To restore them too, run \`microceph backup restore ${shellWord(`s3-user:${user}`)}\` with a backup that contains the user.`;
+}

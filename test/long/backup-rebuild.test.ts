@@ -1,0 +1,203 @@
+// What a restore does to access, and that its order does not matter. Set RESTORE_SEED for another order.
+import { mkdtemp, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { checkout } from "../../scripts/lab/layout.ts";
+import type { Connection } from "../../src/features/access/connect/contract.ts";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
+import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
+import { hash32 } from "../../src/mesh/overlay/hash32.ts";
+import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
+import { LabCluster } from "../lab/support/cluster.ts";
+import { configureClient, connect } from "../lab/support/connected-client.ts";
+import { type KubernetesObject, pasteIntoKubernetes, persistentVolume } from "../lab/support/kubernetes.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { rootSuite } from "../lab/support/lab-suite.ts";
+import { useVersion } from "../lab/support/released.ts";
+import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+
+type Key = S3User["keys"][number];
+
+const seed = process.env.RESTORE_SEED ?? "1";
+const labelOf = ({ name, fsid }: Connection): string => `${name}-${fsid.slice(0, 8)}`;
+
+rootSuite("restores in any order", "mounts", () => {
+  let lab: Lab;
+  let host: BackupHost;
+  let carried: string;
+  let releasedBackup: string;
+  let appKey: Key;
+  let original: unknown;
+  let lostCluster: string;
+  let volumes: KubernetesObject[];
+
+  const smb = async (): Promise<SmbClient> => new SmbClient(lab, "n1", (await lab.node("n1")).ip);
+  const bobWrites = async (): Promise<string> => (await smb()).try("bob", "photos", "mkdir by-bob");
+  const newS3User = async (name: string): Promise<Key> =>
+    (await host.json<S3User>(`s3 user create ${name}`)).keys[0] ?? expect.fail("no key");
+  const s3 = async (key: Key, path: string, options = ""): Promise<string> =>
+    host.sh(`${signedCurl(key)} ${options} http://${(await lab.node("n1")).ip}/${path} 2>&1 || true`);
+  const restore = (words: string): Promise<string> =>
+    host.sh(`microceph backup restore --from ${carried}/backup ${words}`);
+
+  async function csi(client: Connection, verb: string, driver: string, words: string): Promise<string> {
+    const { conf } = await configureClient(new LabCluster(lab), "n1", client);
+    const script = join(checkout, "test/lab/support/csi-volumes.py");
+    return host.sh(
+      `python3 ${script} ${conf} connect-prod kubernetes-prod ${verb} ${driver} ${labelOf(client)} ${words}`,
+    );
+  }
+
+  async function everything(): Promise<unknown> {
+    const settings = async (name: string): Promise<object> => {
+      const { path, used_bytes, endpoints, gateways_fail_over, ...rest } = await host.json<
+        Record<string, unknown>
+      >(`share show ${name}`);
+      return rest;
+    };
+    const listing = "-path ./volumes/microceph-shares -prune -o -name '_*' -prune -o";
+    return {
+      shares: [await settings("photos"), await settings("docs")],
+      users: await host.json("user list"),
+      photos: await host.describeFiles("photos"),
+      docs: await host.inFiles("docs", "cat plan report"),
+      outsideShares: await host.inFiles(
+        null,
+        `find . -mindepth 1 ${listing} -printf '%p %y %U %m\\n' -type f -exec sha256sum {} ';' | sort`,
+      ),
+      image: await host.sh("rbd export --no-progress vms/disk - | sha256sum"),
+      object: await s3(appKey, "files/note"),
+      keys: (await host.json<S3User>("s3 user key app")).keys,
+    };
+  }
+
+  async function newCluster(): Promise<void> {
+    lab = await Lab.up("rebuild", { nodes: 1 });
+    host = new BackupHost(lab, "n1");
+    await host.sh("microceph cluster bootstrap; microceph disk add loop,2G,1; microceph waitready --storage");
+  }
+
+  beforeAll(async () => {
+    carried = await mkdtemp("/var/tmp/microceph-backup-test-");
+    useVersion("9f8c854");
+    try {
+      await newCluster();
+      for (const user of ["alice", "bob"]) await addUser(lab, "n1", user);
+      await host.sh(`microceph share create photos; microceph share set photos --read-only bob
+        microceph share create docs --user alice --read-only bob`);
+      await (await smb()).write("alice", "photos", "beach", "sand");
+      await host.inFiles("docs", "echo plan >plan; echo report >report");
+      await host.attachDisk("300M");
+      await host.sh("microceph backup target add usb /mnt/usb/backup; microceph backup plan --every off");
+      await host.useCheapKey("/mnt/usb/backup");
+      releasedBackup = (await host.json<BackupResult>("backup run")).id;
+      await lab.kill("n1", "daemon");
+    } finally {
+      useVersion("current");
+    }
+    await lab.start("n1");
+    await host.sh(
+      "microceph waitready --storage; microceph pool create vms --pg-num 4; microceph enable rgw",
+    );
+    await host.sh("head -c 2M /dev/urandom | rbd import --no-progress - vms/disk");
+    await host.inFiles(null, "mkdir -m 700 notes; echo milk >notes/todo; chown 77 notes");
+    const client = await connect(new LabCluster(lab), "n1", "kubernetes", "prod");
+    expect(client.confined).toBe(true);
+    lostCluster = labelOf(client);
+    volumes = [
+      persistentVolume("rbd", JSON.parse(await csi(client, "create", "rbd", "kubernetes-prod in-rbd"))),
+      persistentVolume("cephfs", JSON.parse(await csi(client, "create", "cephfs", "shares in-cephfs"))),
+    ];
+    appKey = await newS3User("app");
+    await s3(appKey, "files", "-X PUT");
+    await s3(appKey, "files/note", "-X PUT -d kept");
+    await host.sh(`microceph backup run; cp -a /mnt/usb/backup ${carried}`);
+    original = await everything();
+    expect(original).toMatchObject({ object: "kept", outsideShares: expect.stringContaining("csi-vol-") });
+  }, 900_000);
+  afterAll(async () => {
+    await lab?.down();
+    await rm(carried, { recursive: true, force: true });
+  });
+
+  it("restores the bucket of a removed S3 user without that user's keys, until the user is restored too", async () => {
+    await host.sh("microceph s3 user remove app --purge-data");
+    const output = await restore("bucket:files");
+    expect.soft(await s3(appKey, "files/note")).toContain("403");
+    expect(output).toContain("created again with a new key");
+    const [newKey = appKey] = (await host.json<S3User>("s3 user key app")).keys;
+    expect(await s3(newKey, "files/note")).toBe("kept");
+    expect(await restore("s3-user:app")).toContain(`work again: ${appKey.access_key}`);
+    expect([await s3(appKey, "files/note"), await s3(newKey, "files/note")]).toEqual(["kept", "kept"]);
+    await host.sh(`radosgw-admin key rm --uid=app --access-key=${appKey.access_key}`);
+    expect(await restore("s3-user:app bucket:files")).not.toContain("granted");
+    expect(await s3(appKey, "files/note")).toContain("403");
+  });
+
+  it("announces a removed SMB user that returns, who still cannot write, and keeps a changed password", async () => {
+    await host.sh("microceph user remove bob; echo changed-password | microceph user passwd alice");
+    const output = await restore("");
+    const client = await smb();
+    await expect.poll(() => client.try("bob", "photos", "ls"), { timeout: 60_000 }).toContain("beach");
+    expect.soft(await bobWrites()).toContain("NT_STATUS_ACCESS_DENIED");
+    expect.soft(output).toMatch(/granted.*user:bob: The user can sign in .* can read photos/s);
+    expect(await client.try("alice", "photos", "ls")).toContain("NT_STATUS_LOGON_FAILURE");
+  });
+
+  it("keeps the user lists of an urgent share that a new cluster restores from a backup of the release", async () => {
+    await lab.down();
+    await newCluster();
+    // The new cluster's pools and file system get other IDs than the lost cluster's.
+    await host.sh(`microceph pool create first --pg-num 1; microceph pool create second --pg-num 1
+      for pool in first second; do ceph osd pool application disable $pool rbd --yes-i-really-mean-it; done
+      ceph fs new first first second --force; ceph fs fail first; ceph fs rm first --yes-i-really-mean-it`);
+    const output = await restore(`photos --backup ${releasedBackup}`);
+    expect.soft(output).toMatch(/read only for bob.*microceph backup restore user:bob/s);
+    expect(await host.json("share show photos")).toMatchObject({ read_only_users: ["bob"] });
+  });
+
+  it("gives the same result in any order, and never lets the read-only user write", async () => {
+    const steps = ["docs --path plan", "user:bob", "'user:*'", "fs:shares", "'image:*'", "bucket:files"];
+    steps.sort((a, b) => hash32(seed, a) - hash32(seed, b));
+    for (const words of [...steps, ""]) {
+      const output = await restore(words).catch(String);
+      expect.soft(output, words).toContain(" from the backup ");
+      if (words === "bucket:files") expect.soft(output).toContain(`work again: ${appKey.access_key}`);
+      expect.soft(await bobWrites(), `after ${words}`).toMatch(/NT_STATUS_(?!OBJECT_NAME_COLLISION)/);
+    }
+    await host.inFiles("docs", "test -f restored-*/plan");
+    expect(await everything(), steps.join(", ")).toEqual(original);
+    expect(await (await smb()).read("bob", "photos", "beach")).toBe("sand");
+    expect(await host.json<RestoreResult>(`backup restore --from ${carried}/backup`)).toMatchObject({
+      restored: [],
+      access: [],
+    });
+  });
+
+  it("lets Kubernetes find its volumes again, with a key that is still confined", async () => {
+    const client = await connect(new LabCluster(lab), "n1", "kubernetes", "prod");
+    expect(client.confined).toBe(true);
+    const { script } = client;
+    expect.soft(pasteIntoKubernetes(script, volumes)).toEqual({
+      objects: volumes,
+      output: expect.stringContaining(`export CSI_LOST_CLUSTER=${lostCluster}`),
+      hasFailed: false,
+    });
+    const { objects: moved, hasFailed } = pasteIntoKubernetes(script, volumes, { lostCluster });
+    expect([hasFailed, moved.length]).toEqual([false, 2]);
+    for (const [index, { metadata, spec }] of moved.entries()) {
+      const handle = spec.csi?.volumeHandle ?? "";
+      expect(await csi(client, "read", metadata.name, handle)).toBe(`in-${metadata.name}`);
+      expect(spec).toMatchObject({
+        ...volumes[index]?.spec,
+        csi: { nodeStageSecretRef: { name: labelOf(client) } },
+      });
+    }
+    for (let calls = 0; ; calls += 1) {
+      const interrupted = pasteIntoKubernetes(script, volumes, { lostCluster, calls });
+      if (!interrupted.hasFailed) break;
+      const { objects } = pasteIntoKubernetes(script, interrupted.objects, { lostCluster });
+      expect(new Set(objects), `interrupted after ${calls} requests`).toEqual(new Set(moved));
+    }
+  });
+});
