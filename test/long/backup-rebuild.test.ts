@@ -88,7 +88,9 @@ rootSuite("restores in any order", "mounts", () => {
       await (await smb()).write("alice", "photos", "beach", "sand");
       await host.inFiles("docs", "echo plan >plan; echo report >report");
       await host.attachDisk("300M");
-      await host.sh("microceph backup target add usb /mnt/usb/backup; microceph backup plan --every off");
+      await host.sh(
+        "microceph backup target add usb /mnt/usb/backup; microceph backup plan usb --every off --verify-every off",
+      );
       await host.useCheapKey("/mnt/usb/backup");
       releasedBackup = (await host.json<BackupResult>("backup run")).id;
       await lab.kill("n1", "daemon");
@@ -109,8 +111,9 @@ rootSuite("restores in any order", "mounts", () => {
       persistentVolume("cephfs", JSON.parse(await csi(client, "create", "cephfs", "shares in-cephfs"))),
     ];
     appKey = await newS3User("app");
-    await s3(appKey, "files", "-X PUT");
-    await s3(appKey, "files/note", "-X PUT -d kept");
+    await host.sh(`microceph s3 bucket create files --owner app
+      radosgw-admin caps add --uid=app --caps='users=read'`);
+    await s3(appKey, "files/note", "-H 'content-type: text/plain' -X PUT -d kept");
     await host.sh(`microceph backup run; cp -a /mnt/usb/backup ${carried}`);
     original = await everything();
     expect(original).toMatchObject({ object: "kept", outsideShares: expect.stringContaining("csi-vol-") });
@@ -127,7 +130,11 @@ rootSuite("restores in any order", "mounts", () => {
     expect(output).toContain("created again with a new key");
     const [newKey = appKey] = (await host.json<S3User>("s3 user key app")).keys;
     expect(await s3(newKey, "files/note")).toBe("kept");
+    await host.sh("radosgw-admin user modify --uid=app --max-buckets=7");
     expect(await restore("s3-user:app")).toContain(`work again: ${appKey.access_key}`);
+    expect
+      .soft(JSON.parse(await host.sh("radosgw-admin user info --uid=app")))
+      .toMatchObject({ max_buckets: 7, caps: [] });
     expect([await s3(appKey, "files/note"), await s3(newKey, "files/note")]).toEqual(["kept", "kept"]);
     await host.sh(`radosgw-admin key rm --uid=app --access-key=${appKey.access_key}`);
     expect(await restore("s3-user:app bucket:files")).not.toContain("granted");
@@ -135,7 +142,7 @@ rootSuite("restores in any order", "mounts", () => {
   });
 
   it("announces a removed SMB user that returns, who still cannot write, and keeps a changed password", async () => {
-    await host.sh("microceph user remove bob; echo changed-password | microceph user passwd alice");
+    await host.sh("microceph user remove bob; echo changed-password | microceph user set-password alice");
     const output = await restore("");
     const client = await smb();
     await expect.poll(() => client.try("bob", "photos", "ls"), { timeout: 60_000 }).toContain("beach");
@@ -148,8 +155,7 @@ rootSuite("restores in any order", "mounts", () => {
     await lab.down();
     await newCluster();
     // The new cluster's pools and file system get other IDs than the lost cluster's.
-    await host.sh(`microceph pool create first --pg-num 1; microceph pool create second --pg-num 1
-      for pool in first second; do ceph osd pool application disable $pool rbd --yes-i-really-mean-it; done
+    await host.sh(`for pool in first second; do ceph osd pool create $pool 1; done
       ceph fs new first first second --force; ceph fs fail first; ceph fs rm first --yes-i-really-mean-it`);
     const output = await restore(`photos --backup ${releasedBackup}`);
     expect.soft(output).toMatch(/read only for bob.*microceph backup restore user:bob/s);
@@ -166,7 +172,7 @@ rootSuite("restores in any order", "mounts", () => {
       expect.soft(await bobWrites(), `after ${words}`).toMatch(/NT_STATUS_(?!OBJECT_NAME_COLLISION)/);
     }
     await host.inFiles("docs", "test -f restored-*/plan");
-    expect(await everything(), steps.join(", ")).toEqual(original);
+    expect.soft(await everything(), steps.join(", ")).toEqual(original);
     expect(await (await smb()).read("bob", "photos", "beach")).toBe("sand");
     expect(await host.json<RestoreResult>(`backup restore --from ${carried}/backup`)).toMatchObject({
       restored: [],
@@ -183,8 +189,8 @@ rootSuite("restores in any order", "mounts", () => {
       output: expect.stringContaining(`export CSI_LOST_CLUSTER=${lostCluster}`),
       hasFailed: false,
     });
-    const { objects: moved, hasFailed } = pasteIntoKubernetes(script, volumes, { lostCluster });
-    expect([hasFailed, moved.length]).toEqual([false, 2]);
+    const { objects: moved, hasFailed, output } = pasteIntoKubernetes(script, volumes, { lostCluster });
+    expect([hasFailed, moved.length], output).toEqual([false, 2]);
     for (const [index, { metadata, spec }] of moved.entries()) {
       const handle = spec.csi?.volumeHandle ?? "";
       expect(await csi(client, "read", metadata.name, handle)).toBe(`in-${metadata.name}`);
@@ -192,12 +198,6 @@ rootSuite("restores in any order", "mounts", () => {
         ...volumes[index]?.spec,
         csi: { nodeStageSecretRef: { name: labelOf(client) } },
       });
-    }
-    for (let calls = 0; ; calls += 1) {
-      const interrupted = pasteIntoKubernetes(script, volumes, { lostCluster, calls });
-      if (!interrupted.hasFailed) break;
-      const { objects } = pasteIntoKubernetes(script, interrupted.objects, { lostCluster });
-      expect(new Set(objects), `interrupted after ${calls} requests`).toEqual(new Set(moved));
     }
   });
 });

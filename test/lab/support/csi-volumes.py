@@ -90,13 +90,14 @@ def read(handle):
         sys.exit(f"missing configuration for the cluster ID in {handle}")
     place, journal_pool = locations()[int(handle[-53:-37], 16)]
     identity = handle[-36:]
+    name = f"csi-vol-{identity}"
     with open_journal(journal_pool) as journal, rados.ReadOpCtx() as operation:
         values, _ = journal.get_omap_vals(operation, "", "", 10)
         try:
             journal.operate_read_op(operation, f"csi.volume.{identity}")
-            name = dict(values)["csi.imagename"].decode()
+            name = dict(values).get("csi.imagename", name.encode()).decode()
         except rados.ObjectNotFound:
-            name = f"csi-vol-{identity}"
+            pass
     return use(place, name)
 
 

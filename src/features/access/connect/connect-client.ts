@@ -4,6 +4,7 @@ import { tolerate } from "../../../ceph/command/arguments.ts";
 import { ciphersOf } from "../../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { readEncryption } from "../../../ceph/command/network-encryption.ts";
+import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { cephKeyKind } from "../../../ceph/config/keyring.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
@@ -13,10 +14,11 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { accessOf } from "../../../node/runtime-of.ts";
 import { connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "../../cluster/config/older-keys.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { clientRow, monitorFacts } from "./client-monitors.ts";
+import { csiVolumesIn } from "./csi-volumes.ts";
 import { hostsOf, monitorList } from "./monitor-list.ts";
 import { provideStorage } from "./provide-storage.ts";
 import { type ClientRecord, clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts";
@@ -86,6 +88,8 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
     pool: pools.find((one) => one.name === storage.pool)?.id ?? null,
     fs: fileSystems.find((one) => one.name === storage.fs)?.id ?? null,
   };
+  const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
+  const volumes = kind === "kubernetes" && { csiVolumes: await csiVolumesIn(storage, ceph, rbd, signal) };
   const addresses = [...new Set(endpoints.flatMap(hostsOf))];
   const chosen = request.fs !== undefined || previous?.chosen === true;
   const record = { name, kind, ...storage, addresses, ...(chosen && { chosen }) };
@@ -106,7 +110,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
       ...(replaced ? formerFilesNotes(replaced, record) : []),
       ...(exposure === null ? [] : [`Warning: ${exposure}`]),
     ],
-    script: setupScript({ ...record, fsid, key, endpoints, encryption, storageIds }),
+    script: setupScript({ ...record, fsid, key, endpoints, encryption, storageIds, ...volumes }),
   };
 };
 

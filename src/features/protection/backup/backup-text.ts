@@ -134,7 +134,14 @@ export function verifiedText({ id, samples, read }: VerifyResult): string {
   return `No errors were found. The check read ${part}, and restored and compared ${counted(samples, "sample")} of the backup ${id}.\n`;
 }
 
-export function restoredText({ id, at, omissions = [], restored, skipped, access = [] }: RestoreResult): string {
+export function restoredText({
+  id,
+  at,
+  omissions = [],
+  restored,
+  skipped,
+  access = [],
+}: RestoreResult): string {
   const lines = [
     `${restored.length === 0 ? "Nothing was restored" : "Restored"} from the backup ${id} of ${utc(at)}:`,
     ...restored.map(({ source, to }) => `  ${source}${to === source ? "" : ` to ${to}`}`),

@@ -9,7 +9,7 @@ import re
 import shutil
 
 from backup_contents import Contents
-from backup_placement import DIRECTORY, VOLUMES, is_vacant, lacks_anything, merge
+from backup_placement import DIRECTORY, VOLUMES, changed_permissions, is_directory, is_vacant, lacks_anything, merge
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
 from snapshot_names import Naming
@@ -138,6 +138,20 @@ def prepare_namespaces(tree: str, namespaces: dict[str, str], contents: Contents
             os.setxattr(path, "ceph.dir.layout.pool_namespace", namespace.encode())
 
 
+def subdirectories(directory: str) -> list[str]:
+    names = os.listdir(directory) if is_directory(directory) else []
+    return list(filter(is_directory, (f"{directory}/{name}" for name in names)))
+
+
+def set_subvolume_layouts(tree: str, pool: str) -> None:
+    """`ceph fs subvolume info`, which ceph-csi calls before each mount, fails if a subvolume only inherits its layout."""
+    for group in subdirectories(f"{tree}/{VOLUMES}"):
+        for subvolume in subdirectories(group):
+            if os.path.lexists(f"{subvolume}/.meta"):
+                for files in subdirectories(subvolume):
+                    os.setxattr(files, "ceph.dir.layout.pool", pool.encode())
+
+
 def fill(request: Request) -> None:
     """Restores into a hidden directory. Running it again continues.
 
@@ -150,9 +164,10 @@ def fill(request: Request) -> None:
         return
     staging = staging_name(request, in_place)
     paths = [] if request["path"] is None else contents.find(naming, request["path"])
+    here = os.open(".", DIRECTORY)
+    pool = pool_of([here])
     if not os.path.lexists(staging):
-        here = os.open(".", DIRECTORY)
-        shortage = contents.shortage(paths or [request["root"]], here, pool_of([here]))
+        shortage = contents.shortage(paths or [request["root"]], here, pool)
         if shortage is not None:
             report("result", directory=None, shortage=shortage)
             return
@@ -161,10 +176,12 @@ def fill(request: Request) -> None:
     restore = [*request["restic"], "restore", "--sparse", request["snapshot"], *includes]
     descriptor, lock = open_staging(staging)
     base = f"/proc/self/fd/{descriptor}"
-    if not os.path.lexists(f"{base}/ready"):
+    is_ready = os.path.lexists(f"{base}/ready")
+    tree = f"{base}/{'ready' if is_ready else 'partial'}{request['root']}"
+    if not is_ready:
         os.makedirs(f"{base}/partial", exist_ok=True)
         if request["path"] is None:
-            prepare_namespaces(f"{base}/partial{request['root']}", request["namespaces"], contents)
+            prepare_namespaces(tree, request["namespaces"], contents)
         try:
             finish(start([*restore, "--target", f"{base}/partial"], pass_fds=[descriptor]))
             if not all(os.path.lexists(f"{base}/partial{path}") for path in paths):
@@ -175,7 +192,10 @@ def fill(request: Request) -> None:
                 shutil.rmtree("partial", dir_fd=descriptor)
                 remove_staging(staging, descriptor, lock)
             raise
-    report("result", directory="" if in_place else free_name(request["name"], naming))
+        if in_place and request["shares"] is not None and pool is not None:
+            set_subvolume_layouts(tree, pool)
+    changed = changed_permissions(tree, request["shares"]) if in_place and os.path.lexists(tree) else []
+    report("result", directory="" if in_place else free_name(request["name"], naming), changed=changed)
 
 
 def place(request: Request) -> None:

@@ -60,6 +60,27 @@ def lacks_anything(contents: Contents, shares: str | None, directory: str = "") 
     return False
 
 
+def changed_permissions(tree: str, shares: str | None, directory: str = "") -> list[str]:
+    """Describes each existing directory whose owner, mode or extended attributes `merge` would change."""
+
+    def permissions(path: str) -> str:
+        status = os.lstat(path)
+        return f"owner {status.st_uid}:{status.st_gid}, mode {stat.S_IMODE(status.st_mode):o}"
+
+    def attributes(path: str) -> set[tuple[str, bytes]]:
+        return {(name, os.getxattr(path, name)) for name in os.listxattr(path)}
+
+    live = directory or "."
+    is_kept = permissions(tree) == permissions(live) and attributes(tree) <= attributes(live)
+    changes = [] if is_kept else [f"/{directory} (formerly {permissions(live)})"]
+    for entry in sorted(os.listdir(tree)):
+        path, staged = posixpath.join(directory, entry), f"{tree}/{entry}"
+        is_merged = is_mergeable(path, shares) and not is_manager_state(path, shares)
+        if is_merged and is_directory(staged) and is_directory(path):
+            changes += changed_permissions(staged, shares, path)
+    return changes
+
+
 def merge(tree: str, naming: Naming, shares: str | None, directory: str = "", into: str = ".") -> bool:
     """Moves the entries of `tree` whose names are free. If none is left, it removes `tree` and returns True."""
     status = os.lstat(tree)

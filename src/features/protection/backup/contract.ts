@@ -152,7 +152,7 @@ export interface RestoreResult {
   readonly omissions?: readonly string[];
   readonly restored: readonly { readonly source: string; readonly to: string }[];
   readonly skipped: readonly { readonly source: string; readonly reason: string }[];
-  /** Who has got access through the restored users and shares. Earlier versions omit this. */
+  /** Who has got access through the restored users, shares and directories. Earlier versions omit this. */
   readonly access?: readonly { readonly source: string; readonly text: string }[];
 }
 

@@ -118,7 +118,7 @@ async function restoreInto(
     mount: (argv) =>
       mountedCommand(
         work.cluster.deps.cephNode,
-        { ...filesIn(files, null), access: confinedFolders.length > 0 ? "layout" : "write" },
+        { ...filesIn(files, null), access: files.target.kind === "fs" ? "layout" : "write" },
         argv,
         work.signal,
       ),
@@ -168,6 +168,7 @@ export async function restoreShare(
       throw new MicrocephError(error.code, text, { cause: error });
     });
     const accounts = accountsOf(services()).map((one) => one.name);
+    // This replaces any announcement about the directory's permissions, which no client has used yet.
     announce(`share:${name}`, shareAccessText(settings, accounts));
     remember({ createsShare: true });
     await createShareJob.run(work.daemon, settings, work);

@@ -13,9 +13,15 @@ import {
 import type { Target } from "../../storage/snapshots/target.ts";
 import { helperCommand } from "./helper.ts";
 import type { RunOptions } from "./repository.ts";
+import { permissionsText } from "./restored-access.ts";
 import type { Restoring } from "./restoring.ts";
 
-const answer = z.object({ directory: z.string().nullable(), shortage: shortage.optional() });
+const answer = z.object({
+  directory: z.string().nullable(),
+  shortage: shortage.optional(),
+  /** The existing directories that will get their permissions from the backup. */
+  changed: z.array(z.string()).default([]),
+});
 
 interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly mayCopy: boolean;
@@ -57,8 +63,9 @@ export async function restoreFiles(
     copyName,
     resumed,
     remember,
+    announce,
     onMessage,
-  }: Omit<Restoring, "work" | "isNamed" | "newName" | "announce">,
+  }: Omit<Restoring, "work" | "isNamed" | "newName">,
   { mayCopy, target, naming, writable, namespaces = {}, ...directory }: Destination,
 ): Promise<string | null> {
   const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
@@ -71,8 +78,9 @@ export async function restoreFiles(
         else onMessage(message);
       },
     });
-    const { directory: chosen, shortage: lack } = answer.parse(result);
+    const { directory: chosen, shortage: lack, changed } = answer.parse(result);
     if (lack !== undefined) throw shortageError(lack, target);
+    if (changed.length > 0) announce(`${target.kind}:${target.name}`, permissionsText(changed));
     return chosen;
   };
   if (resumed.directory !== undefined) {

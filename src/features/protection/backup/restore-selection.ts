@@ -2,9 +2,9 @@ import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { bucketName } from "../../access/s3/bucket-name.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
+import { shareName } from "../../storage/share-volumes/names.ts";
 import { rbdName } from "../../storage/snapshots/target.ts";
 import { type Catalog, type Entry, matches } from "./catalog.ts";
-import { shareName } from "../../storage/share-volumes/names.ts";
 import type { RestoreSelection } from "./contract.ts";
 
 const nameRules: Readonly<Record<string, z.ZodType>> = {

@@ -3,9 +3,9 @@ import { withKeyFile } from "../../../ceph/command/rbd.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { adminTimeoutMs, radosgwAdminOf } from "../../access/s3/radosgw-admin.ts";
 import { s3UsersOf } from "../../access/s3/s3-users.ts";
+import { accountEntry, accountsOf, passwordKey, uidFor } from "../../access/users/accounts.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, shareEntry, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { accountEntry, accountsOf, passwordKey, uidFor } from "../../access/users/accounts.ts";
 import type { S3UserRecord, UserRecord } from "./catalog.ts";
 import { newOwnerText, s3KeysText, userAccessText } from "./restored-access.ts";
 import type { Announce, Outcome } from "./restoring.ts";
@@ -47,10 +47,31 @@ const s3Metadata = z.looseObject({
   data: z.looseObject({
     display_name: z.string().default(""),
     keys: z.array(z.looseObject({ access_key: z.string() })).default([]),
-    swift_keys: z.array(z.unknown()).default([]),
+    swift_keys: z.array(z.looseObject({ user: z.string() })).default([]),
+    subusers: z.array(z.looseObject({ id: z.string() })).default([]),
+    caps: z.array(z.unknown()).default([]),
   }),
 });
 type S3Metadata = z.output<typeof s3Metadata>;
+
+/**
+ * Adds the former keys to a user that `createOwner` has created. Everything else stays as it is, because an application
+ * may already use the new key, and the operator may have limited or suspended the user since.
+ */
+function withFormerKeys(present: S3Metadata, { data: former }: S3Metadata): S3Metadata {
+  const union = <T>(old: readonly T[], current: readonly T[], id: keyof T): T[] => [
+    ...old.filter((one) => !current.some((other) => other[id] === one[id])),
+    ...current,
+  ];
+  const data = {
+    ...present.data,
+    display_name: former.display_name,
+    keys: union(former.keys, present.data.keys, "access_key"),
+    swift_keys: union(former.swift_keys, present.data.swift_keys, "user"),
+    subusers: union(former.subusers, present.data.subusers, "id"),
+  };
+  return { ...present, data };
+}
 
 export async function hasS3User(name: string, work: CephWork): Promise<boolean> {
   return (await s3UsersOf(work).list()).some((one) => one.name === name);
@@ -70,15 +91,11 @@ export async function restoreS3User(
     : undefined;
   const isNewOwner = ({ data }: S3Metadata): boolean => data.display_name === newOwnerName;
   if (present !== undefined && (!isNewOwner(present) || isNewOwner(former))) return existing;
-  const formerKeys = former.data.keys.map(({ access_key }) => access_key);
-  // An application may already use the key that the new owner was given.
-  const keys = [
-    ...former.data.keys,
-    ...(present?.data.keys ?? []).filter(({ access_key }) => !formerKeys.includes(access_key)),
-  ];
-  const swiftKeys = [...former.data.swift_keys, ...(present?.data.swift_keys ?? [])];
-  const merged = { ...(present ?? former), data: { ...former.data, keys, swift_keys: swiftKeys } };
-  announce(source, s3KeysText(name, formerKeys, former.data.swift_keys.length));
+  const { keys, swift_keys, caps, admin } = former.data;
+  const formerRights = caps.length > 0 || String(admin) === "true" ? "administrative" : "former";
+  const accessKeys = keys.map(({ access_key }) => access_key);
+  announce(source, s3KeysText(name, accessKeys, swift_keys.length, present ? "present" : formerRights));
+  const merged = present === undefined ? metadata : withFormerKeys(present, former);
   await withKeyFile(work.cluster.deps.cephNode.deps.paths, JSON.stringify(merged), (file) =>
     run(["metadata", "put", `user:${name}`, `--infile=${file}`], adminTimeoutMs),
   );

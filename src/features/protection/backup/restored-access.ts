@@ -1,9 +1,9 @@
 import { counted } from "../../../ids/counted.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import type { Share, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { servedShares } from "../../access/smb/served.ts";
 import type { Account } from "../../access/users/accounts.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import type { Share, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 
 // A backup has the passwords, keys and lists of its own time, which may have been revoked since. These texts say who gets
 // access through a restore.
@@ -52,11 +52,28 @@ export function userAccessText(account: Account, shares: readonly Share[]): stri
     .concat(".");
 }
 
-export function s3KeysText(user: string, accessKeys: readonly string[], swiftKeys: number): string {
+/** @param directories each directory with its former owner and mode */
+export function permissionsText(directories: readonly string[]): string {
+  return `These existing directories got their owner, mode and ACL from the backup: ${directories.join(", ")}.`;
+}
+
+/** @param rights `present` if the keys join an existing user, and `administrative` if they get back more than access to data */
+export function s3KeysText(
+  user: string,
+  accessKeys: readonly string[],
+  swiftKeys: number,
+  rights: "former" | "administrative" | "present",
+): string {
   const keys = [...accessKeys, ...(swiftKeys > 0 ? [counted(swiftKeys, "Swift key")] : [])];
+  const notes = {
+    former: "",
+    administrative: " The user has its administrative capabilities again.",
+    present:
+      " The user keeps its present capabilities, quotas and suspension, instead of those in the backup.",
+  };
   return keys.length === 0
-    ? `The S3 user ${user} has no keys.`
-    : `These keys of the S3 user ${user} work again: ${keys.join(", ")}.`;
+    ? `The backup has no keys of the S3 user ${user}.${notes[rights]}`
+    : `These keys of the S3 user ${user} work again: ${keys.join(", ")}.${notes[rights]}`;
 }
 
 export function newOwnerText(user: string): string {

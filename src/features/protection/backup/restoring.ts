@@ -17,7 +17,7 @@ export const checkpoint = z.object({
 });
 export type Checkpoint = z.output<typeof checkpoint>;
 
-/** Records who gets access through a user or share. It is called before the access is granted, so no crash hides it. */
+/** Records who gets access through a source. It is called before the access is granted, so no crash hides it. */
 export type Announce = (source: string, text: string) => void;
 
 /** The restore of one source. */

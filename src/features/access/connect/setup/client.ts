@@ -12,6 +12,8 @@ export type KeyedClient = Client & {
   readonly encryption: EncryptionMode;
   /** Ceph's IDs of the client's pool and file system. */
   readonly storageIds: { readonly pool: number | null; readonly fs: number | null };
+  /** The UUIDs of the volumes that exist in the pool and the folder of a Kubernetes client. */
+  readonly csiVolumes?: { readonly images: readonly string[]; readonly subvolumes: readonly string[] };
 };
 
 /** The shell commands for one kind of client. They may call the functions that `scripts.ts` defines. */

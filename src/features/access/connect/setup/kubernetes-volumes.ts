@@ -23,19 +23,28 @@ const hex = (value: number, digits: number): string => value.toString(16).padSta
 const listing = (paths: readonly string[]): string =>
   `--no-headers -o 'custom-columns=${paths.map((path, index) => `C${index}:${path}`).join(",")}'`;
 
-/** The branches of a `case` on `$pool/$image/$fs/$subvolume/$path` that set the new handle and the mount options. */
+/** A quoted list for the shell. A terminal limits the length of a pasted line. */
+const quotedList = (uuids: readonly string[] = []): string =>
+  `'${uuids.map((uuid, index) => `${uuid}${index % 20 === 19 ? "\n" : " "}`).join("")}'`;
+
+/** The branches of a `case` on `$pool/$image/$fs/$subvolume/$path` that set the new handle, copies and mount options. */
 function locationBranches(client: KeyedClient): string[] {
   const { pool, fs, folder, storageIds } = client;
   const label = labelOf(client);
-  const branch = (pattern: string, id: number | null, option: string): string[] =>
+  const branch = (pattern: string, id: number | null, option: string, copies: string): string[] =>
     id === null
       ? []
       : [
-          `${pattern}) moved=0001-${hex(label.length, 4)}-${label}-${hex(id, 16)}-$uuid options='${isV2Only(client) ? `,"${option}":"ms_mode=prefer-crc"` : ""}' ;;`,
+          `${pattern}) moved=0001-${hex(label.length, 4)}-${label}-${hex(id, 16)}-$uuid copies=$${copies} options='${isV2Only(client) ? `,"${option}":"ms_mode=prefer-crc"` : ""}' ;;`,
         ];
   return [
-    ...branch(`"${pool}/csi-vol-$uuid/"*`, storageIds.pool, "mapOptions"),
-    ...branch(`*"/${fs}/csi-vol-$uuid//volumes/${folder}/"*`, storageIds.fs, "kernelMountOptions"),
+    ...branch(`"${pool}/csi-vol-$uuid/"*`, storageIds.pool, "mapOptions", "images"),
+    ...branch(
+      `*"/${fs}/csi-vol-$uuid//volumes/${folder}/"*`,
+      storageIds.fs,
+      "kernelMountOptions",
+      "subvolumes",
+    ),
   ];
 }
 
@@ -46,7 +55,11 @@ function replacementPatch(label: string): string {
   const patch = {
     metadata: {
       ...{ uid: null, resourceVersion: null, creationTimestamp: null, managedFields: null },
-      annotations: { [`${annotation}-name`]: label, [`${annotation}-namespace`]: "$namespace" },
+      annotations: {
+        [`${annotation}-name`]: label,
+        [`${annotation}-namespace`]: "$namespace",
+        "microceph-former-handle": "$handle",
+      },
     },
     spec: {
       csi: {
@@ -71,6 +84,8 @@ export function moveRestoredVolumes(client: KeyedClient): string {
   const label = labelOf(client);
   const pending = `microceph-moving=${label}`;
   return `former=\${CSI_LOST_CLUSTER:-}
+images=${quotedList(client.csiVolumes?.images)}
+subvolumes=${quotedList(client.csiVolumes?.subvolumes)}
 volumes=$(kubectl get persistentvolumes ${listing(columns)})
 [ -n "$former" ] || echo "$volumes" | awk '$2 ~ /^${client.name}-[0-9a-f]+$/ && length($2) == ${label.length} && $2 != "${label}" && !seen[$2]++ {
   print "Some persistent volumes belong to " $2 ". If that cluster is lost and you have restored its backup to this cluster, export CSI_LOST_CLUSTER=" $2 " and paste this script again." }'
@@ -86,6 +101,9 @@ ${locationBranches(client)
   if [ -z "$moved" ] || [ "$encrypted" = true ]; then
     echo "$name is encrypted, has a custom name, or is outside the pool and the folder of ${client.name}."; continue
   fi
+  case "$copies" in *"$uuid"*) ;; *)
+    echo "$name is not in this cluster: csi-vol-$uuid was not found when this script was printed. Restore that volume, run microceph connect again, and paste the new script."; continue ;;
+  esac
   pods=$(kubectl -n "$space" get pods ${listing([".status.phase", ".spec.volumes[*].persistentVolumeClaim.claimName"])})
   if echo "$pods" | grep -v '^Succeeded\\|^Failed' | tr ' ,' '\\n\\n' | grep -qxF "$claim" && [ "$phase" = Bound ]; then
     echo "$name is in use. Stop the pods that use the claim $space/$claim, and paste this script again."; continue
@@ -103,7 +121,7 @@ for map in $stored; do
   handle=$(kubectl get persistentvolume "$name" --ignore-not-found -o 'jsonpath={.spec.csi.volumeHandle}')
   case "$handle" in
     "") printf %s "$replacement" | kubectl create -f - >/dev/null ;;
-    *) if ! printf %s "$replacement" | grep -qF "\\"$handle\\""; then
+    *) if ! printf %s "$replacement" | grep -q "\\"volumeHandle\\": *\\"$handle\\""; then
       kubectl patch persistentvolume "$name" --type merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' >/dev/null
       kubectl delete persistentvolume "$name" --wait=false >/dev/null
       kubectl patch persistentvolume "$name" --type merge -p '{"metadata":{"finalizers":[]}}' >/dev/null 2>&1 || true

@@ -1,23 +1,7 @@
+import { randomUUID } from "node:crypto";
 import { expect, it } from "vitest";
-import { monitorAddresses } from "../../../../../src/ceph/config/monitor-address.ts";
-import { setupScript } from "../../../../../src/features/access/connect/setup/scripts.ts";
-import { pasteIntoKubernetes, persistentVolume } from "../../../../lab/support/kubernetes.ts";
-
-const lostCluster = "prod-00000000";
-const uuid = "6e696bba-064f-11ec-a251-0242ac110002";
-
-const script = setupScript({
-  ...{ name: "prod", kind: "kubernetes", fsid: "1a2b3c4d-0000-4000-8000-000000000000", key: "AQ==" },
-  ...{ addresses: ["192.0.2.1"], endpoints: [monitorAddresses("192.0.2.1", true)], encryption: "off" },
-  ...{ fs: "files", folder: "prod", mount: null, pool: "disks", image: null },
-  storageIds: { pool: 26, fs: 1 },
-});
-
-const volume = (name: string, attributes: Record<string, string> = {}) =>
-  persistentVolume(name, {
-    volumeHandle: `0001-000d-${lostCluster}-0000000000000003-${uuid}`,
-    volumeAttributes: { clusterID: lostCluster, pool: "disks", imageName: `csi-vol-${uuid}`, ...attributes },
-  });
+import { pasteIntoKubernetes } from "../../../../lab/support/kubernetes.ts";
+import { lostCluster, script, uuid, volume } from "../../../../lab/support/lost-volumes.ts";
 
 it("moves only the volumes that ceph-csi will find and that no pod uses, and names the others", () => {
   const kept = [
@@ -25,6 +9,13 @@ it("moves only the volumes that ceph-csi will find and that no pod uses, and nam
     volume("secret", { encrypted: "true" }),
     volume("renamed", { imageName: `db-${uuid}` }),
     volume("elsewhere", { pool: "other" }),
+    volume("newer", {}, randomUUID()),
+    volume("files", {
+      imageName: "",
+      fsName: "files",
+      subvolumeName: `csi-vol-${uuid}`,
+      subvolumePath: `/volumes/prod/csi-vol-${uuid}/data`,
+    }),
     volume("foreign", { clusterID: "lab-00000000" }),
     {
       kind: "Pod",
@@ -42,5 +33,17 @@ it("moves only the volumes that ceph-csi will find and that no pod uses, and nam
     volumeAttributes: { clusterID: "prod-1a2b3c4d", mapOptions: "ms_mode=prefer-crc" },
   });
   expect(hasFailed).toBe(true);
-  expect(output.match(/^\w+(?= is )/gm)).toEqual(["used", "secret", "renamed", "elsewhere"]);
+  expect(output.match(/^\w+(?= is )/gm)).toEqual([
+    "used",
+    "secret",
+    "renamed",
+    "elsewhere",
+    "newer",
+    "files",
+  ]);
+  expect(output.match(/^\w+(?= is not in this cluster)/gm)).toEqual(["newer", "files"]);
+  expect(objects.at(-1)?.metadata.annotations).toMatchObject({
+    "microceph-former-handle": volume("idle").spec.csi?.volumeHandle,
+  });
+  expect(Math.max(...script.map((line) => line.length))).toBeLessThan(1000);
 });

@@ -36,7 +36,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
     const target = { kind: "share", name: "docs" } as const;
     return use((repository) =>
       restoreFiles(
-        { repository, entry, path, copyName: "copy", resumed: {}, remember, onMessage() {} },
+        { repository, entry, path, copyName: "copy", resumed: {}, remember, announce() {}, onMessage() {} },
         { cwd: join(base, "out"), mayCopy: true, target, naming, writable: {} },
       ),
     );
@@ -81,7 +81,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
     expect(listing().filter((path) => /note/i.test(path))).toEqual(["NOTE", "copy/._Note", "copy/Note"]);
   });
 
-  it("fills a file system beside its shares, folders and restored copies, but only once", async () => {
+  it("fills a file system beside its shares, folders and restored copies, once, and announces changed modes", async () => {
     const saved =
       "notes/todo volumes/pods/one/file volumes/_microceph-shares:docs.meta volumes/_index/clone/one";
     const present =
@@ -90,6 +90,8 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
       `for f in ${paths}; do mkdir -p "$(dirname $f)"; touch $f; done`;
     shell(`rm -rf out; mkdir -p out/volumes/pods out/volumes/_index/clone fs/files`);
     shell(`(cd out; ${create(present)}); cd fs/files; ${create(saved)}`);
+    shell("chmod 700 out out/volumes/pods");
+    const announced: string[] = [];
     await use(async (repository) => {
       await repository.run(
         { argv: repository.restic("backup", "--tag=fs", "files") },
@@ -102,6 +104,8 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
         path: undefined,
         copyName: "copy",
         resumed: {},
+        // The modes are read here, because an announcement must come before the change.
+        announce: (source: string, text: string) => announced.push(source, text, shell("stat -c %a out")),
       };
       const restoreAll = (): Promise<string | null> =>
         restoreFiles(
@@ -117,6 +121,9 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
       expect([await restoreAll(), await restoreAll()]).toEqual(["", null]);
       expect(listing()).toEqual([...present.split(" "), "notes/todo", "volumes/pods/one/file"].sort());
     });
+    const changed =
+      /: \/ \(formerly owner \S+ mode 700\), \/volumes\/pods \(formerly owner \S+ mode 700\)\.$/;
+    expect(announced).toEqual(["fs:docs", expect.stringMatching(changed), "700"]);
   });
 
   it("counts neither holes nor further hard links towards the pool", async () => {

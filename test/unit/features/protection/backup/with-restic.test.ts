@@ -58,6 +58,7 @@ describe.skipIf(!isInstalled("restic"))(
             restic: [...restic, `../${name}`, ...unreadable],
             root: `/${name}`,
             excluded: [],
+            shares: null,
           };
           await repository.run(helperCommand("save-files", request), {
             cwd: join(base, name),
@@ -130,6 +131,7 @@ describe.skipIf(!isInstalled("restic"))(
           copyName: "copy",
           resumed: { ...memory },
           remember,
+          announce() {},
           onMessage() {},
         };
         return restoreFiles(restoring, {
