@@ -144,7 +144,7 @@ def subdirectories(directory: str) -> list[str]:
 
 
 def set_subvolume_layouts(tree: str, pool: str) -> None:
-    """`ceph fs subvolume info`, which ceph-csi calls before each mount, fails if a subvolume only inherits its layout."""
+    """ceph-csi needs `ceph fs subvolume info`, which fails if a subvolume only inherits its layout."""
     for group in subdirectories(f"{tree}/{VOLUMES}"):
         for subvolume in subdirectories(group):
             if os.path.lexists(f"{subvolume}/.meta"):
