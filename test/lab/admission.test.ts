@@ -298,6 +298,7 @@ labSuite("two fresh hosts, and two clusters on one network", () => {
     await cluster.seated("n2", 1);
   });
 
+  // Gate: guided-setup
   it("leave a fresh node that sees two clusters alone; its operator decides", async () => {
     await lab.add("n3", { bare: true });
     await lab.partition(["n1", "n2"], ["n3"]);

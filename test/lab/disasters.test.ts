@@ -64,7 +64,7 @@ labSuite("two sites of one host each", () => {
     await images.write("n2", image);
   });
 
-  // Gate: backup
+  // Gate: state-backup
   rootTest(
     "restore a site from its backup and its disks after its host was reinstalled",
     "block devices",

@@ -65,7 +65,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     return ["--ssl-certificate", `${certificate}.txt`, "--ssl-private-key", `${key}.txt`];
   };
 
-  // Gate: pools, s3, file-systems
+  // Gate: pools, s3, file-systems, certificates
   it("have room for images, S3, files and more", async () => {
     await cluster.run("n1", "pool", "create", "images");
     await cluster.run("n1", "pool", "create", "small", "--pg-num", "8");

@@ -133,7 +133,7 @@ labSuite("Ceph's orchestrator", () => {
     expect(await refused("host", "add", "n9")).toContain("NOT_FOUND");
   });
 
-  // Gate: panels
+  // Gate: mgr-modules
   it("fills the dashboard's pages in a real browser", async () => {
     await using browser = await browserOn(lab, "n3", folder);
     const page = await openDashboard(cluster, browser);

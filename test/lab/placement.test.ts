@@ -44,7 +44,7 @@ labSuite("a cluster that is founded without Ceph", () => {
     expect(await cluster.monitors("n1")).toEqual(["n2"]);
   });
 
-  // Gate: placement
+  // Gate: roles
   it("follows a policy, and keeps one of each daemon", async () => {
     expect((await put({ n9: {} })).status).toBe(400);
     expect((await put({ n1: { control: false }, n2: { control: false } })).status).toBe(400);

@@ -12,7 +12,7 @@ labSuite(`a cluster of the release ${latestRelease}`, () => {
 
   it("is taken over host by host, with all that the release stored", upgrade.upgradeProduct);
 
-  // Gate: upgrade
+  // Gate: upgrade, restarts
   it("restarts every daemon and replaces its older keys, except one that is in use", upgrade.upgradeCeph);
 
   it("replaces the keys of external clients only on request", upgrade.replaceClientKeys);

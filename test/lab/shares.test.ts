@@ -38,7 +38,7 @@ labSuite("shares on one host", () => {
   });
   afterAll(() => lab?.down());
 
-  // Gate: shares
+  // Gate: shares, share-volumes
   it("creates a share as the manual shows", async () => {
     const typed = (user: string) => ({ as: `echo '${passwordOf(user)}' | microceph user add ${user}` });
     const prompts = { "microceph user add alice": typed("alice"), "microceph user add bob": typed("bob") };
@@ -111,7 +111,7 @@ labSuite("shares on one host", () => {
     expect(await readTree(photos, "copy")).toEqual(randomFiles);
   });
 
-  // Gate: data-backup
+  // Gate: backup
   rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
     const host = new BackupHost(lab, "n1");
     await host.attachDisk("100M");
@@ -154,7 +154,7 @@ labSuite("shares on one host", () => {
     await trial.compare(120);
   });
 
-  // Gate: ui
+  // Gate: page-server, host-names
   it("signs in on the web page, creates a share, restores a deleted file, and ends an incident", async () => {
     await addUser(lab, "n1", "dora");
     await using web = await WebPage.open(lab, "n1");

@@ -1,10 +1,10 @@
 // Every feature has a gate: a test on real Ceph that runs in CI. CONTRIBUTING.md describes how to declare one.
-import { globSync, readdirSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { expect, it } from "vitest";
 
 const root = resolve(import.meta.dirname, "../..");
-const features = readdirSync(`${root}/src/features`, { withFileTypes: true })
+const features = globSync(`${root}/src/features/*/*`, { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name);
 
