@@ -114,7 +114,7 @@ export const remedies = {
   },
   unsetZone: {
     ...terminalOnly,
-    command: ({ name }: Named) => sh`microceph cluster zone unset ${name} --yes`,
+    command: ({ name }: Named) => sh`microceph cluster zone reset ${name} --yes`,
   },
   listFileSystems: { ...terminalOnly, command: "microceph fs list" },
 
@@ -188,7 +188,7 @@ export const remedies = {
   listExports: { view: "shares", command: "microceph nfs export list" },
   removeExport: { view: "shares", command: ({ name }: Named) => sh`microceph nfs export remove ${name}` },
   offerShare: { view: "shares", command: ({ name }: Named) => sh`microceph share set ${name} --smb true` },
-  setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user passwd ${name}` },
+  setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user set-password ${name}` },
   setLanName: { ...terminalOnly, command: "microceph name set NAME" },
   connectClient: {
     view: "clients",

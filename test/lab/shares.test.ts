@@ -138,7 +138,9 @@ labSuite("shares on one host", () => {
       shownLines("shares.md", heading),
     );
     const prompt = {
-      "microceph user passwd alice": { as: "echo 'a new password' | microceph user passwd alice" },
+      "microceph user set-password alice": {
+        as: "echo 'a new password' | microceph user set-password alice",
+      },
     };
     expect(await typeLines(lab, lines, prompt)).toEqual([]);
     expect(await smb.try("alice", "photos", "ls", "a new password")).toContain("NT_STATUS_BAD_NETWORK_NAME");

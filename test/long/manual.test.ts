@@ -54,8 +54,8 @@ labSuite("one machine, and others that it admits: docs/cluster.md", () => {
         on: ["n2"],
         as: async () => `microceph cluster join ${token}`,
       },
-      "microceph cluster token revoke shelf": {
-        as: "microceph cluster add attic && microceph cluster token revoke attic",
+      "microceph cluster token remove shelf": {
+        as: "microceph cluster add attic && microceph cluster token remove attic",
       },
       "microceph mesh add 10.0.4.7": {
         first: () => lab.start("n3"),

@@ -34,7 +34,7 @@ export async function addUser(credentials: Credentials, deps: UserDeps): Promise
 export function refuseExistingUser(cluster: ReadsDocument, name: string): void {
   if (!hasAccount(cluster, name)) return;
   throw new MicrocephError("NAME_TAKEN", `the user ${name} already exists`, {
-    hint: `To change the password, run \`microceph user passwd ${name}\`.`,
+    hint: `To change the password, run \`microceph user set-password ${name}\`.`,
     data: { name },
   });
 }
