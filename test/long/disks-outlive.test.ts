@@ -49,7 +49,8 @@ labSuite("OSDs that outlive their hosts", () => {
     const isOverRacks = async (): Promise<boolean> =>
       (await cluster.defaultRule("n1")).name === "microceph_auto_rack";
     await lab.waitFor("new pools to be spread over racks", isOverRacks, { ...minutes(1), everyMs: 1000 });
-    await cluster.ceph("n1", "osd", "pool", "create", "data", "8");
+    // The tests compare the placement groups, so the autoscaler must not split them.
+    await cluster.ceph("n1", "osd", "pool", "create", "data", "8", "--autoscale-mode=off");
     await cluster.ceph("n1", "osd", "pool", "application", "enable", "data", "test");
     await cluster.healthy("n1");
     await cluster.put("n1", "data", "kept", "what must not be lost");
