@@ -230,7 +230,11 @@ export const remedies = {
   },
   purgeSnapshots: { button: "Delete snapshots", command: "microceph snapshot purge" },
   importRemote: { ...terminalOnly, command: "microceph remote import SITE TOKEN --local-name NAME" },
-  demoteSite: { ...terminalOnly, command: "microceph replication demote rbd --remote SITE" },
+  demoteImage: {
+    ...cephTool,
+    command: ({ name }: Named, { snap }: Shell) =>
+      `${snap === undefined ? "" : `${snap}.`}${sh`rbd mirror image demote ${name}`}`,
+  },
   mirrorByJournal: {
     ...terminalOnly,
     command: ({ name, site }: Named & Site) => sh`microceph replication enable rbd ${name} --remote ${site}`,

@@ -106,7 +106,8 @@ labSuite("mirrors between two sites", () => {
 
   it("say how old each copy is", async () => {
     expect(await cluster.run("n1", "status")).toContain("Mirrored:");
-    for (const site of sites) await mirrorsInOrder(cluster, site);
+    await mirrorIncident(cluster, "n1", "MIRROR_NO_PEER", "images of mirrored");
+    for (const site of sites) await mirrorsInOrder(cluster, site, /images of mirrored/);
     expect((await lab.cephStatus("n1")).mirrors).toContainEqual({
       ...{ source: "single", site: "magical", direction: "sent" },
       copied_at: expect.toSatisfy((at: string) => Date.now() - Date.parse(at) < 240_000),
@@ -127,6 +128,7 @@ labSuite("mirrors between two sites", () => {
     await sh("n1", restore);
     expect(await images.copied("n1", image)).toBe(good);
     await refused("n2", restore, "read-only copy");
+    expect(await sh("n1", "rbd mirror snapshot schedule ls -R")).toMatch(/db +every 1m/);
   });
 
   it("refuse a directory whose destination holds other data", async () => {
@@ -176,10 +178,23 @@ labSuite("mirrors between two sites", () => {
     // An address of the lab's network at which no host answers, as after the other site has moved.
     const gone = `[v2:${(await lab.node("n1")).ip.replace(/\d+$/, "99")}:3300]`;
     await images.rbd("n2", "mirror", "pool", "peer", "set", "single", peer?.uuid ?? "", "mon-host", gone);
+    // Earlier versions could leave a peer like this, which receives nothing.
+    await images.rbd(
+      "n2",
+      "mirror",
+      "pool",
+      "peer",
+      "set",
+      "single",
+      peer?.uuid ?? "",
+      "direction",
+      "tx-only",
+    );
     await Promise.all(sites.map((site) => importOtherSite(cluster, site)));
     expect(await images.rbd("n2", "mirror", "pool", "info", "single", "--all")).not.toContain(gone);
     await images.write("n1", "single/log");
-    await source.change(["share"]);
+    // `source.change` would write to a file with two hard links, whose changes cephfs-mirror can miss.
+    await inHome("n1", "cd volumes/microceph-shares/docs/*/work; echo changed >>inner/holes; echo new >new");
     await sh("n1", "microceph snapshot create docs second");
     await images.copied("n1", "single/log");
     await arrived(["share"], fileProperties);
@@ -188,6 +203,7 @@ labSuite("mirrors between two sites", () => {
   it("move the schedule with the primary", async () => {
     const schedule = (site: Site) => sh(site, "rbd mirror snapshot schedule ls -R");
     await sh("n1", "microceph replication demote rbd --remote magical");
+    await refused("n1", "microceph replication resync rbd single --yes-i-really-mean-it", "the newest data");
     await sh("n2", "microceph replication promote rbd --remote simple");
     expect(await schedule("n2")).toMatch(/db +every 1m/);
     await sh("n2", "microceph replication configure rbd single/db --schedule 1h");
@@ -240,7 +256,7 @@ labSuite("mirrors between two sites", () => {
     await mirrorsInOrder(cluster, "n1");
   });
 
-  it("complete a forced promotion that takes minutes, after the primary was lost during a copy", async () => {
+  it("complete a forced promotion that is interrupted and takes minutes, after the primary was lost during a copy", async () => {
     const complete = await images.digest("n2", "single/db");
     const before = await destination.fingerprints(imageKinds);
     await sh(
@@ -264,10 +280,23 @@ labSuite("mirrors between two sites", () => {
     );
     const promotion = () =>
       lab.processes("n2").find(({ args }) => args.join(" ").includes("image promote single/db"))?.pid;
-    const pid = await lab.waitFor("the promotion of single/db", async () => promotion(), {
-      ...minutes(4),
-      everyMs: 100,
-    });
+    const started = (earlier?: number): Promise<number> =>
+      lab.waitFor(
+        "the promotion of single/db",
+        async () => {
+          const found = promotion();
+          return found === earlier ? undefined : found;
+        },
+        { ...minutes(4), everyMs: 100 },
+      );
+    const interrupted = await started();
+    await lab.waitFor(
+      "the snapshot that Ceph adds before its rollback",
+      async () => /non-primary.* :\d{20} /.test(await images.rbd("n2", "snap", "ls", "--all", "single/db")),
+      { ...minutes(1), everyMs: 200 },
+    );
+    process.kill(interrupted, "SIGKILL");
+    const pid = await started(interrupted);
     // The stopped process stands for the rollback of a large image.
     process.kill(pid, "SIGSTOP");
     await delay(65_000);

@@ -55,13 +55,15 @@ export function mirrorIncident(
   );
 }
 
-/** Waits until the site knows the age of every copy, and reports no problem with any mirror. */
-export async function mirrorsInOrder(cluster: LabCluster, site: Site): Promise<void> {
+/** Waits until the site knows the age of every copy, and reports no problem with any mirror, except the known one. */
+export async function mirrorsInOrder(cluster: LabCluster, site: Site, known?: RegExp): Promise<void> {
   await cluster.lab.waitFor(
     `the mirrors of ${site} to be in order`,
     async (note) => {
       const { mirrors, conditions } = await cluster.lab.cephStatus(site);
-      const problems = conditions.filter(({ code }) => code.startsWith("MIRROR_"));
+      const problems = conditions.filter(
+        ({ code, text }) => code.startsWith("MIRROR_") && !known?.test(text),
+      );
       note([mirrors, problems.map(({ text }) => text)]);
       return problems.length === 0 && mirrors?.every(({ copied_at: at }) => at !== null);
     },

@@ -3,13 +3,15 @@ import { z } from "zod";
 import { jsonIn } from "../../../ids/json.ts";
 import type { FolderProgress, MirrorCopy } from "./contract.ts";
 import { type SourceDirectory, subvolumeAround } from "./directories.ts";
-import { type ConnectedClient, isBypassed, kernelUsers } from "./kernel-clients.ts";
+import { bypassedAt, type ConnectedClient, kernelUsers } from "./kernel-clients.ts";
 import { intervalMs, type Schedules } from "./schedules.ts";
 import type { MirrorProblem } from "./stored-state.ts";
 import {
   type DaemonReport,
   isExcluded,
+  isHalfConverted,
   isPrimaryElsewhere,
+  isSplitBrain,
   isUnfinished,
   isWhollyMirrored,
   type SurveyedImage,
@@ -25,7 +27,8 @@ const journalLagMs = 10_000;
 
 export interface MirroredDirectory {
   readonly volume: string;
-  readonly site: string;
+  /** Null if the file system has no peer. */
+  readonly site: string | null;
   readonly progress: FolderProgress;
   /** Null if the directory does not exist. */
   readonly source: SourceDirectory | null;
@@ -123,12 +126,29 @@ function assessPool(
   { copies, findings, histories }: Assessment,
 ): void {
   const isWholePool = pool.mode === "pool" || pool.notes.schedule !== undefined;
+  const primary = pool.images.find(({ mirroring }) => mirroring?.isEnabled && mirroring.isPrimary);
+  if (pool.peers.length === 0 && primary !== undefined) {
+    const { schedule } = primary.notes;
+    const problem = { container: pool.pool, name: primary.image, site: "", isWholePool };
+    const detail = primary.mirroring?.type ?? "";
+    findings.push({
+      problem: { ...problem, kind: "no-peer", detail, ...(schedule && { schedule }) },
+      delayMs: facts.settleMs,
+    });
+  }
   for (const [index, { site, mirrorUuid }] of reportingPeers(pool).entries()) {
     const base = { container: pool.pool, site, isWholePool };
     const times = { sent: [] as (number | null)[], received: [] as (number | null)[] };
     for (const image of pool.images) {
       const { mirroring } = image;
       const about = { ...base, name: image.image };
+      if (isHalfConverted(image) && !isWhollyMirrored(pool) && index === 0) {
+        const { schedule } = image.notes;
+        findings.push({
+          problem: { ...about, kind: "half-converted", ...(schedule && { schedule }) },
+          delayMs: facts.settleMs,
+        });
+      }
       if (!mirroring?.isEnabled) {
         if (!isWhollyMirrored(pool) || isExcluded(image) || isUnfinished(image) || index > 0) continue;
         const needsSnapshots = pool.mode === "pool" && kernelUsers(image, facts.clients).length > 0;
@@ -152,12 +172,12 @@ function assessPool(
       const key = `${site} ${mirroring.globalId}`;
       const history = advance(earlier.get(key) ?? { copiedAt: null }, report, seenAt);
       histories.set(key, history);
-      times[isPrimary ? "sent" : "received"].push(isBypassed(image) ? null : history.copiedAt);
+      times[isPrimary ? "sent" : "received"].push(bypassedAt(image) === null ? history.copiedAt : null);
       const schedule = (isPrimary ? facts.schedules(image) : undefined) ?? image.notes.schedule;
       const found = imageFinding(image, { report, copiedAt: history.copiedAt, schedule, remote }, facts);
       if (found === null) continue;
-      const { kind, detail, delayMs } = found;
-      const details = { isReceived: !isPrimary, ...(schedule && { schedule }), ...(detail && { detail }) };
+      const { kind, detail, delayMs, isReceived = !isPrimary } = found;
+      const details = { isReceived, ...(schedule && { schedule }), ...(detail && { detail }) };
       findings.push({ problem: { ...about, kind, ...details }, delayMs });
     }
     for (const { image: name, error: detail } of index === 0 ? pool.unreadable : [])
@@ -175,6 +195,8 @@ interface Verdict {
   readonly kind: MirrorProblem["kind"];
   readonly delayMs: number;
   readonly detail?: string | null;
+  /** Whether the problem concerns this site's data. By default, it concerns the site that is not primary. */
+  readonly isReceived?: boolean;
 }
 
 interface CopyFacts {
@@ -196,10 +218,15 @@ function imageFinding(
   const bySnapshots = image.mirroring?.type === "snapshot";
   const users = kernelUsers(image, clients).join(", ");
   if (!isPrimary && image.kernelClients.length > 0) return { kind: "mapped-copy", delayMs: 0, detail: users };
-  if (isBypassed(image)) return { kind: "bypassed", delayMs: 0 };
+  const completeAt = bypassedAt(image);
+  if (completeAt !== null) {
+    const isReceived = completeAt === "other site";
+    const hasFailedOver = isReceived ? isPrimary : !isPrimary || isPrimaryElsewhere(image);
+    return { kind: hasFailedOver ? "bypassed-failover" : "bypassed", delayMs: 0, isReceived };
+  }
   if (isPrimary && image.hasJournal && users !== "")
     return { kind: "unmappable", delayMs: settleMs, detail: users };
-  if ((isPrimary && isPrimaryElsewhere(image)) || (report?.isUp && /split-brain/.test(report.description)))
+  if ((isPrimary && isPrimaryElsewhere(image)) || isSplitBrain(report))
     return { kind: "split", delayMs: settleMs };
   if (report?.isUp && report.state === "error")
     return { kind: "failed", delayMs: settleMs, detail: report.description.slice(0, 200) };
@@ -224,6 +251,13 @@ function assessDirectory(
   { copies, findings, histories }: Assessment,
 ): void {
   const { volume, site, progress, source } = directory;
+  if (site === null) {
+    findings.push({
+      problem: { kind: "directory-no-peer", container: volume, name: progress.path, site: "" },
+      delayMs: facts.settleMs,
+    });
+    return;
+  }
   const name = `${volume}:${progress.path}`;
   const key = `${site} ${name}`;
   const snapshots = source?.snapshots ?? [];

@@ -18,8 +18,10 @@ const siteCommand = (verb: "promote" | "demote", role: string, confirmation: str
     .requiredOption("--remote <name>", "name of the remote site")
     .option(confirmOption, confirmation)
     .run(({ client, printResult }, { remote, yesIReallyMeanIt: force }) =>
-      printResult<SiteReply>(client[`${verb}Site`]({ remote, force }), ({ changed }) =>
-        changed.length === 0 ? "Nothing to do.\n" : `${changed.join(", ")}: ${verb}d.\n`,
+      printResult<SiteReply>(client[`${verb}Site`]({ remote, force }), ({ changed, notes = [] }) =>
+        [changed.length === 0 ? "Nothing to do." : `${changed.join(", ")}: ${verb}d.`, ...notes, ""].join(
+          "\n",
+        ),
       ),
     );
 
@@ -84,7 +86,10 @@ export const commands: CliCommand[] = [
     )
     .option("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d", cephInterval)
     .option("--skip-auto-enable", "do not start to mirror the images of the pool that are not mirrored yet")
-    .option(confirmOption, "agree that the other site copies again the images that leave journal mode")
+    .option(
+      confirmOption,
+      "agree that the other site copies again the images that leave journal mode, and that its own images of the pool are mirrored to this site",
+    )
     .run(async ({ client, print, tell }, resource, { skipAutoEnable, yesIReallyMeanIt, ...options }) => {
       const reply = await client.enableReplication({
         ...{ ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable },

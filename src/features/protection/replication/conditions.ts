@@ -11,6 +11,8 @@ const imageOf = ({ container, name }: MirrorProblem): string => `${container}/${
 const directoryOf = ({ container, name }: MirrorProblem): string => `${name} of ${container}`;
 const inWords = (time: string): string => `${time.slice(0, 16).replace("T", " ")} UTC`;
 const copySite = ({ isReceived, site }: MirrorProblem): string => (isReceived ? "this site" : site);
+const completeSite = ({ isReceived, site }: MirrorProblem): string => (isReceived ? site : "this site");
+const resourceOf = (one: MirrorProblem): string => (one.isWholePool ? one.container : imageOf(one));
 
 function copyAge(name: string, problem: MirrorProblem): Text {
   return problem.detail === undefined
@@ -19,7 +21,7 @@ function copyAge(name: string, problem: MirrorProblem): Text {
 }
 
 function switchToSnapshots(problem: MirrorProblem): Text {
-  const name = problem.isWholePool ? problem.container : imageOf(problem);
+  const name = resourceOf(problem);
   const command = run("mirrorBySnapshots", {
     name,
     site: problem.site,
@@ -59,6 +61,13 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
         ? say`do not rely on this copy. The same incident at ${one.site} shows the repair`
         : switchToSnapshots(one),
   ),
+  "bypassed-failover": declare(
+    "MIRROR_INCOMPLETE",
+    (one) =>
+      say`an incomplete copy of ${imageOf(one)} was promoted at ${copySite(one)}, and only ${completeSite(one)} has the earlier writes of a Linux client`,
+    (one) =>
+      say`save the image's data at ${completeSite(one)} first, because a resync there erases those writes. Finally, at the primary site, ${mayRun("mirrorBySnapshots", { name: resourceOf(one), site: "SITE", schedule: defaultSchedule, yes: true })}`,
+  ),
   unmappable: declare(
     "MIRROR_INCOMPLETE",
     (one) =>
@@ -91,6 +100,29 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
     (one) =>
       say`if the image needs no copy, ${mayRun("stopMirroringImage", { name: imageOf(one) })}. Otherwise, ${switchToSnapshots(one)}`,
   ),
+  "half-converted": declare(
+    "MIRROR_MISSING",
+    (one) =>
+      say`${imageOf(one)} is not mirrored to ${one.site}, because its change to snapshot mode was interrupted`,
+    (one) =>
+      run("mirrorBySnapshots", {
+        name: imageOf(one),
+        site: one.site,
+        schedule: one.schedule ?? defaultSchedule,
+      }),
+  ),
+  "no-peer": declare(
+    "MIRROR_NO_PEER",
+    (one) => say`no site receives the mirrored images of ${one.container}, because the pool has no peer`,
+    (one) => {
+      const [name, site, schedule] = [resourceOf(one), "SITE", one.schedule ?? defaultSchedule];
+      const enable =
+        one.detail === "journal"
+          ? mayRun("mirrorByJournal", { name, site })
+          : mayRun("mirrorBySnapshots", { name, site, schedule });
+      return say`if the images need no copy, ${mayRun("stopMirroringImage", { name: one.container })}. Otherwise ${enable}`;
+    },
+  ),
   unscheduled: declare(
     "MIRROR_MISSING",
     (one) => say`${imageOf(one)} has no schedule of mirror snapshots, so new writes do not reach ${one.site}`,
@@ -101,7 +133,7 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
     (one) =>
       say`this site and ${one.site} have each been primary for ${imageOf(one)} independently, so the image is not mirrored`,
     (one) =>
-      say`choose the site whose data you keep. At the other site, save what you need, ${mayRun("demoteSite")} if it is still primary, and then ${mayRun("resyncImage", { name: imageOf(one) })}`,
+      say`choose the site whose data you keep. At the other site, save what you need, stop the image's clients, ${mayRun("demoteImage", { name: imageOf(one) })} if the image is still primary there, and then ${mayRun("resyncImage", { name: imageOf(one) })}`,
   ),
   failed: declare(
     "MIRROR_FAILED",
@@ -132,6 +164,13 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
     (one) => say`the mirrored directory ${directoryOf(one)} does not exist`,
     ({ container: fs, name: path }) =>
       say`if it was removed or renamed on purpose, ${run("stopMirroringDirectory", { fs, path })}`,
+  ),
+  "directory-no-peer": declare(
+    "MIRROR_NO_PEER",
+    (one) =>
+      say`no site receives the mirrored directory ${directoryOf(one)}, because the file system has no peer`,
+    ({ container: fs, name: path }) =>
+      say`${mayRun("stopMirroringDirectory", { fs, path })}. If the directory needs a copy, then ${mayRun("mirrorSubvolume", { fs, path, site: "SITE" })}`,
   ),
   "no-snapshot": declare(
     "MIRROR_MISSING",

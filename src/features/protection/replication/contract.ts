@@ -53,7 +53,9 @@ export const enableReplicationRequest = z.strictObject({
   type: z.enum(["journal", "snapshot"]).default("journal"),
   schedule: schedule.optional().describe("interval between mirror snapshots, such as 5m, 2h or 1d"),
   skip_auto_enable: flag("do not start to mirror the images of the pool that are not mirrored yet"),
-  confirmed: flag("agree that the other site copies again the images that leave journal mode"),
+  confirmed: flag(
+    "agree that the other site copies again the images that leave journal mode, and that its own images of the pool are mirrored to this site",
+  ),
 });
 export const configureReplicationRequest = z.strictObject({ pool: poolName, image: imageName, schedule });
 export const siteRequest = z.strictObject({
@@ -96,7 +98,7 @@ const replicatedPool = z.object({
 });
 export type ReplicatedPool = Shape<typeof replicatedPool>;
 /** The result of the jobs that promote and demote a site. */
-const siteReply = z.object({ remote: z.string(), changed: z.array(z.string()) });
+const siteReply = z.object({ remote: z.string(), changed: z.array(z.string()), notes });
 export type SiteReply = Shape<typeof siteReply>;
 
 const volume = plainName(128);

@@ -10,7 +10,7 @@ const task = { module: "mirror_directories", directory: import.meta.dirname };
 const comparisonTimeoutMs = 240_000;
 
 export const omittedByFileMirror =
-  "Only snapshots are mirrored. The copy has no extended attributes, ACLs, quotas, layouts or special files, and hard links become separate files.";
+  "Only snapshots are mirrored. The copy has no extended attributes, ACLs, quotas, layouts or special files, and hard links become separate files. Ceph can miss later changes to a file with several hard links.";
 
 /** The subvolume that contains this path; null for any other path, including that of a subvolume itself. */
 export function subvolumeAround(path: string): string | null {

@@ -4,8 +4,8 @@ import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { clientRecords } from "../../access/connect/records.ts";
-import { checkEnableRequest, planEnable } from "./enable-plan.ts";
-import { ensurePoolPeer } from "./peers.ts";
+import { checkEnableRequest, familiesOf, planEnable } from "./enable-plan.ts";
+import { ensureOwnPoolPeer, ensurePoolPeer } from "./peers.ts";
 import { accessFor, remoteOf } from "./remotes.ts";
 import { replicationOf } from "./replication.ts";
 import { setSchedule } from "./schedules.ts";
@@ -50,6 +50,7 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
       pools,
       remoteMode,
       remotePools,
+      remoteImages: image === undefined && type === "snapshot" ? await imagesAt(site, pool) : [],
       clients: clientRecords(cluster),
     });
     // An import by an earlier build did not set the name.
@@ -62,8 +63,9 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
     }
     if (own.mode !== plan.mode) await rbd.run("mirror", "pool", "enable", pool, plan.mode);
     if (remoteMode !== plan.mode) await site.run("mirror", "pool", "enable", pool, plan.mode);
-    await ensurePoolPeer(rbd, paths, pool, request.remote, remote);
+    // A daemon adds itself as a peer at the site that it connects to, and only this site's peer can be completed from here.
     await ensurePoolPeer(site, paths, pool, remote.importer, back);
+    await ensureOwnPoolPeer(rbd, paths, pool, request.remote, remote);
     for (const namespace of plan.namespaces) {
       await site.run("namespace", "create", `${pool}/${namespace}`).catch(tolerate("EEXIST"));
       for (const at of [site, rbd])
@@ -76,15 +78,34 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
     }
     return plan;
   });
-  for (const one of plan.converted) await rbd.run("mirror", "image", "disable", specOf(one));
-  for (const one of plan.images) {
-    await setImageNote(rbd, one, "excluded", null);
-    if (type === "journal") await mirrorByJournal(rbd, one, plan.mode);
-    else await mirrorBySnapshots(rbd, one, schedule);
-    await sendParentSnapshot(rbd, one, pools);
+  for (const family of familiesOf(plan)) {
+    const converted = plan.converted.filter((one) => family.includes(one));
+    for (const one of converted) {
+      await setImageNote(rbd, one, "converting", one.id);
+      await rbd.run("mirror", "image", "disable", specOf(one));
+    }
+    for (const one of family) {
+      await setImageNote(rbd, one, "excluded", null);
+      if (type === "journal") await mirrorByJournal(rbd, one, plan.mode);
+      else await mirrorBySnapshots(rbd, one, schedule);
+      const notes = converted.includes(one) ? { converting: one.id } : one.notes;
+      await setImageNote(rbd, { ...one, notes }, "converting", null);
+      await sendParentSnapshot(rbd, one, pools);
+    }
   }
   return { ...(await replicationOf(asker, pool)), notes: plan.notes };
 };
+
+/** The images of a pool, as `NAME` or `NAMESPACE/NAME`. */
+async function imagesAt(site: Rbd, pool: string): Promise<string[]> {
+  const namespaces = z.array(z.object({ name: z.string() })).parse(await site.json("namespace", "ls", pool));
+  const found = z.array(z.string()).parse(await site.json("ls", pool));
+  for (const { name } of namespaces) {
+    const images = z.array(z.string()).parse(await site.json("ls", `${pool}/${name}`));
+    found.push(...images.map((image) => `${name}/${image}`));
+  }
+  return found;
+}
 
 function unknownSiteName(
   remote: string,

@@ -3,7 +3,14 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { enableReplicationRequest } from "./contract.ts";
 import { type ConnectedClient, kernelUsers, recordedKernelClients } from "./kernel-clients.ts";
 import { namespaceOf, specOf } from "./site-rbd.ts";
-import { isExcluded, isUnfinished, parentsFirst, type SurveyedImage, type SurveyedPool } from "./survey.ts";
+import {
+  isExcluded,
+  isHalfConverted,
+  isUnfinished,
+  parentsFirst,
+  type SurveyedImage,
+  type SurveyedPool,
+} from "./survey.ts";
 
 type Request = Shape<typeof enableReplicationRequest>;
 type Mode = "pool" | "image";
@@ -14,6 +21,8 @@ export interface EnableFacts {
   readonly pools: readonly SurveyedPool[];
   readonly remoteMode: Mode | null;
   readonly remotePools: readonly string[];
+  /** The names of the other site's images in this pool. */
+  readonly remoteImages: readonly string[];
   readonly clients: readonly ConnectedClient[];
 }
 
@@ -60,6 +69,16 @@ export function planEnable(request: Request, facts: EnableFacts): EnablePlan {
   const converted =
     type === "snapshot" ? images.filter(({ mirroring }) => mirroring?.type === "journal").reverse() : [];
   refuseConversion(request, converted, facts.pools);
+  const isAutomatic = isWhole && type === "snapshot" && !request.skip_auto_enable;
+  const known = new Set([...own.images, ...own.unreadable].map(({ image }) => image));
+  const incoming = facts.remoteImages.filter((name) => !known.has(name)).map((name) => `${pool}/${name}`);
+  if (isAutomatic && own.notes.schedule === undefined && incoming.length > 0 && !request.confirmed) {
+    throw conflict(
+      `the images ${incoming.join(", ")} of ${remote} would be mirrored too, and would use space at this site`,
+      pool,
+      "To accept this, run the command again with --yes-i-really-mean-it. Otherwise, mirror single images, as POOL/IMAGE.",
+    );
+  }
 
   const secondary = selected.filter(({ mirroring }) => mirroring?.isPrimary === false);
   if (!isWhole && secondary.length > 0 && own.peers.length === 0) {
@@ -80,12 +99,29 @@ export function planEnable(request: Request, facts: EnableFacts): EnablePlan {
         (one) =>
           `The copy of ${specOf(one)} will not use the data pool ${one.dataPool}, because ${remote} has no such pool.`,
       ),
-    ...(isWhole && type === "snapshot" && !request.skip_auto_enable
+    ...(isAutomatic && incoming.length > 0
+      ? [`The images ${incoming.join(", ")} of ${remote} are mirrored to this site.`]
+      : []),
+    ...(isAutomatic
       ? [`Further images of ${pool} are mirrored automatically, from the site that has them.`]
       : []),
   ];
   const namespaces = isWhole ? Object.keys(own.namespaces) : selected.map(namespaceOf).filter(Boolean);
   return { mode, namespaces, images, converted, notes };
+}
+
+/**
+ * Groups a plan's images with their clones. One family at a time lacks its copies during a conversion. The families that
+ * need no change come last, so that a repeated request continues where the previous one has ended.
+ */
+export function familiesOf({ images, converted }: EnablePlan): SurveyedImage[][] {
+  const roots = new Map<string, string>();
+  for (const one of images) roots.set(specOf(one), roots.get(one.parent ?? "") ?? specOf(one));
+  const isDone = (family: readonly SurveyedImage[]): number =>
+    Number(family.every((one) => one.mirroring?.isEnabled && !converted.includes(one)));
+  return [...Map.groupBy(images, (one) => roots.get(specOf(one))).values()].sort(
+    (a, b) => isDone(a) - isDone(b),
+  );
 }
 
 function conflict(message: string, pool: string, hint?: string): MicrocephError {
@@ -100,7 +136,7 @@ function selectImages(request: Request, { pool, images, unreadable }: SurveyedPo
   if (request.image === undefined) {
     return images.filter((one) =>
       request.skip_auto_enable
-        ? one.mirroring !== null || (request.type === "journal" && one.hasJournal)
+        ? one.mirroring !== null || isHalfConverted(one) || (request.type === "journal" && one.hasJournal)
         : !isExcluded(one) && !isUnfinished(one),
     );
   }

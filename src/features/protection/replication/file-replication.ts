@@ -27,6 +27,7 @@ import {
   type ReplicatedFileSystem,
 } from "./contract.ts";
 import { checkDestination, omittedByFileMirror, subvolumeAround } from "./directories.ts";
+import { fileSystemPeers } from "./peers.ts";
 import { remoteOf } from "./remotes.ts";
 
 const callMs = 60_000;
@@ -38,7 +39,7 @@ const module = "mirroring";
 const stateObject = "cephfs_mirror";
 const folderKey = "dir_map_";
 
-const peersSchema = z.record(z.string(), z.object({ site_name: z.string(), fs_name: z.string() }));
+const peersSchema = z.record(z.string(), z.object({ site_name: z.string() }));
 type Peers = z.infer<typeof peersSchema>;
 
 /** `fs mirror peer status FS@ID UUID` of the daemon that copies (Ceph doc: CephFS Snapshot Mirroring). */
@@ -70,13 +71,14 @@ export function statusOfFolders(said: unknown, uuid: string): z.infer<typeof sta
 
 const words = (...more: string[]): string[] => ["fs", "snapshot", "mirror", ...more];
 
-/** Peers of a file system by their uuids; null for one that is not mirrored, or while nothing mirrors at all. */
+/** Peers of a file system by their uuids; null for one that is not mirrored. It works while the module is off. */
 async function peersOf(ceph: CephCommands, volume: string, call: CallOptions): Promise<Peers | null> {
-  // Not mirrored; the module is not loaded.
-  const said = await ceph
-    .run(words("peer_list", volume), call)
-    .catch(tolerate("EINVAL", "ENOTSUP", "EOPNOTSUPP"));
-  return said === undefined ? null : peersSchema.parse(said);
+  const { filesystems } = fileSystemPeers.parse(await ceph.run(["fs", "dump"], call));
+  const peers = filesystems.find(({ mdsmap }) => mdsmap.fs_name === volume)?.mirror_info?.peers;
+  if (peers === undefined) return null;
+  return Object.fromEntries(
+    Object.entries(peers).map(([uuid, { remote }]) => [uuid, { site_name: remote.cluster_name }]),
+  );
 }
 
 /** Throws NOT_FOUND. */
@@ -98,13 +100,20 @@ async function foldersOf(
   const pools = await commandsOf(cluster).pools(call);
   const pool = pools.find(({ id }) => id === volume.metadata)?.name ?? "";
   const { run, paths } = cluster.deps.cephNode.deps;
-  const { stdout, exitCode } = await run(
+  const { stdout, stderr, exitCode } = await run(
     "rados",
     [...adminConnection(paths), "-p", pool, "listomapkeys", stateObject],
     { deadlineMs: callMs, ...call, okCodes: [0, 1, 2] },
   );
   // It is not there before anything was mirrored.
-  if (exitCode !== 0) return [];
+  if (exitCode !== 0 && stderr.includes(`${stateObject}: (2) `)) return [];
+  if (exitCode !== 0) {
+    const reason = stderr.trim().split("\n").at(-1);
+    throw new MicrocephError(
+      "CEPH_REFUSED",
+      `could not list the mirrored directories of ${volume.name}: ${reason}`,
+    );
+  }
   return stdout
     .split("\n")
     .flatMap((key) => (key.startsWith(folderKey) ? [key.slice(folderKey.length)] : []))

@@ -4,7 +4,8 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { runProgram } from "../../../process/run-program.ts";
-import { callMs } from "./site-rbd.ts";
+import { callMs, specOf } from "./site-rbd.ts";
+import { restartRollback, type SurveyedImage } from "./survey.ts";
 
 /** An image whose last snapshot has arrived only in part is first rolled back, object by object. */
 const promotionTimeoutMs = 7 * 86_400_000;
@@ -15,7 +16,10 @@ const releaseTimeoutMs = 30_000;
  * Promotes an image without the other site. Ceph waits until this site's mirror daemon has closed the image, which the
  * daemon never does while it waits for data from a lost site. Such a daemon is blocklisted, and then starts again.
  */
-export async function forcePromotion({ cluster, ceph, signal }: CephWork, spec: string): Promise<void> {
+export async function forcePromotion(tools: CephWork, image: SurveyedImage): Promise<void> {
+  const { cluster, ceph, signal } = tools;
+  const spec = specOf(image);
+  if (image.mirroring?.type === "snapshot") await restartRollback(tools, image);
   const { paths } = cluster.deps.cephNode.deps;
   const evictMirrors = async (): Promise<void> => {
     for (const address of (await imageWatchers(paths, spec, signal)).mirrors)

@@ -27,7 +27,17 @@ export function kernelUsers(image: SurveyedImage, clients: readonly ConnectedCli
     : recordedKernelClients(clients, image.pool, image.image);
 }
 
-/** Whether a kernel may have written data that is in no journal, so that the other site's copy is incomplete. */
-export function isBypassed({ mirroring, kernelClients, notes }: SurveyedImage): boolean {
-  return mirroring?.type === "journal" && (kernelClients.length > 0 || notes.bypassed === mirroring.globalId);
+/** The value of the note `bypassed` for writes at this site. */
+export const bypassNote = ({ mirroring, fsid }: SurveyedImage): string => `${mirroring?.globalId} ${fsid}`;
+
+/**
+ * The site at which a kernel may have written data that is in no journal. Only that site has the complete image,
+ * whichever site is primary now.
+ */
+export function bypassedAt(image: SurveyedImage): "this site" | "other site" | null {
+  const { mirroring, kernelClients, notes } = image;
+  if (mirroring?.type !== "journal") return null;
+  if (notes.bypassed?.startsWith(`${mirroring.globalId} `))
+    return notes.bypassed === bypassNote(image) ? "this site" : "other site";
+  return kernelClients.length > 0 ? "this site" : null;
 }

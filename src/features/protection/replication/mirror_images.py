@@ -2,6 +2,7 @@
 
 import calendar
 import re
+import struct
 from typing import Any, NoReturn
 
 import python_task
@@ -69,6 +70,7 @@ def describe(cluster: Any, ioctx: Any, name: str) -> dict[str, Any]:
         data_pool = image.data_pool_id()
         return {
             "id": image.id(),
+            "fsid": cluster.get_fsid(),
             "hasJournal": bool(image.features() & rbd.RBD_FEATURE_JOURNALING),
             "hasLock": bool(image.features() & rbd.RBD_FEATURE_EXCLUSIVE_LOCK),
             "parent": parent_of(image),
@@ -127,5 +129,32 @@ def note(cluster: Any, request: dict[str, Any]) -> None:
             library.pool_metadata_remove(ioctx, PREFIX + key)
 
 
+def restart_rollback(cluster: Any, request: dict[str, Any]) -> None:
+    """Makes the next forced promotion repeat the rollback of an interrupted one.
+
+    Before it rolls a partly copied snapshot back, Ceph adds an "orphan" snapshot, which counts as complete. A second
+    attempt would therefore skip the rollback. No command can change a copy's snapshots, so this calls the OSD's method.
+    """
+    namespace, _, name = request["image"].rpartition("/")
+    with cluster.open_ioctx(request["pool"]) as ioctx:
+        ioctx.set_namespace(namespace)
+        with rbd.Image(ioctx, name, read_only=True) as image:
+            header = f"rbd_header.{image.id()}"
+            snapshots = {one["id"]: one["mirror"] for one in image.list_snaps() if "mirror" in one}
+        orphans = []
+        for number, snapshot in sorted(snapshots.items(), reverse=True):
+            if snapshot["state"] != rbd.RBD_SNAP_MIRROR_STATE_NON_PRIMARY or snapshot["primary_mirror_uuid"]:
+                break
+            orphans.append(number)
+        if not orphans or snapshot["complete"]:
+            return
+        for number in orphans:
+            # The mirror daemon would delete an incomplete snapshot of which no object has been copied.
+            is_complete, copied_objects = False, 1
+            arguments = struct.pack("<Q?Q", number, is_complete, copied_objects)
+            ioctx.execute(header, "rbd", "mirror_image_snapshot_set_copy_progress", arguments)
+
+
 def main() -> NoReturn:
-    python_task.run(lambda cluster, request: {"survey": survey, "note": note}[request["action"]](cluster, request))
+    actions = {"survey": survey, "note": note, "restartRollback": restart_rollback}
+    python_task.run(lambda cluster, request: actions[request["action"]](cluster, request))

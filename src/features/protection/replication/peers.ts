@@ -1,14 +1,15 @@
 // Ceph stores a copy of the other site's key and addresses for each mirrored pool and file system.
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
 import { type ForeignAccess, withKeyFile } from "../../../ceph/command/rbd.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { type Asker, callMs, here, imagePools, type Rbd } from "./site-rbd.ts";
+import { type Asker, callMs, here, imagePools, type PoolInfo, type Rbd } from "./site-rbd.ts";
 
 type Paths = Pick<CephPaths, "run">;
 
 /** The peers are read from the monitors' map, so they can be updated while the manager is down. */
-const fileSystemPeers = z.object({
+export const fileSystemPeers = z.object({
   filesystems: z.array(
     z.object({
       mdsmap: z.object({ fs_name: z.string() }),
@@ -23,13 +24,30 @@ async function updatePoolPeer(
   rbd: Rbd,
   paths: Paths,
   pool: string,
-  uuid: string,
+  { uuid, direction }: PoolInfo["peers"][number],
   { client, monHost, key }: ForeignAccess,
 ): Promise<void> {
   const set = ["mirror", "pool", "peer", "set", pool, uuid];
   await rbd.run(...set, "client", `client.${client}`);
   await rbd.run(...set, "mon-host", monHost);
   await withKeyFile(paths, key, (file) => rbd.run(...set, "key-file", file));
+  // The other site's daemon has added this peer, and this site receives nothing from such a peer.
+  if (direction === "tx-only") await rbd.run(...set, "direction", "rx-tx");
+}
+
+/** Adds a site as a peer of one of this site's pools, even if that site's daemon adds itself at the same moment. */
+export async function ensureOwnPoolPeer(
+  rbd: Rbd,
+  paths: Paths,
+  pool: string,
+  site: string,
+  access: ForeignAccess,
+): Promise<void> {
+  await ensurePoolPeer(rbd, paths, pool, site, access).catch(tolerate("EEXIST"));
+  for (const peer of (await rbd.pool(pool)).peers) {
+    if (peer.site_name === site && peer.direction === "tx-only")
+      await updatePoolPeer(rbd, paths, pool, peer, access);
+  }
 }
 
 /**
@@ -56,8 +74,9 @@ export async function updatePeers(asker: Asker, site: string, access: ForeignAcc
   const call = { deadlineMs: callMs, signal };
   const rbd = here(asker);
   for (const pool of await imagePools(asker)) {
-    for (const { uuid, site_name } of (await rbd.pool(pool)).peers)
-      if (site_name === site) await updatePoolPeer(rbd, cluster.deps.cephNode.deps.paths, pool, uuid, access);
+    for (const peer of (await rbd.pool(pool)).peers)
+      if (peer.site_name === site)
+        await updatePoolPeer(rbd, cluster.deps.cephNode.deps.paths, pool, peer, access);
   }
   const ceph = commandsOf(cluster);
   const { filesystems } = fileSystemPeers.parse(await ceph.run(["fs", "dump"], call));

@@ -4,10 +4,11 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { clientRecords } from "../../access/connect/records.ts";
 import { type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { forcePromotion } from "./forced-promotion.ts";
-import { isBypassed } from "./kernel-clients.ts";
+import { bypassedAt, type ConnectedClient, kernelUsers } from "./kernel-clients.ts";
 import { forgetRemote, listRemotes } from "./remotes.ts";
 import { isSnapshotPrimary, readSchedules, setSchedule } from "./schedules.ts";
 import { type Asker, callMs, handOverMs, here, lookMs, specOf } from "./site-rbd.ts";
@@ -18,6 +19,9 @@ import {
   setImageNote,
   surveyPools,
 } from "./survey.ts";
+
+/** The rollback of one large image must not keep all the others waiting. */
+const parallelForcedPromotions = 4;
 
 /** Throws NOT_FOUND where nothing is mirrored with that site. */
 export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof siteRequest>, call: Call) {
@@ -56,8 +60,9 @@ async function turnSite(
   tools: CephWork,
 ): Promise<SiteReply> {
   const rbd = here(tools);
-  const turn = (spec: string): Promise<unknown> =>
-    force && to === "promote" ? forcePromotion(tools, spec) : rbd.run("mirror", "image", to, spec);
+  const isForced = force && to === "promote";
+  const turn = (image: SurveyedImage): Promise<unknown> =>
+    isForced ? forcePromotion(tools, image) : rbd.run("mirror", "image", to, specOf(image));
   if (to === "demote") await prepareDemotion(tools, remote);
   let end = performance.now() + handOverMs;
   const changed = new Set<string>();
@@ -65,40 +70,57 @@ async function turnSite(
   for (;;) {
     const pools = await mirroredWith(tools, remote);
     const images = mirroredImages(pools);
-    const left = images.filter(({ mirroring }) => mirroring?.isPrimary !== (to === "promote")).map(specOf);
+    const left = images.filter(({ mirroring }) => mirroring?.isPrimary !== (to === "promote"));
     if (left.length === 0 || performance.now() > end) {
       if (to === "promote") await continueSchedules(tools, images, changed);
       const unreadable = pools.flatMap(({ pool, unreadable }) =>
         unreadable.map(({ image, error }) => `${pool}/${image}: ${error}`),
       );
-      if (left.length + unreadable.length === 0) return { remote, changed: [...changed].sort() };
-      const why = [...(refused.length > 0 ? refused : left), ...unreadable].join("; ");
+      if (left.length + unreadable.length === 0) {
+        const notes = to === "promote" ? incompleteCopies(images, remote) : [];
+        return { remote, changed: [...changed].sort(), ...(notes.length > 0 && { notes }) };
+      }
+      const why = [...(refused.length > 0 ? refused : left.map(specOf)), ...unreadable].join("; ");
       throw new MicrocephError("REPLICATION_INCOMPLETE", `could not ${to} some images: ${why}`, {
         data: { remote, left: left.length + unreadable.length },
       });
     }
     refused = [];
-    for (const [at, spec] of left.entries()) {
-      tools.report(Math.round((100 * (images.length - left.length + at)) / images.length), `${to} ${spec}`);
-      try {
-        await turn(spec);
-        // The time that one image has taken does not count against the others.
-        if (!changed.has(spec)) end = performance.now() + handOverMs;
-        changed.add(spec);
-      } catch (error) {
-        refused.push(`${spec}: ${messageOf(error)}`);
+    const queue = left.entries();
+    const work = async (): Promise<void> => {
+      for (const [at, image] of queue) {
+        const spec = specOf(image);
+        tools.report(Math.round((100 * (images.length - left.length + at)) / images.length), `${to} ${spec}`);
+        try {
+          await turn(image);
+          // The time that one image has taken does not count against the others.
+          if (!changed.has(spec)) end = performance.now() + handOverMs;
+          changed.add(spec);
+        } catch (error) {
+          refused.push(`${spec}: ${messageOf(error)}`);
+        }
       }
-    }
+    };
+    await Promise.all(Array.from({ length: isForced ? parallelForcedPromotions : 1 }, work));
     // Another site's demotion takes its time to arrive here.
     if (refused.length > 0) await delay(lookMs, undefined, { signal: tools.signal });
   }
+}
+
+function incompleteCopies(images: readonly SurveyedImage[], remote: string): string[] {
+  return images
+    .filter((image) => bypassedAt(image) === "other site")
+    .map(
+      (image) =>
+        `${specOf(image)} lacks the writes of a Linux client. Only ${remote} has them, so save that site's image before you resync it.`,
+    );
 }
 
 /** Refuses a demotion that would lose a kernel's writes, and notes the schedules for the other site. */
 async function prepareDemotion(tools: CephWork, remote: string): Promise<void> {
   const pools = await mirroredWith(tools, remote);
   const primary = mirroredImages(pools).filter(({ mirroring }) => mirroring?.isPrimary);
-  refuseDemotion(primary, pools, remote);
+  refuseDemotion(primary, pools, remote, clientRecords(tools.cluster));
   const bySnapshots = primary.filter(isSnapshotPrimary);
   if (bySnapshots.length === 0) return;
   const schedules = await readSchedules(tools);
@@ -109,10 +131,12 @@ async function prepareDemotion(tools: CephWork, remote: string): Promise<void> {
   }
 }
 
-function refuseDemotion(
+/** Throws REPLICATION_CONFLICT. */
+export function refuseDemotion(
   primary: readonly SurveyedImage[],
   pools: readonly SurveyedPool[],
   remote: string,
+  clients: readonly ConnectedClient[],
 ): void {
   const mapped = primary.filter(({ kernelClients }) => kernelClients.length > 0);
   if (mapped.length > 0) {
@@ -124,12 +148,17 @@ function refuseDemotion(
     );
   }
   // After a forced promotion of the other site, this site's images must be demoted so that they can be copied again.
-  const bypassed = primary.find((image) => isBypassed(image) && !isPrimaryElsewhere(image));
+  const bypassed = primary.find((image) => {
+    if (isPrimaryElsewhere(image) || image.mirroring?.type !== "journal") return false;
+    const site = bypassedAt(image);
+    // Earlier versions left no note when a kernel wrote past the journal.
+    return site === null ? kernelUsers(image, clients).length > 0 : site === "this site";
+  });
   if (bypassed === undefined) return;
   const isWhole = pools.some(({ pool, mode }) => pool === bypassed.pool && mode === "pool");
   throw new MicrocephError(
     "REPLICATION_CONFLICT",
-    `the copy of ${specOf(bypassed)} at ${remote} lacks the writes of a Linux kernel`,
+    `the copy of ${specOf(bypassed)} at ${remote} may lack the writes of a Linux kernel`,
     {
       hint: `Copy it again first: \`microceph replication enable rbd ${isWhole ? bypassed.pool : specOf(bypassed)} --remote ${remote} --type snapshot --schedule 5m --yes-i-really-mean-it\`.`,
     },

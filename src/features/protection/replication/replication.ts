@@ -1,22 +1,30 @@
 import { z } from "zod";
+import { tolerate } from "../../../ceph/command/arguments.ts";
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import type { ReplicatedImage, ReplicatedPool } from "./contract.ts";
-import { kernelUsers } from "./kernel-clients.ts";
+import { bypassedAt, kernelUsers } from "./kernel-clients.ts";
+import { importsOf, remoteOf } from "./remotes.ts";
 import { noteSchedule, setSchedule } from "./schedules.ts";
 import {
   type Asker,
+  callMs,
   handOverMs,
   here,
   lookMs,
   namespaceOf,
   type Rbd,
+  rbdAt,
   removeJournal,
   specOf,
 } from "./site-rbd.ts";
 import {
+  isPrimaryElsewhere,
+  isSplitBrain,
   isWhollyMirrored,
   parentsFirst,
   type SurveyedImage,
@@ -201,11 +209,40 @@ async function disablePool(asker: Asker, surveyed: SurveyedPool, confirmed: bool
   await whileRefused(["EBUSY"], part, { deadlineMs: handOverMs, intervalMs: lookMs, signal: asker.signal });
 }
 
-/** Copy images anew from the other site; what was written here alone is lost. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */
+const remoteImage = z.object({ mirroring: z.object({ global_id: z.string(), primary: z.boolean() }) });
+
+/** An imported site is asked directly, because its daemon's reports arrive late, and it may run no daemon. */
+async function withoutPrimary(
+  { cluster, ceph, signal }: Asker & { readonly ceph: CephCommands },
+  { peers }: SurveyedPool,
+  images: readonly SurveyedImage[],
+): Promise<SurveyedImage[]> {
+  const sites = peers.filter(({ site }) => site in importsOf(cluster));
+  if (sites.length === 0)
+    return images.filter((one) => !isPrimaryElsewhere(one) && !isSplitBrain(one.mirroring?.local));
+  const left = new Set(images);
+  for (const { site } of sites) {
+    const remote = await remoteOf(ceph, site, { deadlineMs: callMs, signal });
+    await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, async (program) => {
+      for (const image of left) {
+        const info = await rbdAt(program, signal).json("info", specOf(image)).catch(tolerate("ENOENT"));
+        const there = remoteImage.safeParse(info).data?.mirroring;
+        if (there?.primary && there.global_id === image.mirroring?.globalId) left.delete(image);
+      }
+    });
+  }
+  return [...left];
+}
+
+/**
+ * Copy images anew from the other site; what was written here alone is lost. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED,
+ * REPLICATION_CONFLICT.
+ */
 export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, image, confirmed }, asker) => {
-  const report = await replicationOf(asker, pool);
-  const images = report.images.filter(
-    (one) => !one.is_primary && (image === undefined || one.image === image),
+  const surveyed = await mirroredPool(asker, pool);
+  const images = surveyed.images.filter(
+    ({ image: name, mirroring }) =>
+      mirroring?.isEnabled && !mirroring.isPrimary && (image === undefined || name === image),
   );
   if (images.length === 0) {
     throw new MicrocephError(
@@ -218,6 +255,24 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",
       `changes to ${specs.join(", ")} that were written only at this site would be lost`,
+    );
+  }
+  const complete = images.filter((one) => bypassedAt(one) === "this site").map(specOf);
+  if (image === undefined && complete.length > 0) {
+    throw new MicrocephError(
+      "REPLICATION_CONFLICT",
+      `only this site has the writes of a Linux client to ${complete.join(", ")}, and a resync would erase them`,
+      {
+        hint: "Save those images with `rbd export`. Then run this command for each image of the pool, as POOL/IMAGE.",
+      },
+    );
+  }
+  const orphaned = (await withoutPrimary(asker, surveyed, images)).map(specOf);
+  if (orphaned.length > 0) {
+    throw new MicrocephError(
+      "REPLICATION_CONFLICT",
+      `no other site is known to be primary for ${orphaned.join(", ")}, so this site may have the newest data`,
+      { hint: "Run `microceph replication promote rbd --remote SITE` at the site whose data you keep." },
     );
   }
   for (const spec of specs) {

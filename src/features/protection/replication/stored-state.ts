@@ -7,14 +7,23 @@ const mirrorProblem = z.object({
   /** `conditions.ts` words each kind. */
   kind: z.enum([
     ...(["bypassed", "unmappable", "mapped-copy", "unmirrored", "unmirrored-kernel", "unscheduled"] as const),
-    ...(["split", "failed", "stale", "unreported"] as const),
+    ...([
+      "bypassed-failover",
+      "split",
+      "failed",
+      "stale",
+      "unreported",
+      "no-peer",
+      "half-converted",
+    ] as const),
     ...(["subvolume", "no-directory", "no-snapshot", "old-snapshot", "directory-failed"] as const),
-    ...(["directory-stale", "directory-unreported"] as const),
+    ...(["directory-stale", "directory-unreported", "directory-no-peer"] as const),
   ]),
   /** A pool or a file system. */
   container: z.string(),
   /** An image of the pool, or a path in the file system. */
   name: z.string(),
+  /** Empty if the pool or the file system has no peer. */
   site: z.string(),
   /** True if this site has the copy. */
   isReceived: z.boolean().optional(),

@@ -24,8 +24,10 @@ const imageNotes = z.object({
   schedule: z.string().optional(),
   /** The image's ID, if the owner has excluded the image from the mirroring of its pool. */
   excluded: z.string().optional(),
-  /** The image's global ID, if a kernel client has been seen writing past the journal. */
+  /** The image's global ID and the fsid of the site at which a kernel client was seen writing past the journal. */
   bypassed: z.string().optional(),
+  /** The image's ID, while the image moves from journal mode to snapshot mode. */
+  converting: z.string().optional(),
 });
 
 /** A pool's metadata is not mirrored, so these notes are written at both sites. */
@@ -40,6 +42,8 @@ const surveyedImage = z.object({
   pool: z.string(),
   image: z.string(),
   id: z.string(),
+  /** The fsid of this site. */
+  fsid: z.string(),
   hasJournal: z.boolean(),
   hasLock: z.boolean(),
   /** The spec of the image that this one is a clone of. */
@@ -102,6 +106,12 @@ export async function setPoolNotes(
   await runPythonTask(cluster.deps.cephNode.deps.paths, { ...task, request }, { signal });
 }
 
+/** Prepares a copy for a forced promotion, in case an earlier one was interrupted during its rollback. Idempotent. */
+export async function restartRollback({ cluster, signal }: Asker, { pool, image }: ImageName): Promise<void> {
+  const request = { action: "restartRollback", pool, image };
+  await runPythonTask(cluster.deps.cephNode.deps.paths, { ...task, request }, { signal });
+}
+
 /** Null removes the note. Only a primary or unmirrored image can be changed. */
 export async function setImageNote(
   rbd: Rbd,
@@ -116,6 +126,14 @@ export async function setImageNote(
 }
 
 export const isExcluded = ({ id, notes }: SurveyedImage): boolean => notes.excluded === id;
+
+/** Whether the image has left journal mode, but its mirroring by snapshots has not started. */
+export const isHalfConverted = ({ id, notes, mirroring }: SurveyedImage): boolean =>
+  notes.converting === id && notes.excluded !== id && mirroring === null;
+
+/** Whether this site's daemon has found that the image and the other site's primary image have diverged. */
+export const isSplitBrain = (report: DaemonReport | null | undefined): boolean =>
+  report?.isUp === true && report.description.includes("split-brain");
 
 /** Whether another site's daemon reports that the image is primary there. */
 export function isPrimaryElsewhere({ mirroring }: SurveyedImage): boolean {

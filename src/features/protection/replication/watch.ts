@@ -8,7 +8,7 @@ import { assess, type CopyHistory, type Finding, type MirroredDirectory } from "
 import { readDirectories } from "./directories.ts";
 import { mirrorBySnapshots, sendParentSnapshot } from "./enable-images.ts";
 import { listFileReplication } from "./file-replication.ts";
-import { isBypassed } from "./kernel-clients.ts";
+import { bypassedAt, bypassNote } from "./kernel-clients.ts";
 import { importsOf } from "./remotes.ts";
 import { isSnapshotPrimary, noteSchedule, readSchedules, type Schedules } from "./schedules.ts";
 import { type Asker, here, namespaceOf, specOf } from "./site-rbd.ts";
@@ -137,8 +137,8 @@ export class MirrorWatch {
       if (isSnapshotPrimary(image) && schedule !== undefined && notes.schedule === undefined)
         await attempt(image, noteSchedule(rbd, image, schedule));
       // The copy stays incomplete after the client has unmapped the image.
-      if (mirroring?.isPrimary && isBypassed(image))
-        await attempt(image, setImageNote(rbd, image, "bypassed", mirroring.globalId));
+      if (mirroring?.isPrimary && bypassedAt(image) === "this site")
+        await attempt(image, setImageNote(rbd, image, "bypassed", bypassNote(image)));
     }
     const unmirrored = parentsFirst(pools.flatMap(newImagesOf));
     // An image is left alone for one check, because it may be temporary, or a command may be changing its mirroring.
@@ -166,8 +166,8 @@ function newImagesOf(pool: SurveyedPool): SurveyedImage[] {
 async function mirroredDirectories(asker: Asker): Promise<MirroredDirectory[]> {
   const found: MirroredDirectory[] = [];
   for (const { volume, remotes, folders } of await listFileReplication(asker.cluster, asker.signal)) {
-    const [site] = remotes;
-    if (site === undefined || folders.length === 0) continue;
+    const [site = null] = remotes;
+    if (folders.length === 0) continue;
     const paths = folders.map(({ path }) => path);
     const sources = await readDirectories(asker, volume, paths);
     found.push(

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { runPythonTask } from "../../../ceph/command/python-task.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
+import { withoutMirrorSchedule } from "../../../ceph/command/rbd-schedule-pause.ts";
 import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
@@ -190,9 +191,13 @@ export async function rollBackImage(source: ImageSource, snapshot: string, work:
   const onLine = (line: string): void => {
     if (/^\d+$/.test(line)) work.report(5 + Math.floor(0.9 * Number(line)), step);
   };
-  await runPythonTask(
-    work.node.deps.paths,
-    { module: "image_rewrite", directory: import.meta.dirname, request: { pool, name, snapshot }, onLine },
-    { deadlineMs: copyTimeoutMs, signal: work.signal },
+  const { paths } = work.node.deps;
+  // A scheduled mirror snapshot would send a half-restored image to the other site.
+  await withoutMirrorSchedule(CephProgram.own(paths), pool, name, work.signal, () =>
+    runPythonTask(
+      paths,
+      { module: "image_rewrite", directory: import.meta.dirname, request: { pool, name, snapshot }, onLine },
+      { deadlineMs: copyTimeoutMs, signal: work.signal },
+    ),
   );
 }

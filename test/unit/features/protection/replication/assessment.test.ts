@@ -33,18 +33,45 @@ it.each([
   ["two primaries", mirrored("journal", { ...caughtUp, description: "local image is primary" }), ["split"]],
   [
     "a kernel that has left",
-    { ...mirrored("journal", caughtUp), notes: { bypassed: "global" } },
+    { ...mirrored("journal", caughtUp), notes: { bypassed: "global east" } },
     ["bypassed"],
   ],
-  ["a note from before a repair", { ...mirrored("journal", caughtUp), notes: { bypassed: "earlier" } }, []],
+  [
+    "a note from before a repair",
+    { ...mirrored("journal", caughtUp), notes: { bypassed: "earlier east" } },
+    [],
+  ],
   [
     "a mapped copy",
     { ...mirrored("snapshot", undefined, { isPrimary: false }), kernelClients: ["192.0.2.9"] },
     ["mapped-copy"],
   ],
   ["an image that nobody has chosen", {}, []],
+  ["an interrupted conversion", { notes: { converting: "id-a" } }, ["half-converted"]],
+  ["a clone of an image that was being converted", { notes: { converting: "id-b" } }, []],
 ])("judges %s", (_, changes, kinds) => {
   expect(check(changes).findings.map(({ problem }) => problem.kind)).toEqual(kinds);
+});
+
+it.each([
+  ["east", true, "the copy of vms/a at west lacks"],
+  ["west", false, "the copy of vms/a at this site lacks"],
+  ["east", false, "promoted at west, and only this site has"],
+  ["west", true, "promoted at this site, and only west has"],
+])("names the site with a kernel's writes (written at %s, east is primary: %s)", (fsid, isPrimary, text) => {
+  const changes = { ...mirrored("journal", caughtUp, { isPrimary }), notes: { bypassed: `global ${fsid}` } };
+  const problems = check(changes).findings.map(({ problem }) => problem);
+  expect(mirrorConditions({ checkedAt: now, error: null, copies: [], problems }, now)).toMatchObject([
+    { code: "MIRROR_INCOMPLETE", text: expect.stringContaining(text) },
+  ]);
+});
+
+it("reports a pool and a file system that have lost their peers", () => {
+  const pools = [pool([image("a", mirrored("journal"))], { peers: [] }), pool([image("b")], { peers: [] })];
+  const progress = { path: "/a", state: "unknown", last_snapshot: null, synced: 0, deleted: 0, renamed: 0 };
+  const directories = [{ volume: "home", site: null, progress, source: null }];
+  const { findings } = assess({ ...facts, pools, directories }, new Map());
+  expect(findings.map(({ problem }) => problem.kind)).toEqual(["no-peer", "directory-no-peer"]);
 });
 
 it("tells the owner to restore the noted schedule of a primary that has none", () => {

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { enableReplicationRequest } from "../../../../../src/features/protection/replication/contract.ts";
 import {
   type EnableFacts,
+  familiesOf,
   planEnable,
 } from "../../../../../src/features/protection/replication/enable-plan.ts";
 import type { SurveyedPool } from "../../../../../src/features/protection/replication/survey.ts";
@@ -17,6 +18,7 @@ function plan(request: object, own: SurveyedPool, facts: Partial<EnableFacts> = 
     pools: [own],
     remoteMode: own.mode,
     remotePools: [],
+    remoteImages: [],
     clients: [],
     ...facts,
   });
@@ -39,6 +41,26 @@ it("enables parents before their clones, and converts clones before their parent
   expect(() => plan(bySnapshots, own)).toThrow("west would delete its copies of vms/a, vms/b");
   const { images, converted, mode } = plan({ ...bySnapshots, confirmed: true }, own);
   expect([names(images), names(converted), mode]).toEqual([["b", "a"], ["a", "b"], "image"]);
+});
+
+it("converts one family of clones at a time, and the finished images last", () => {
+  const journal = mirrored("journal");
+  const own = pool([
+    image("done", mirrored("snapshot")),
+    image("base", journal),
+    image("interrupted", { notes: { converting: "id-interrupted" } }),
+    image("clone", { ...journal, parent: "vms/base" }),
+  ]);
+  const families = familiesOf(plan({ ...bySnapshots, confirmed: true, skip_auto_enable: true }, own));
+  expect(families.map(names)).toEqual([["base", "clone"], ["interrupted"], ["done"]]);
+});
+
+it("asks before the other site's own images are mirrored to this site", () => {
+  const own = pool([image("a")], unmirrored);
+  const facts = { remoteImages: ["a", "big"] };
+  expect(() => plan(bySnapshots, own, facts)).toThrow("the images vms/big of west");
+  expect(plan({ ...bySnapshots, confirmed: true }, own, facts).notes[0]).toContain("vms/big");
+  expect(plan({ ...bySnapshots, image: "a" }, own, facts).notes).toEqual([]);
 });
 
 it("leaves excluded and unfinished images out, but not a clone that has inherited the exclusion", () => {

@@ -19,7 +19,9 @@ let folders: string[];
 let going: Set<string>;
 let looks: number;
 let isMirrored: boolean;
-let peers: Record<string, { site_name: string; fs_name: string }>;
+let peers: Record<string, { remote: { cluster_name: string } }>;
+/** What `rados` prints if it fails. */
+let radosError: string;
 let asked: string[];
 let answer: unknown;
 let cluster: MemberContext;
@@ -32,15 +34,11 @@ async function run(words: readonly string[]): Promise<unknown> {
   const line = words.join(" ");
   if (line === "fs dump") {
     const mdsmap = { fs_name: "home", metadata_pool: 1, data_pools: [2], info: {} };
-    return { standbys: [], filesystems: [{ id: 7, mdsmap }] };
+    return { standbys: [], filesystems: [{ id: 7, mdsmap, ...(isMirrored && { mirror_info: { peers } }) }] };
   }
   if (line === "fs subvolume getpath home one") return subvolumeFiles;
   const [verb = "", volume, what = ""] = words.slice(3);
   if (volume !== "home") throw refusal("ENOENT");
-  if (verb === "peer_list") {
-    if (!isMirrored) throw refusal("EINVAL");
-    return peers;
-  }
   if (line === endsAt) throw new Error("killed");
   asked.push(`${verb} ${what}`.trim());
   if (verb === "remove") {
@@ -58,7 +56,8 @@ beforeEach(() => {
   going = new Set();
   looks = 0;
   isMirrored = true;
-  peers = { u1: { site_name: "magical", fs_name: "home" } };
+  peers = { u1: { remote: { cluster_name: "magical" } } };
+  radosError = "";
   asked = [];
   endsAt = "";
   answer = [
@@ -96,6 +95,7 @@ beforeEach(() => {
         deps: {
           paths: { cephConf: "/c", adminKeyring: "/k" },
           run: async (_program: string, args: readonly string[]) => {
+            if (radosError !== "") return { exitCode: 1, stdout: "", stderr: radosError };
             looks += 1;
             if (looks % 2 === 0) folders = folders.filter((path) => !going.has(path));
             const keys = folders.map((path) => `dir_map_${path}`);
@@ -141,6 +141,13 @@ describe("folders that are mirrored", () => {
     });
     await disableFileReplication(cluster, { ...no, force: true }, signal);
     expect(asked.slice(1)).toEqual(["remove /b", "peer_remove u1", "disable"]);
+  });
+
+  it("count as none only if the manager has never stored any", async () => {
+    radosError = "error getting omap key set meta/cephfs_mirror: (2) No such file or directory\n";
+    expect(await listFileReplication(cluster, signal)).toMatchObject([{ folders: [] }]);
+    radosError = "couldn't connect to cluster: (110) Connection timed out\n";
+    await expect(listFileReplication(cluster, signal)).rejects.toThrow("Connection timed out");
   });
 
   it("are named by a path or a subvolume", async () => {

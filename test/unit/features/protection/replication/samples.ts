@@ -8,7 +8,7 @@ type Mirroring = NonNullable<SurveyedImage["mirroring"]>;
 
 export function image(name: string, changes: Partial<SurveyedImage> = {}): SurveyedImage {
   return {
-    ...{ pool: "vms", image: name, id: `id-${name}`, hasJournal: false, hasLock: true },
+    ...{ pool: "vms", image: name, id: `id-${name}`, fsid: "east", hasJournal: false, hasLock: true },
     ...{ parent: null, dataPool: null, kernelClients: [], notes: {}, mirroring: null },
     ...changes,
   };

@@ -1,0 +1,37 @@
+import { z } from "zod";
+import { tolerate } from "./arguments.ts";
+import type { CephProgram } from "./rbd.ts";
+
+/** The image metadata in which mirroring keeps the interval of the mirror snapshots. */
+const scheduleNote = "microceph.mirror.schedule";
+const schedules = z.array(z.object({ interval: z.string() })).default([]);
+
+/**
+ * Runs `work` while Ceph takes no scheduled mirror snapshots of an image. If `work` fails or is interrupted, the
+ * schedule stays removed until a later call succeeds, so that the other site keeps its consistent copy.
+ * @param where POOL or POOL/NAMESPACE
+ */
+export async function withoutMirrorSchedule(
+  program: CephProgram,
+  where: string,
+  image: string,
+  signal: AbortSignal,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const call = { deadlineMs: 60_000, signal };
+  const rbd = (...words: string[]): Promise<string> => program.text("rbd", words, call);
+  const spec = `${where}/${image}`;
+  const [pool, namespace] = where.split("/");
+  const level = [`--pool=${pool}`, ...(namespace ? [`--namespace=${namespace}`] : []), `--image=${image}`];
+  const schedule = (verb: string): string[] => ["mirror", "snapshot", "schedule", verb, ...level];
+  const [current] = schedules.parse(
+    await program.json("rbd", schedule("ls"), call).catch(tolerate("ENOENT")),
+  );
+  if (current !== undefined) {
+    await rbd("image-meta", "set", spec, scheduleNote, current.interval);
+    await rbd(...schedule("rm"));
+  }
+  await work();
+  const noted = await rbd("image-meta", "get", spec, scheduleNote).catch(tolerate("ENOENT"));
+  if (noted !== undefined) await rbd(...schedule("add"), noted.trim());
+}
