@@ -126,7 +126,8 @@ class Images:
         return {
             "data": checksum(image.read(0, size)),
             "size": size,
-            "isSparse": sum(stored) < size / 2,
+            # How much of a single object counts as stored depends on the object's history.
+            "isSparse": size > 4 * MIB and sum(stored) < size / 2,
             "features": image.features() & ~derived,
             "striping": [image.stat()["obj_size"], image.stripe_unit(), image.stripe_count()],
             "dataPool": cluster.pool_reverse_lookup(image.data_pool_id()),
