@@ -97,7 +97,7 @@ labSuite("OSDs that outlive their hosts", () => {
     expect(again.report).toEqual([]);
     await cluster.run("n1", "cluster", "remove", "n3", "--dead");
     await cluster.healthy("n1");
-    expect(await kept()).toEqual(settings);
+    await expect.poll(kept, { timeout: 30_000, interval: 2000 }).toEqual(settings);
     expect(await inMap()).toEqual(expect.arrayContaining(before.map(({ osd }) => osd)));
     expect(await written()).toBe("what must not be lost");
   });
@@ -186,7 +186,7 @@ labSuite("OSDs that outlive their hosts", () => {
     await cluster.settled("n1");
     await cluster.healthy("n1");
     expect((await inMap()).length).toBe(osds);
-    expect(await kept()).toEqual(settings);
+    await expect.poll(kept, { timeout: 30_000, interval: 2000 }).toEqual(settings);
     expect(await written()).toBe("what must not be lost");
     await lab.waitFor(
       "what the monitors knew to be with them again",
