@@ -22,7 +22,7 @@ export interface InterfaceLink extends LinkFacts {
   readonly socketKey: string;
 }
 
-/** The links on which to announce and browse: those of the chosen interfaces (default: all), except loopback. */
+/** Returns the links for announcing and browsing on the chosen interfaces (default: all), except loopback. */
 export function linksOf(
   interfaces: NetworkInterfaces,
   chosen?: readonly string[],

@@ -65,7 +65,7 @@ export interface SenderRoutes {
 
 /**
  * Exchanges a message of the secret store with another sender. Destinations are only pushed, so no route returns one.
- * Only those of the `listed` channels are pushed, so the destination of a removed channel does not spread again.
+ * Only the destinations of the `listed` channels are pushed, so a removed channel's destination does not spread again.
  */
 export async function pushDestinations(
   { digest, state }: SecretMessage<Destinations>,
