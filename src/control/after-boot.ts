@@ -8,8 +8,8 @@ import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { evictFormerManager, type FormerMountsDeps } from "./services/manager-mounts.ts";
 
 /**
- * How long to wait for the monitor's admin socket. This must be well below the delay after which microcephd restores
- * the monitor's default timers.
+ * How long to wait for the monitor's admin socket, through which the monitor's timers are shortened after a boot.
+ * microcephd restores the default timers after a delay, and this timeout must be well below that delay.
  */
 const monitorListenTimeoutMs = 15_000;
 

@@ -50,7 +50,8 @@ export function rememberAccess(memory: Pick<CephNodeDeps["memory"], "put">, acce
 }
 
 /**
- * What this node's daemons were last started with: the node's address, and the ID of the latest move of the monitors.
+ * The addresses with which this node's daemons were last started. `address` is this node's IP address. `move` is the ID
+ * of the last decision that had moved the monitors to new addresses at that time.
  */
 const boundTo = z.object({ address: z.string().nullable(), move: z.string().nullable() });
 type Bound = z.infer<typeof boundTo>;
@@ -165,8 +166,8 @@ export class CephNode {
     if (this.#access === null) return false;
     const isApplied =
       this.#access.publicNetwork === publicNetwork && this.#access.clusterNetwork === clusterNetwork;
-    // The stored ID alone is not enough. A task that was sent before this decision may have arrived after the decision
-    // was applied, and its access data may have restored the previous networks.
+    // Comparing the stored decision ID is not enough, so the networks are compared too. Tasks carry Ceph's networks in
+    // their access data. An older task that arrived late may therefore have overwritten the networks of this decision.
     if (this.deps.memory.get(networksKey) === id && isApplied) return false;
     await this.#reconfigure((access) => ({ ...access, publicNetwork, clusterNetwork }));
     this.deps.memory.put(networksKey, id);
@@ -184,9 +185,9 @@ export class CephNode {
   }
 
   /**
-   * Runs `start`, the first start of this node's monitor. Meanwhile, ceph.conf contains the options for a joining
-   * monitor. If microcephd crashes, those options remain until the task runs again, or until ceph.conf is written for
-   * another reason.
+   * Calls `start`, which starts this node's monitor for the first time. During the call, ceph.conf contains extra
+   * options that only a joining monitor needs. If microcephd crashes during the call, the extra options remain until
+   * ceph.conf is next written, for example when the task that creates the monitor runs again.
    */
   async duringFirstStart<T>(start: () => Promise<T>): Promise<T> {
     this.#joining = true;
@@ -219,10 +220,13 @@ export class CephNode {
   }
 
   /**
-   * Applies new addresses of the monitors or of this node. Rewrites ceph.conf, and restarts the daemons that were
-   * started with the old addresses. The monitor is not restarted here, because a decision moves it. The move is
-   * recorded last, so a call after a crash repeats the work. If `isLast` returns false, even newer addresses have been
-   * decided. The wait for the OSDs then ends, because they cannot come up at outdated addresses.
+   * Reconfigures this node after the monitors or this node have changed their IP addresses. Rewrites ceph.conf,
+   * restarts the daemons that were started with the old addresses, and waits for the OSDs. The monitor is not restarted
+   * here, because a separate decision moves it.
+   *
+   * The new addresses are stored only at the end, so a call after a crash repeats the work.
+   * @param isLast returns false once a later decision has changed the addresses again. The wait for the OSDs then ends,
+   * because OSDs cannot come up at outdated addresses.
    * @returns whether anything had to be done
    */
   async applyMove(

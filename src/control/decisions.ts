@@ -36,7 +36,10 @@ export const bootstrapBody = z.object({
   clusterNetwork: z.string().max(1024).nullable(),
   /** If true, the monitors, and therefore all daemons, use only the msgr2 protocol. */
   v2Only: z.boolean().optional(),
-  /** The cluster starts with encrypted traffic, and with its manager modules on the public network only. */
+  /**
+   * If true, Ceph is bootstrapped with encrypted network traffic, and its manager modules listen only on the public
+   * network.
+   */
   secureDefaults: z.boolean().optional(),
 });
 export const monitorBody = z.object({
@@ -122,8 +125,8 @@ export const osdDrainBody = z.object({
   ...oneOsd,
   weight: z.number().min(0),
   /**
-   * Used only in a decision that restores the weight (`ceph.osd-refill`). True if the removal is still requested, and
-   * the drain is only paused until the data fits on other OSDs.
+   * Used only in a `ceph.osd-refill` decision, which gives a draining OSD its CRUSH weight back. True if the operator
+   * still wants the OSD removed, and the drain is only paused until the OSD's data fits on the other OSDs.
    */
   paused: z.boolean().optional(),
 });
@@ -140,9 +143,9 @@ export const failureDomainBody = z.object({
   /** The pools that change. Earlier versions omit the field, which means all pools with a managed rule. */
   pools: z.array(z.string().max(200)).max(10_000).optional(),
   /**
-   * Set if only the listed pools change their failure domain, and the default rule stays the same. The outer `from` and
-   * `to` are then both the default failure domain. A leader of an earlier version ignores this field, and therefore
-   * changes nothing.
+   * The old and the new failure domain of the pools in `pools`. Set if only those pools change, while the default rule
+   * for new pools stays the same. The top-level `from` and `to` are then equal: both name the default failure domain. A
+   * leader that runs an earlier version ignores `poolStep`, sees the equal values, and changes nothing.
    */
   poolStep: z
     .object({ from: z.enum(["osd", "host", "rack"]), to: z.enum(["osd", "host", "rack"]) })
@@ -161,11 +164,11 @@ export const topologyBody = z.discriminatedUnion("op", [
 export const poolProfileBody = z.object({
   size: z.int().min(1).max(10),
   minSize: z.int().min(1).max(10),
-  /** The maximum number of replicas of Ceph's own pools from now on, because OSDs are being removed. */
+  /** Set if OSDs are being removed: the upper limit for the `size` of Ceph's internal pools, such as `.mgr`. */
   most: z.int().min(1).max(10).optional(),
   /**
-   * Set if the operator chose the default size. The default size is then not changed, and only the listed pools are
-   * raised to that size.
+   * Set if the operator has configured the default `size` for new pools. The decision then leaves that default
+   * unchanged, and only raises the `size` of the pools in this list to the default.
    */
   only: z.array(z.string()).optional(),
 });
@@ -236,7 +239,8 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.rekey:
     case kinds.networks:
       return lanes.quorum;
-    // A rebuild needs its own lane, because open decisions that need the monitors are waiting for the rebuild.
+    // A rebuild of the monitors needs its own lane. Other open decisions cannot finish until the monitors are back, so
+    // a rebuild that queued behind one of them would never start.
     case kinds.rebuild:
       return lanes.rebuild;
     case kinds.daemon:

@@ -31,7 +31,7 @@ export async function ownServiceKeys({ daemons }: Pick<CephNode, "daemons">): Pr
   return keys;
 }
 
-/** The keys of those OSDs of this node that Ceph has in its map under the same uuid. */
+/** The keys of this node's OSDs. An OSD is omitted unless Ceph's OSD map lists it with the same number and uuid. */
 export async function ownOsdKeys({ deps }: CephNode, ceph: CephCommands): Promise<KeyringEntry[]> {
   const entries: KeyringEntry[] = [];
   const { osds } = await ceph.osdDump({ deadlineMs: callTimeoutMs });
@@ -51,7 +51,8 @@ export async function ownOsdKeys({ deps }: CephNode, ceph: CephCommands): Promis
  */
 export async function importKeys(ceph: CephCommands, entries: readonly KeyringEntry[]): Promise<string[]> {
   const call = { deadlineMs: callTimeoutMs };
-  // Rebuilt monitors may accept only the newer key type.
+  // Rebuilt monitors may accept only keys of the newer type (`aes256k`). Allow the older type (`aes`) first if one of
+  // the imported keys has that type.
   if (entries.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
   if (entries.length > 0) await ceph.runWithInput(["auth", "import"], renderKeyring(entries), call);
   return entries.map(({ entity }) => entity);

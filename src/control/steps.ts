@@ -115,8 +115,9 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     let running = await monState(deps, handle);
     if (!running?.quorum.includes(handle)) {
       const { fsid, monitors } = access;
-      // If the map does not list this monitor, any store from an earlier decision is set aside. A monitor that was
-      // removed from the map refuses to start on its former store ("must have been removed").
+      // If the monitor map does not list this monitor, move away any monitor store that an earlier decision has left on
+      // this node. A monitor that was removed from the map refuses to start on its former store ("must have been
+      // removed").
       if (deps.memory.get(storeDecisionKey) !== entry && monitors.every(({ name }) => name !== handle)) {
         if ((await storeFsid(deps, handle)) === fsid) {
           await confirm();
@@ -126,7 +127,8 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
         deps.memory.put(storeDecisionKey, entry);
       }
       await prepareMon(deps, { handle, fsid, monitors, monKey, signal });
-      // A monitor adds itself to the map as soon as it starts, so the start is the irreversible action.
+      // A monitor adds itself to the monitor map as soon as it starts, which cannot be undone. So check right before
+      // the start that the decision is still open.
       await confirm();
       node.rememberMonAddress(address, number);
       await node.duringFirstStart(async () => {
@@ -205,8 +207,9 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
 }
 
 /**
- * The key of the first manager: the stored key if there is one, and otherwise a new key. Undefined if no key is stored
- * but the monitor's store already exists, because it is then too late to add the key to that store.
+ * The Ceph key for the cluster's first manager, which goes into the first monitor's initial keyring. Returns the
+ * manager's stored key if it has one, and otherwise a new key. Returns undefined if the manager has no key but the
+ * monitor's store already exists, because the initial keyring can then no longer be changed.
  */
 async function firstManagerKey({ deps, handle }: CephNode, adminKey: string): Promise<string | undefined> {
   const stored = await storedKey(deps, "mgr", handle);

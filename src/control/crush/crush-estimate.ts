@@ -12,7 +12,7 @@ import type { Placement as HostPlace } from "../../ceph/plan/topology.ts";
 /** Changes of the CRUSH map that are made together. */
 export interface CrushChange {
   readonly moves: readonly HostPlace[];
-  /** The failure domain that some of our pools change to; null if no rule changes. */
+  /** The new failure domain (`to`), and the pools that switch to it. Null if no pool changes its CRUSH rule. */
   readonly domain: Pick<CrushStep, "to" | "pools"> | null;
   /**
    * Where the monitors and metadata servers run before and after the change. Set only if the change concerns them too.
@@ -71,7 +71,8 @@ export async function estimateCrushChange(
     },
     predictor(placement, snapshot, signal),
   );
-  // Count only pools whose mapping changes. Any other pool may be moving data for an unrelated reason.
+  // Count only the pools whose placement groups this change maps to other OSDs. The forecast may show moving data in
+  // other pools too, but this change is not the cause.
   const pools = forecast.pools
     .filter(
       ({ name, mapping }) => JSON.stringify(mapping) !== JSON.stringify(poolNamed(before, name)?.mapping),

@@ -73,7 +73,9 @@ export async function readCrush(
   };
 }
 
-/** Whether a pool, or the default for new pools, spreads data over buckets above hosts. */
+/**
+ * Whether an existing pool, or the default rule for new pools, has a failure domain wider than `host`, such as `rack`.
+ */
 export function needsRacks({ defaultRule, pools, classPools }: CrushState): boolean {
   return (
     domainOfRule(defaultRule) === "rack" ||
@@ -106,8 +108,8 @@ export function classesOfOsds({ tree }: Pick<CrushState, "tree">, ids: readonly 
 }
 
 /**
- * Whether OSDs are being removed for which the operator has accepted a narrower failure domain, and the device classes
- * of those OSDs.
+ * Checks the OSD removals for which the operator has agreed to narrow the failure domain. `givesWay` is true if at
+ * least one of these removals is pending. `leavingClasses` lists the device classes of the OSDs that they remove.
  */
 export function confirmedRemoval(
   state: Pick<CrushState, "tree">,
@@ -124,8 +126,8 @@ export function liveOsds(tree: OsdTree): OsdTree["osds"] {
 }
 
 /**
- * The values that apply while these options are not set. They are Ceph's own defaults, except for
- * `osd_pool_default_pg_num`.
+ * The value that is assumed for each of these Ceph options while the option is not configured. The values are Ceph's
+ * own defaults, except for `osd_pool_default_pg_num`.
  */
 const cephDefaults = {
   osd_pool_default_crush_rule: -1,

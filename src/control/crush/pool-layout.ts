@@ -19,7 +19,10 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PlannerDeps } from "../engine/planner-deps.ts";
 import { poolDefault, stayingOsds } from "./crush-facts.ts";
 
-/** What the pool layout depends on apart from Ceph. It is available to the leader's planners and to every member. */
+/**
+ * The inputs, other than Ceph's own state, for deciding whether pools use the two-host layout. Both the leader's
+ * planners and ordinary members can supply these inputs.
+ */
 export interface LayoutContext extends Pick<PlannerDeps, "setting" | "removals"> {
   readonly members: () => { readonly length: number };
 }
@@ -48,7 +51,8 @@ export async function ensureRule(ceph: CephCommands, name: string, call: CallOpt
 /** Makes new pools keep two replicas on each host, including pools that Ceph or the operator creates. Idempotent. */
 export async function enterTwoHostDefaults(ceph: CephCommands, call: CallOptions): Promise<void> {
   const rule = await ensureRule(ceph, twoHostTarget.rule, call);
-  // By default, two other hosts must report an OSD as failed. Here only one other host has OSDs.
+  // By default, Ceph marks an OSD down only after OSDs on two other hosts have reported it. With two storage hosts
+  // there is only one other host, so make Ceph count the reporting OSDs instead of their hosts.
   const levels = await Promise.all(["mon", "global"].map((who) => ceph.configGet(who, reporterLevel, call)));
   if (levels.every((level) => level === undefined)) await ceph.configSet("mon", reporterLevel, "osd", call);
   await ceph.configSet("global", "osd_pool_default_crush_rule", String(rule), call);
@@ -119,8 +123,9 @@ export function mayEnterTwoHosts({ setting, removals }: LayoutContext): boolean 
 }
 
 /**
- * Reads the facts for planning the layout. `isProvisional` is always false here, because only the leader's planner
- * knows whether the two-host layout was entered just now.
+ * Reads the facts that decide whether pools should enter or leave the two-host layout. The field `isProvisional` means
+ * that the cluster has only just entered that layout. Only the leader's planner knows this, so the field is always
+ * false here.
  */
 export async function readLayoutFacts(
   ceph: CephCommands,

@@ -35,8 +35,10 @@ export type Step = (task: Task, tools: StepTools) => Promise<Json>;
 export type Fence = Pick<AgentFence, "check" | "finish" | "acknowledgeCancel">;
 
 /**
- * Reverts whatever an interrupted step may have begun. Returns true if the step never took effect, false if it has
- * taken effect and cannot be reverted, and "reverted" if it had completed and was reverted nevertheless.
+ * Reverts whatever an interrupted step may have begun. Returns:
+ * - true if the step never took effect;
+ * - false if the step has taken effect and cannot be reverted;
+ * - "reverted" if the step had completed, and this call has reverted it.
  */
 export type Undo = (body: Json, entry: EntryId) => Promise<boolean | "reverted">;
 
@@ -72,8 +74,9 @@ export class Agent {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");
     const before = this.#running.get(task.entry);
     if (before) {
-      // A task for this entry is already running, possibly with an older decision number. Wait until that task ends,
-      // and then check again. If that task has been superseded, its `confirm` fails and ends it.
+      // An earlier task for the same journal entry is still running, possibly with an older decision number. Wait until
+      // the earlier task ends, and then try the new task again. If the earlier task is outdated, it ends at its next
+      // call of `confirm`, which throws.
       await before.done.catch(() => undefined);
       return this.execute(task);
     }

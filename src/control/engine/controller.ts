@@ -70,7 +70,10 @@ export interface ControllerDeps {
 }
 
 export interface ControllerOptions {
-  /** The time between passes if no event wakes the controller. It is only a safeguard against missed events. */
+  /**
+   * The interval at which the controller's loop runs if no event wakes it. This polling is only a safeguard against
+   * missed events.
+   */
   readonly idleMs: number;
   /** The first and the longest delay before a failed decision or planner is retried. */
   readonly retryMs: { readonly first: number; readonly longest: number };
@@ -102,7 +105,7 @@ export class Controller {
   readonly #deps: ControllerDeps;
   readonly #running = new Map<EntryId, Promise<void>>();
   readonly #planning = new Map<string, Promise<void>>();
-  /** Planners whose last plan is older than the last change. */
+  /** The names of the planners that must run again, because their inputs may have changed since their last run. */
   readonly #stale = new Set<string>();
   /** The lanes in which a decision is being written to the journal. */
   readonly #lanes = new Set<string>();
@@ -207,7 +210,10 @@ export class Controller {
     this.#term = null;
   }
 
-  /** Starts a pass for whatever is due, without marking the plans as stale. */
+  /**
+   * Wakes the controller's loop, so that it starts the executors and planners that are due. Unlike `wake`, this does
+   * not make every planner run again.
+   */
   #nudge(): void {
     this.#woken = true;
     this.#wake?.();
@@ -250,8 +256,8 @@ export class Controller {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
     if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
-    // If a planner proposes the same decision right after it was done, the planner is failing to see the effect of the
-    // first decision. The backoff prevents such a planner from filling the journal.
+    // A planner that proposes a decision again right after its completion has not seen the decision's effect. Identical
+    // decisions are therefore delayed with a backoff, so that such a planner cannot fill the journal with them.
     const repeatKey = `again ${JSON.stringify([kind, body])}`;
     const before = this.#retries.get(repeatKey);
     if (before !== undefined && !this.#isDue(repeatKey)) {
@@ -274,7 +280,8 @@ export class Controller {
   }
 
   #startExecutor(entry: Entry, signal: AbortSignal): void {
-    // Some kinds of decisions, such as admissions, have no executor. Their planners carry them out.
+    // Some kinds of decisions, such as admissions, have no executor. The planner that opens such a decision also
+    // carries it out.
     if (!(entry.kind in this.#deps.executors)) return;
     // The term may have ended while the decision was being written. The next leader then executes it.
     if (signal.aborted) return;

@@ -48,7 +48,10 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable"
   readonly callMs: () => number;
   /** The entry's current state in the journal. The entry may have received a new decision number in the meantime. */
   readonly current: (entry: EntryId) => Entry;
-  /** The secrets that replace the current ones. They are created once for each decision. */
+  /**
+   * Returns the new Ceph keys that this decision installs in place of the current keys. The keys are generated at the
+   * first call, and later calls for the same decision return the same keys.
+   */
   readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
   /** Stores Ceph's secrets. The write to etcd succeeds only while this node holds the lease. */
   readonly storeSecrets: (secrets: CephSecrets) => Promise<void>;

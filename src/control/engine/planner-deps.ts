@@ -20,8 +20,9 @@ export interface PlannedMember extends QuorumMember {
   /** The bytes that the member lacks for one more daemon; 0 or absent if it has enough memory or does not report it. */
   readonly memoryShortfall?: number;
   /**
-   * True if the setting `voters` is the only reason why `rolePreference` is "away". Such a member must not be a voter
-   * or run a monitor, but may run all other daemons.
+   * True if the setting `voters` excludes this member from voting, and nothing else makes the member avoid roles. Its
+   * `rolePreference` is then "away" (roles are moved off the member), but that applies only to the voter and the
+   * monitor. The member may run all other daemons.
    */
   readonly isBarredFromVoting?: boolean;
   /** The virtual IPs that the member held when it last published its facts. */
@@ -51,7 +52,7 @@ export interface PlannerDeps {
   readonly monitorsLost: (monitors: readonly Handle[]) => readonly Handle[];
   /** Whether a quorum of monitors answered this node's last status request. */
   readonly hasMonitorQuorum: () => boolean;
-  /** The names in the monitor map that this node saw last. */
+  /** The names of the monitors in the last monitor map that this node has seen. */
   readonly mappedMonitors?: () => readonly string[] | undefined;
   /** etcd's voters, from a linearizable read. */
   readonly voters: () => Promise<readonly PeerId[]>;
@@ -70,8 +71,8 @@ export interface PlannerDeps {
   readonly services: () => Readonly<Record<string, Json>>;
   readonly kinds: KindRegistry;
   /**
-   * Each member's zone (`members`) and name (`names`), by the name of the member's host bucket. `former` lists the host
-   * buckets of removed members.
+   * The zones of the CRUSH map's host buckets. `members` maps the name of a host bucket to the zone of the member that
+   * it stands for, and `names` maps it to that member's name. `former` lists the host buckets of removed members.
    */
   readonly zones: () => {
     readonly members: ReadonlyMap<string, string | null>;
@@ -86,7 +87,10 @@ export interface PlannerDeps {
   readonly listens?: (place: { readonly host: string; readonly port: number }) => Promise<boolean>;
   /** Hands the lease over to another voter. */
   readonly handOver: () => void;
-  /** Publishes a planner's reasons for the status. They are logged when they change. */
+  /**
+   * Publishes the sentences that explain a planner's current plan, for the cluster's status. The sentences are also
+   * logged whenever they change.
+   */
   readonly explain: (subject: string, reasons: readonly string[]) => void;
   readonly now: () => number;
 }

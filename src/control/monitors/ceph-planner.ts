@@ -45,7 +45,7 @@ const firstDaemons = { mgr: 1, mds: 0 };
  */
 const monitorWaitMs = 30_000;
 const osdWaitMs = 5_000;
-/** The monitor facts for a plan that does not query Ceph. */
+/** Empty monitor state, which is passed to `planQuorum` to plan the voters without querying Ceph. */
 const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
 /**
  * No monitor is added while a decision in one of these lanes is open. Only changes of voters may run in parallel with
@@ -53,8 +53,8 @@ const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
  */
 const blockingLanes: ReadonlySet<string> = new Set([lanes.quorum, lanes.monitors, lanes.rebuild]);
 /**
- * These apply after a monitor's host has changed its address: the shorter timeout for querying the monitors, and the
- * interval at which the addresses are checked again.
+ * Two times that apply after a monitor's host has changed its IP address. `movedTimeoutMs` replaces the normal, longer
+ * timeout for querying the monitors. `moveCheckMs` is the interval at which the hosts' addresses are checked again.
  */
 const movedTimeoutMs = 8_000;
 const moveCheckMs = 10_000;
@@ -65,7 +65,10 @@ export function cephPlanners(
   deps: PlannerDeps,
 ): Record<string, Planner> {
   const moves = moveWatch(deps);
-  /** While the cluster is growing, standby daemons are delayed until this time. */
+  /**
+   * Set while the cluster is creating its monitors and first OSDs. Standby managers and metadata servers are not placed
+   * before the time `until`. `monitors` is true during the wait for the monitors, and false during the wait for OSDs.
+   */
   let growing: { readonly until: number; readonly monitors: boolean } | null = null;
   /** The latest admission, and when this planner first saw it. */
   let newest: { readonly revision: number; readonly at: number } | null = null;
@@ -103,8 +106,8 @@ export function cephPlanners(
   /** How many managers and metadata servers may run now. Standby daemons wait while the cluster grows. */
   function limitNow(members: readonly PlannedMember[], placed: readonly { readonly type: string }[]) {
     if (isGuest(deps.entries())) return { mgr: 0, mds: 0 };
-    // Scripts for MicroCeph expect that the node on which `cluster bootstrap-ceph` creates Ceph gets a metadata server
-    // at once.
+    // For compatibility with scripts that were written for MicroCeph, `cluster bootstrap-ceph` places one metadata
+    // server immediately. Those scripts expect it on the node that bootstraps Ceph.
     const first = originOf(deps.entries()).deferCeph ? { ...firstDaemons, mds: 1 } : firstDaemons;
     if (isGrowing(members)) return first;
     if (!hasNewcomer(members)) return limitsFor(options.daemonLimit, deps.fileSystems() ?? 0);
@@ -120,7 +123,8 @@ export function cephPlanners(
     const voters = await deps.voters();
     const { self } = deps;
     const desired = desiredFor(members, voters);
-    // Voters do not wait for Ceph, and Ceph is queried only if the monitors may have to change.
+    // Plan the voters first, without querying Ceph, so that an unresponsive Ceph cannot delay changes of voters. Ceph
+    // is queried afterwards, and only if the monitors may have to change.
     const votesOnly = isDeferred(deps.entries()) || isGuest(deps.entries());
     let plan = planQuorum({ self, members: desired.members, voters, votesOnly, ...noMonitors });
     let monmap: MonMap | null = null;
@@ -130,8 +134,8 @@ export function cephPlanners(
       const quorum = moved
         ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
         : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
-            // Publish this plan's reasons even though the query failed. Otherwise the status would keep showing the
-            // previous plan's reasons, which are outdated.
+            // The query to Ceph failed, but still publish the explanation of the plan that was made without Ceph.
+            // Otherwise the status would keep showing the outdated explanation of the previous plan.
             deps.explain("seats", [...desired.reasons, ...plan.reasons]);
             throw error;
           });
@@ -149,8 +153,8 @@ export function cephPlanners(
       const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
     }
-    // If no change is needed, the monitors were not queried, and the journal does not show whether they are running.
-    // The reason therefore relies on this node's last status request.
+    // If no change is needed, this run has not queried the monitors, and the journal does not show whether they are
+    // running. To say whether they have a quorum, the explanation uses the result of this node's last poll of Ceph.
     const settledReason = deps.hasMonitorQuorum()
       ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
       : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader cannot reach a majority of Ceph's monitors`;
@@ -261,8 +265,8 @@ export function cephPlanners(
     const services = deps.services();
     const specs = { mgr: countedSpec("mgr", services), mds: countedSpec("mds", services) };
     const facts = { members, placed, limit, specs, fileSystems };
-    // Surplus daemons are determined with `fullLimit`, so that the lower limit that applies while the cluster grows
-    // never removes a daemon.
+    // Find the daemons to remove by comparing with `fullLimit`, the normal number of daemons. `limit` is temporarily
+    // lower while the cluster grows, and must only delay new daemons, never remove existing ones.
     const isKnown = deps.fileSystems() !== null;
     const surplus = (isKnown ? surplusDaemons({ ...facts, limit: fullLimit, monitors: [] }) : []).map(
       ({ type, handle, reason }): Proposal => ({
@@ -305,7 +309,10 @@ function moveWatch(deps: PlannerDeps) {
   const stableMs = (): number => deps.now() - since;
 
   return {
-    /** Whether a monitor's host has none of the monitor's known addresses, or has been declared lost. */
+    /**
+     * Whether the host of any monitor no longer has any of the IP addresses that the journal records for that monitor.
+     * Also true if the host of any monitor is offline and the operator has declared it permanently lost.
+     */
     hasMoved(members: readonly PlannedMember[]): boolean {
       const placed = placedMonitors(deps.entries());
       const hosts = members.filter(({ handle }) => placed.some(({ name }) => name === handle));
@@ -357,8 +364,8 @@ function moveWatch(deps: PlannerDeps) {
       const reason = reasons.join("; ");
       const decision = { kind: kinds.renumber, agent: null, reason };
       if (rebuild.next === null) return [{ ...decision, body, lane: lanes.quorum }];
-      // This decision needs a separate lane. Open changes of monitors block their own lane while they wait for the
-      // quorum, which only this decision can restore.
+      // This decision restores the monitors' quorum, so it needs a lane of its own. The normal lane may be blocked by
+      // an open decision to add or remove a monitor, which cannot finish until there is a quorum again.
       return [{ ...decision, body: { ...body, bereft: true }, lane: lanes.rebuild }];
     },
   };

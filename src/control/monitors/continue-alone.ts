@@ -38,8 +38,9 @@ export function continueAloneExecutor({ ceph, sendToAgent, withdraw }: ExecutorT
 }
 
 /**
- * Injects a map that lists only this node's monitor. The monitor is stopped first, so that its store cannot change
- * between the check and the injection. Throws RECOVERY_REFUSED if the injection could lose a commit.
+ * The step that lets one of two monitors continue alone. It injects a monitor map that lists only this node's monitor.
+ * The monitor is stopped first, so that its store cannot change between the safety check and the injection. Throws
+ * RECOVERY_REFUSED if continuing alone could lose a change that the monitors have committed.
  */
 export function continueAloneStep(node: CephNode): Step {
   const { deps, handle } = node;

@@ -64,8 +64,9 @@ export function cephExecutors(
   const voter: Executor = async (entry, signal) => {
     const { handle, replaces } = voterBody.parse(entry.body);
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
-      // The decision was opened before the cluster was recovered. Its learner joined an etcd cluster that no longer
-      // exists, so nothing that the agent does can make that learner a voter.
+      // This decision to add a voter was opened before the cluster was recovered. The recovery created a new etcd
+      // cluster, but the node was added as a learner to the old one. The node can therefore never be promoted, so
+      // cancel the decision.
       await deps.voters.removeByHandle(handle, signal);
       return agentGone("cancelled, because the cluster was recovered after this decision was made");
     }
@@ -77,7 +78,8 @@ export function cephExecutors(
       signal,
     );
     if (reply === null) {
-      // Once the node is removed from etcd it cannot vote, whatever its agent has begun.
+      // There is no need to wait for the offline node to acknowledge the cancellation. Once the node is removed from
+      // etcd it cannot vote, even if its agent has already started etcd.
       await deps.voters.removeByHandle(handle, signal);
       return agentGone(`${handle} went offline before it became a voter`);
     }
@@ -99,7 +101,8 @@ export function cephExecutors(
     if (!joined && monMap.epoch !== monmapEpoch) {
       return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
     }
-    // If the new monitor fails after it has joined the map, the current quorum must still be a majority.
+    // Adding a monitor raises the number of monitors that a majority needs. The monitors that are in quorum now must
+    // reach that number by themselves, in case the new monitor fails right after it has joined the map.
     const size = monMap.monitors.length + (joined ? 0 : 1);
     if (quorum.length * 2 <= size && !(monMap.monitors.length === 1 && quorum.length === 1)) {
       const reason = `${quorum.length} of ${monMap.monitors.length} monitors are in quorum`;
@@ -165,8 +168,9 @@ export function cephExecutors(
       return { state: "abandoned", reason, cancelAcknowledged: false };
     }
     const promised = await deps.cancel(current.agent, current, signal);
-    // A purge counts as cancelled even if its agent had completed its step. That step only stops the OSD, and the
-    // cancellation has started the OSD again. Only Ceph's map shows whether the OSD was purged.
+    // A decision to purge an OSD counts as cancelled even if the agent had completed its step. The agent's step only
+    // stops the OSD, and the cancellation has started the OSD again. The purge itself is a separate Ceph command, and
+    // only the OSD map shows whether that command has run.
     if (promised || entry.kind === kinds.osdPurge) {
       return { state: "abandoned", reason, cancelAcknowledged: true };
     }
@@ -174,8 +178,9 @@ export function cephExecutors(
   }
 
   /**
-   * Wraps an executor, so that an entry is withdrawn if its agent rejects it as stale even with the newest decision
-   * number. Such an agent has promised an earlier leader never to execute the entry.
+   * Wraps an executor, so that a decision is withdrawn if the agent rejects it with STALE_DECISION although it has the
+   * newest decision number. That rejection means that the agent has promised an earlier leader never to execute the
+   * decision.
    */
   const orWithdraw =
     (executor: Executor): Executor =>

@@ -14,23 +14,26 @@ const huntingLimit = ["global", "mon_client_hunt_interval_max_multiple", "1.5"] 
 const settings = [
   // Enables all image features, as MicroCeph does.
   ["global", "rbd_default_features", "63"],
-  // A client learns of a new metadata server only from its monitor, and by default keeps using a dead monitor for 30 s.
+  // Make clients detect a dead monitor sooner. By default, a client keeps using a dead monitor for 30 s. A client
+  // learns of a new metadata server only from its monitor, so it would miss a failover for that long.
   ["global", "mon_client_ping_interval", "1"],
   pingTimeout,
-  // Limits how long a client searches ("hunts") for a monitor in one round, to 3 s times this value. A client starts to
-  // ping the monitor that it found only after the round has ended. If a round lasts longer than the ping timeout, the
-  // client considers the new monitor dead too, and never stops hunting (MonClient::tick).
+  // Limits one round of a client's search for a monitor ("hunting") to 3 s times this value. A client pings the monitor
+  // that it has found only after the round has ended. If the round is longer than the ping timeout, that timeout
+  // expires before the first ping. The client then considers the new monitor dead too, and hunts forever
+  // (MonClient::tick).
   huntingLimit,
   // Writes wait until a failed OSD's read lease expires. This value shortens the read lease from 16 s to 8 s, which is
   // about the time that microcephd needs to detect the failure and mark the OSD down.
   ["global", "osd_pool_default_read_lease_ratio", "0.4"],
-  // A dead OSD cannot send its clients the map that replaces it. By default, a client requests a new map when an
-  // operation is 10 s old, and checks for such operations every 5 s (Objecter::tick).
+  // Make clients request a new OSD map sooner when an operation is stuck. Clients normally get new maps from the OSD
+  // that they talk to, but a dead OSD sends none. By default, a client requests a new map when an operation is 10 s
+  // old, and checks for such operations every 5 s (Objecter::tick).
   ["global", "objecter_timeout", "1"],
   ["global", "objecter_tick_interval", "2"],
-  // By default, a client waits up to 15 s before it retries monitors that were down. The delay is lowered only for
-  // clients, not for monitors. The more connection attempts a monitor has made, the longer the other monitors refuse a
-  // later monitor at the same address (see `joiningTimers`).
+  // Make clients reconnect sooner. By default, a client waits up to 15 s before it retries monitors that were down.
+  // Monitors keep the default, because faster retries would slow down their replacement: the more connection attempts a
+  // monitor has made, the longer its peers refuse a new monitor at the same address (see `joiningTimers`).
   ["client", "ms_max_backoff", "1"],
 ] as const;
 
@@ -58,7 +61,8 @@ export async function firstSettings(
 }
 
 /**
- * Sets `huntingLimit` if the cluster has our `pingTimeout` but no such limit. Without the limit, that short timeout can
+ * Sets the Ceph option in `huntingLimit`, which limits one round of a client's search for a monitor. Does so only if
+ * that option is unset and the cluster uses microcephd's short `pingTimeout`. Without the limit, the short timeout can
  * make clients search for a monitor forever. Idempotent.
  * @returns whether the limit was missing
  */

@@ -16,8 +16,8 @@ export interface DecidedNetworks {
 }
 
 /**
- * The last completed change of networks; null if there is none, or if the monitors have been renumbered or rebuilt
- * since.
+ * The networks from the last completed decision that changed Ceph's networks. Null if there is no such decision, or if
+ * a later renumbering or rebuild of the monitors has set the networks again.
  */
 export function changedNetworks(entries: readonly Entry[]): DecidedNetworks | null {
   const last = entries.findLast(

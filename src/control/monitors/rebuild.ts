@@ -115,8 +115,9 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
 }
 
 /**
- * The builder's step: collects the maps, builds the store, and starts the monitor. After a crash, it collects the maps
- * again unless the new store is already in place.
+ * The step of the member that rebuilds the monitor. It collects the cluster maps from the OSDs, builds a monitor store
+ * from them, and starts the monitor. After a crash, the step collects the maps again unless the new store is already in
+ * place.
  */
 export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () => EncryptionMode): Step {
   const { deps, handle } = node;

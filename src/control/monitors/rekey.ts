@@ -125,8 +125,9 @@ export function rekeyStep(node: CephNode): Step {
  */
 export const revokePrefix = "revoke.";
 /**
- * The name of the setting that requests new `client.admin` and `mon.` keys although no member has left. Its value is
- * the peer ID that the resulting decision names (see `placeholderPeerId`).
+ * The name of the setting that requests new `client.admin` and `mon.` keys although no member has left. A decision that
+ * replaces the keys must name a departed peer, so the setting's value is a made-up peer ID for the decision to name
+ * (see `placeholderPeerId`).
  */
 export const renewSetting = "renew-own-keys";
 

@@ -43,8 +43,8 @@ export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
 }
 
 /**
- * Whether a decision that moves the monitors to new addresses is open. The ceph.conf of their hosts may then already
- * have the new addresses, which the journal does not show as done yet.
+ * Whether a decision that moves the monitors to new addresses is open. While it is open, ceph.conf on the monitors'
+ * hosts may already contain the new addresses, although the journal's completed decisions still give the old addresses.
  */
 export function isRenumbering(entries: readonly Entry[]): boolean {
   const latest = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state !== "abandoned");
@@ -201,8 +201,9 @@ export function renumberStep(node: CephNode): Step {
 }
 
 /**
- * Moves this node's monitor to its new address, if this host was offline while the other monitors moved. The monitor
- * knows none of the new addresses, so it gets the map with which the other monitors formed their quorum.
+ * Moves this node's monitor to its new address, if this host was offline during a renumbering of the monitors. This
+ * monitor does not know the other monitors' new addresses, so it cannot fetch the new monitor map from them. The map
+ * from the renumbering decision is therefore injected into its store.
  * @returns whether the monitor had to be moved
  */
 export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean): Promise<boolean> {
@@ -212,11 +213,13 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
     const before = node.monAddress();
     if (own === undefined || before === null || !isLast()) return false;
     const address = hostOf(own.address);
-    // A monitor that already runs at the decided address has the new map: either the decision moved it, or it was
-    // created later. A host that no longer has the decided address waits for the next decision.
+    // There is nothing to do in two cases. If the monitor already uses the address from the renumbering decision, it
+    // has the new map, because that decision moved it or it was created later. If the host no longer has that address,
+    // the monitor must wait for the next renumbering.
     if (address === before || !deps.hasAddress(address)) return false;
-    // If the operator requested the move, the host may still have its old address too. Only a comparison of the
-    // decision numbers then shows that this monitor missed the move.
+    // A host that still has its monitor's old address normally needs no move. But a renumbering that the operator
+    // requested can move monitors whose old addresses still work. In that case, the monitor has missed the renumbering
+    // if the decision that gave the monitor its current address is older than the renumbering.
     const placedBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
     const missedRequest =
       done.wish !== undefined && (placedBy === undefined || isLater(done.number, placedBy));

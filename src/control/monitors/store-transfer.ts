@@ -29,8 +29,8 @@ const maxHeaderBytes = 2 * 1024 * 1024;
 const maxStoreBytes = 32 * 2 ** 30;
 
 /**
- * Sends a monitor store with a JSON note for the receiver. It respects back-pressure, and resolves when everything is
- * written.
+ * Writes the files of a monitor store to a stream. `note` is arbitrary JSON that the receiver gets in the header.
+ * Respects back-pressure, and resolves when everything is written.
  */
 export async function sendStore(stream: Duplex, store: string, note: Json): Promise<void> {
   const files = await storeFiles(store);

@@ -20,7 +20,10 @@ export interface Announcement {
    * TLS port or its plain port is announced.
    */
   readonly tls?: boolean;
-  /** True if Windows should list the cluster as a computer because of this service. */
+  /**
+   * True if this service is a reason to announce the cluster to Windows, which then lists the cluster as a computer on
+   * the network.
+   */
   readonly windows?: boolean;
 }
 

@@ -9,8 +9,8 @@ import { deployedDaemons } from "./placed-daemons.ts";
 const callTimeoutMs = 10_000;
 const pollIntervalMs = 1_000;
 /**
- * Within this interval, metadata servers are moved at most `maxMoves` times, and the leader hands over its lease at
- * most once.
+ * The window of two rate limits. Within one window, the planner fails over a metadata server at most `maxMoves` times,
+ * and hands the leader's lease to another voter at most once.
  */
 const moveIntervalMs = 30_000;
 const maxMoves = 3;
@@ -44,11 +44,15 @@ export interface BrokenLinksDeps
 export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   let moves: number[] = [];
   let nextHandOverAt = 0;
-  /** When all standbys were last unfrozen. An earlier leader may have died after freezing one. */
+  /**
+   * The lease epoch and the time at which this planner last unfroze all standby metadata servers, so that Ceph may
+   * promote them. Each new leader unfreezes them, because the previous leader may have died after running `mds freeze`.
+   */
   let unfrozen: { readonly epoch: number; readonly at: number } | null = null;
   return async (signal, epoch) => {
     const ceph = deps.ceph();
-    // A member at the other end of a broken link is not `alive` for this node, but still counts as online.
+    // Do not filter by `alive` here. A member to which only this node's link is broken is not `alive` from this node's
+    // view, but other members still reach it, so it counts as online.
     const online = deps.members().filter(({ peer }) => !deps.isUnreachable(peer));
     const gateways = deps.kinds.services
       .filter(({ cephx, listensAt }) => cephx?.mountsCephFs && listensAt !== undefined)
@@ -85,9 +89,9 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     const hasJustMoved = moves.some((at) => deps.now() - at < promotionMs);
     const server = active.find((name) => {
       if (!takingOver.includes(name)) return unreachable.includes(name);
-      // A server that is taking over is failed if it has a broken link, because it would wait 45 seconds for the
-      // clients behind that link. The exception is a server that has been replaying its journal for a while, because
-      // its successor would have to start the replay again.
+      // This metadata server is still taking over a rank. Fail it over if its host has a broken link, because it would
+      // wait 45 seconds for the clients that it cannot reach. But leave it alone if it has been replaying its MDS
+      // journal for a while, because its successor would have to start the replay again.
       return (hasJustMoved || waiting.includes(name)) && !isConnected(name);
     });
     if (server === undefined || !standby.some(isConnected)) return [];

@@ -15,7 +15,10 @@ const sessionsSchema = z.array(
   }),
 );
 
-/** How long a gateway waits for its file systems to be served. After a boot, the whole cluster may be starting. */
+/**
+ * How long a gateway waits for metadata servers to serve its file systems. `placed` applies when the gateway is
+ * deployed. `booted` applies after a boot, and is longer because the whole cluster may be starting.
+ */
 export const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
 
 const call = { deadlineMs: 10_000 };
@@ -86,7 +89,8 @@ export async function untilServed(
         const fenced = await fence.evictFrom(ceph, stat, stat.active);
         return (fenced && isServed(stat, required)) || undefined;
       }
-      // The map still shows a server as active right after its host has failed, so each one has to answer.
+      // Do not trust the MDS map alone: it still shows a metadata server as active just after its host has failed.
+      // Require an answer from every active metadata server.
       if (isServed(stat, required)) {
         const calls = stat.active.map((name) => ceph.run(["tell", `mds.${name}`, "status"], call));
         return (await allSucceed(calls)) || undefined;
@@ -99,8 +103,9 @@ export async function untilServed(
 }
 
 /**
- * Evicts all CephFS sessions of some Ceph users. Each metadata server gets the eviction commands only once, because the
- * gateway's clients are blocked meanwhile, and every further command would prolong their wait.
+ * Evicts all CephFS sessions of the given Ceph users, and remembers on which metadata servers that has succeeded. The
+ * eviction is not repeated on those servers, because the gateway's clients are blocked until the eviction ends, and
+ * every further command would prolong their wait.
  */
 export class SessionFence {
   readonly #users: readonly string[];
@@ -118,7 +123,8 @@ export class SessionFence {
     { active, waiting, takingOver }: Pick<MdsStat, "active" | "waiting" | "takingOver">,
     servers: readonly string[],
   ): Promise<boolean> {
-    // A server that has lost its rank may get another one, with other sessions.
+    // Forget the evictions on metadata servers that no longer hold a rank. Such a server may later take over another
+    // rank, whose sessions have not been evicted.
     this.#fenced = this.#fenced.intersection(new Set(active));
     const isReady = (name: string): boolean => waiting.includes(name) || !takingOver.includes(name);
     const pending = servers.filter((name) => !this.#fenced.has(name) && isReady(name));
@@ -147,7 +153,8 @@ function isServed({ unserved }: MdsStat, fileSystems: ReadonlySet<string>): bool
 export async function evictAll(ceph: CephCommands, name: string, user: string): Promise<void> {
   const ended = new AbortController();
   const { signal } = ended;
-  // A command to a server whose host has failed would wait for its deadline, even after a standby has taken over.
+  // Abort the eviction as soon as the metadata server has been replaced. If the server's host has failed, the command
+  // would otherwise hang until its deadline, even after a standby has taken over.
   const untilReplaced = async (): Promise<never> => {
     do await delay(pollIntervalMs, undefined, { signal });
     while ((await ceph.mdsStat(urgentCall).catch(() => null))?.active.includes(name) !== false);

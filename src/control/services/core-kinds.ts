@@ -34,13 +34,16 @@ export const metadataServerKind: DaemonKind = {
     new KeyOnlyDaemon("mds", node, { start: () => startKeyedDaemon(node, "mds", node.handle) }),
 };
 
-/** The daemons that every cluster has. `monitors/ceph-planner.ts` places them, and the operator can only pin them. */
+/**
+ * The kinds of daemons that every cluster has: managers and metadata servers. `monitors/ceph-planner.ts` places them
+ * automatically. The operator can only enable or disable them on particular members.
+ */
 export const coreKinds: readonly DaemonKind[] = [managerKind, metadataServerKind];
 
 async function restartManager(node: LocalNode, signal: AbortSignal): Promise<void> {
   const { handle } = node;
-  // Stop and start the manager, because that detects the installed modules again. A restart by the supervisor would
-  // not.
+  // Stop and start the manager instead of asking its supervisor to restart it. Only a full start detects again which
+  // manager modules are installed.
   await node.runner.stop(unitName("mgr", handle));
   await startKeyedDaemon(node, "mgr", handle);
   await waitForAdminSocket(node, "mgr", signal);

@@ -7,8 +7,8 @@ const peers = z.array(z.custom<PeerId>(isPeerId)).max(1000);
 export const countedSchema = z.object({ targets: peers, off: peers });
 
 /**
- * The members on which the operator has enabled or disabled a monitor, manager or metadata server. Both lists are empty
- * by default.
+ * The operator's placement choices for monitors, managers or metadata servers. `targets` lists the members on which the
+ * daemon was explicitly enabled, and `off` the members on which it was disabled. Both are empty by default.
  */
 export function countedSpec(
   type: CountedDaemon | "mon",

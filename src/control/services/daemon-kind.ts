@@ -45,8 +45,8 @@ export interface Cephx {
    */
   readonly formerCapabilities?: Capabilities;
   /**
-   * Tags the daemon's pools so that the daemon's `osd` capability covers them. The capabilities of an existing key are
-   * restricted only after this call has succeeded.
+   * Sets application tags on the daemon's pools, because the daemon's `osd` capability grants access to pools by tag.
+   * An existing key with broader capabilities is restricted only after this call has succeeded.
    */
   tagPools?(
     node: Pick<DaemonDeps, "paths" | "run" | "log">,
@@ -120,7 +120,9 @@ export interface ProbeFailure {
   readonly problem: string;
   /** True if the cause lies outside the daemon, so that a restart would not help. */
   readonly external?: boolean;
-  /** True if the failure cannot be explained by the daemon still starting. */
+  /**
+   * True if the daemon is certainly faulty. Otherwise, the probe may have failed only because the daemon is starting.
+   */
   readonly conclusive?: boolean;
   /** True if the daemon answers, but cannot read from Ceph. */
   readonly lacksStorage?: boolean;
@@ -128,7 +130,10 @@ export interface ProbeFailure {
 
 /** The daemon of one kind on this node. Every method can run again after a crash at any point. */
 export interface LocalDaemon<Config = unknown> {
-  /** Whether the daemon is deployed on this node. Required of a service that can follow the virtual IP. */
+  /**
+   * Whether the daemon is deployed on this node. A service that can move with the virtual IP must provide this
+   * property.
+   */
   readonly isHere?: boolean;
   /** Deploys or reconfigures the daemon, and resolves when it serves. */
   deploy(deployment: Deployment<Config>): Promise<void>;
@@ -153,7 +158,7 @@ export interface LocalDaemon<Config = unknown> {
   virtualPorts?(): Promise<readonly number[] | null>;
   /** Sends the running daemon a request in its own protocol. @returns null if the daemon answers */
   probe?(signal: AbortSignal): Promise<ProbeFailure | null>;
-  /** The faults that this member publishes about the running daemon; empty if there are none. */
+  /** The faults of the running daemon, as fields that this member adds to its facts. Empty if there are no faults. */
   faults?(): Promise<Partial<NodeFacts>>;
   /**
    * For a daemon that Ceph's maps do not list: the installed version of its program, and whether the running process

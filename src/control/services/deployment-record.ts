@@ -32,8 +32,9 @@ export class DeploymentRecord {
   }
 
   /**
-   * Records a deployment. `changes` is true if the deployment reconfigures an existing daemon. That flag survives
-   * crashes and further deployments, until `serves` is called.
+   * Records that the decision `by` is deploying the daemon. `changes` is true if the deployment reconfigures an
+   * existing daemon. Once `changes` is stored, it stays set across crashes and further deployments, until `serves` is
+   * called.
    */
   placed(by: DecisionNumber, changes = false): void {
     const { generation, revision } = by;

@@ -18,8 +18,9 @@ export const daemonExecutors =
   (registry: KindRegistry): Executors =>
   (deps, { ceph, sendToAgent, withdraw }) => {
     /**
-     * Whether the Ceph commands for this type of daemon are urgent. A gateway that can follow the virtual IP has no
-     * second instance, so its clients are blocked while it moves.
+     * Whether the Ceph commands for this type of daemon are sent as urgent. They are urgent for a gateway that can run
+     * on the holder of the virtual IP. Such a gateway has no second instance, so its clients are blocked while it moves
+     * to another host.
      */
     const isAwaited = (type: string): boolean =>
       registry.services.some((kind) => kind.type === type && kind.followsVirtualIp !== undefined);
@@ -28,10 +29,12 @@ export const daemonExecutors =
       const body = daemonBody.parse(entry.body);
       const kind = registry.daemon(body.type);
       const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
-      // An outdated decision is withdrawn even while it is stuck, so that it does not block the next one in its lane.
+      // If the desired state no longer includes this deployment, the decision is withdrawn even while its task hangs.
+      // Otherwise the decision would block the next decision about the same daemon.
       const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
-      // If the host of a gateway that follows the virtual IP fails, the decision is closed as unconfirmed. Withdrawing
-      // the decision would need the failed host's reply, and until then the gateway could not move to another host.
+      // A gateway that runs on the holder of the virtual IP must move quickly if its host fails during the deployment.
+      // The decision is then closed as done, with the result `unconfirmed`. It is not withdrawn, because a withdrawal
+      // needs the failed host's acknowledgement, and the gateway could not move until that arrived.
       const isHostLost = (): boolean =>
         entry.agent !== null &&
         deps.isUnreachable(entry.agent) &&
@@ -57,7 +60,8 @@ export const daemonExecutors =
       } catch (error) {
         if (!signal.aborted && !isDesired()) return withdraw(entry, outdated, signal);
         if (!permanentErrors.some((code) => isMicrocephError(error, code))) throw error;
-        // The job reports this reason to the operator, and the planner may choose another host.
+        // Retrying on this host would fail again, so withdraw the decision. The job that requested the daemon shows the
+        // error to the operator, and the planner may choose another host.
         return withdraw(entry, messageOf(error), signal);
       }
       return done(because(`${body.type}.${body.handle} runs`, entry));

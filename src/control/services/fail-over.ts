@@ -32,7 +32,8 @@ export async function failOver(
   if (type === "mgr") {
     const { active, activeId, standbys } = await managers(ceph, call);
     if (active !== handle || standbys.length === 0) return;
-    // In an older cluster a member's handle may be a number, which Ceph would read as a GID.
+    // In an older cluster, a member's handle may consist only of digits. `mgr fail` would read such a name as a GID
+    // (Ceph's numeric ID of a daemon), so pass the manager's real GID instead.
     const target = /^\d+$/.test(handle) ? String(activeId) : handle;
     await ceph.run(["mgr", "fail", target], call);
     return;

@@ -19,8 +19,9 @@ const pollIntervalMs = 1_000;
  */
 const recheckIntervalMs = 300_000;
 /**
- * How long the manager's CephFS sessions get to reconnect to a metadata server that takes over, before they are
- * evicted. A live client reconnects at once, or as soon as it has switched away from a monitor on the failed host.
+ * How long a metadata server that is taking over may wait for the CephFS sessions of a Ceph manager, before microcephd
+ * evicts those sessions. A live session needs less time: it reconnects at once, or as soon as it has replaced a monitor
+ * on the failed host with another monitor.
  */
 const reconnectGraceMs = 4_000;
 
@@ -50,21 +51,26 @@ export interface FailedHostsDeps
 }
 
 /**
- * Reports a failed host to Ceph. The mesh detects the failure within a few seconds, whereas Ceph takes twenty seconds,
- * during which writes are blocked. The planner also evicts the CephFS sessions of the host's gateways. Otherwise a
- * metadata server that takes over would wait five minutes for an NFS gateway on the failed host. Daemons that still
- * answer are not reported, because then only microcephd has stopped on their host.
+ * The planner that marks the daemons of a failed host as down in Ceph. The mesh detects a failed host within a few
+ * seconds. Ceph itself would take twenty seconds, during which writes are blocked. A daemon that still answers is not
+ * marked down, because in that case only microcephd has stopped on its host.
+ *
+ * The planner also evicts the CephFS sessions of the failed host's gateways. Otherwise a metadata server that takes
+ * over would wait five minutes for an NFS gateway on that host.
  */
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** The time of each host's next check. */
   const nextCheck = new Map<Handle, number>();
   /** What was reported to Ceph about each host, until that host is back. */
   const reports = new Map<Handle, string>();
-  /** The time until which a metadata server may be waiting for the CephFS sessions of a host's failed manager. */
+  /**
+   * For each host whose manager has failed, the time until which this planner keeps evicting that manager's CephFS
+   * sessions. Until then, a metadata server that takes over may be waiting for those sessions.
+   */
   const evictUntil = new Map<Handle, number>();
   /**
-   * Set after a metadata server has failed. The takeover is watched until the time `until`. `waitingSince` is when the
-   * successor began to wait for clients.
+   * Set while this planner watches a standby take over from a failed metadata server. The planner stops watching at the
+   * time `until`. `waitingSince` is when the new metadata server began to wait for clients to reconnect.
    */
   let takeover: { readonly until: number; waitingSince?: number } | undefined;
 
@@ -87,7 +93,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   }
 
   /**
-   * The types of the host's active manager and metadata server that no longer answer, and that a standby could replace.
+   * Which daemons on this failed host need a failover: `mds`, `mgr`, both or neither. A daemon is listed if Ceph still
+   * considers it active, but it no longer answers at its address.
    */
   async function lostServers(
     { handle }: PlannedMember,
@@ -116,8 +123,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     // supervisor then restarts it.
     if (osds.length > 0) await ceph.run(["osd", "down", ...osds.map(({ osd }) => String(osd))], call);
     const servers = await probing;
-    // When a manager is failed over, Ceph blocklists only the CephFS sessions that the manager had reported. The
-    // manager's other sessions are evicted below.
+    // When a manager is failed over, Ceph blocklists only those of its CephFS sessions that the manager had registered
+    // with the monitors. Schedule the eviction of the manager's remaining sessions.
     if (servers.includes("mgr")) evictUntil.set(handle, deps.now() + reconnectMs);
     if (servers.includes("mds")) takeover = { until: deps.now() + reconnectMs };
     for (const type of servers) await failOver(ceph, type, handle, call);
@@ -160,8 +167,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const managers = [...evictUntil].filter(([, until]) => deps.now() < until).map(([host]) => host);
     if (takeover !== undefined && deps.now() >= takeover.until) takeover = undefined;
     if (gateways.length + managers.length === 0 && takeover === undefined) return [];
-    // Evict the sessions of failed gateways from the metadata servers that wait for them. An evicted gateway's clients
-    // reclaim their locks when the gateway next starts.
+    // A metadata server that takes over waits for the CephFS sessions of the failed gateways, so evict those sessions.
+    // The clients of an evicted gateway reclaim their locks when the gateway next starts.
     const { waiting, unserved } = await ceph.mdsStat({
       ...call,
       urgent: managers.length > 0 || takeover !== undefined,

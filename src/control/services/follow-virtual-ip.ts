@@ -8,8 +8,8 @@ import { desiredSpec, type PlacementRound, type PlacementRules } from "./service
 type Round = Pick<PlacementRound<unknown, unknown>, "members" | "deployed" | "entries" | "virtualIp">;
 
 /**
- * The result of a deployment whose host failed before it answered. It is unknown whether the daemon runs there, so the
- * planner then removes the daemon.
+ * The result that the journal records for a deployment whose host failed before it replied. Nobody knows whether the
+ * daemon runs on that host, so the service's planner then proposes to remove the daemon.
  */
 export const unconfirmed = { unconfirmed: true };
 

@@ -2,16 +2,17 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 
-// Ceph has no way to choose which standby metadata server is promoted, but it skips a standby that `mds freeze` has
-// flagged (FSMap::get_available_standby). The flag is stored in the monitors, and lasts until the standby restarts.
+// Ceph has no command to choose which standby metadata server is promoted. But Ceph never promotes a standby that
+// `mds freeze` has marked as frozen (FSMap::get_available_standby), so freezing the unsuitable standbys steers the
+// choice. The monitors store the mark until the standby restarts.
 
 type Ceph = Pick<CephCommands, "run">;
 
 const frozenFlag = 1;
 const standby = z.object({ name: z.string().max(256), flags: z.int().default(0) });
 /**
- * The list of standbys omits daemons in standby-replay. Those must not be frozen, or their rank would get no successor
- * at all.
+ * The part of `mds stat` that lists the standby metadata servers. The list omits daemons in standby-replay, so those
+ * daemons are never frozen. That is intended: if one were frozen, no daemon at all would take over its rank.
  */
 const statSchema = z.object({ fsmap: z.object({ standbys: z.array(standby).max(1024) }) });
 

@@ -23,7 +23,10 @@ export function givenPair(request: {
   return certificate === undefined || key === undefined ? null : { certificate, key };
 }
 
-/** The longest chain or key, in characters, that a gateway's task can carry (`certificatePair`). */
+/**
+ * The maximum length of a certificate chain or a private key, in characters. The task that deploys a gateway cannot
+ * carry longer values (see `certificatePair`).
+ */
 const maxPemLength = 65_536;
 /** A file with more certificates than this is a bundle of certificate authorities, and is rejected. */
 const maxCertificates = 1000;

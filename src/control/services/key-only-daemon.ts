@@ -17,10 +17,10 @@ import { probeTimeoutMs } from "./probes.ts";
 
 const answerTimeoutMs = 120_000;
 
-/** The `config` and `fingerprint` of a kind whose daemons have no settings. */
+/** The fields `config` and `fingerprint` for a `DaemonKind` whose daemons have no settings. */
 export const withoutConfig = { config: z.object({}), fingerprint: (): string => "" };
 
-/** The `cephx` of a kind whose Ceph user is named after the host. */
+/** Builds the field `cephx` for a `DaemonKind` whose Ceph user is named after the daemon's host, as in `mgr.n1`. */
 export function hostUser(capabilities: Cephx["capabilities"]): Cephx {
   return { capabilities, entity: ({ type, handle }) => entityOf(type, handle) };
 }
@@ -30,11 +30,14 @@ export interface KeyOnlyProgram {
   readonly check?: () => Promise<void>;
   /** Starts the daemon, or adopts the running one. */
   readonly start: () => Promise<void>;
-  /** Runs after a deployment has started the daemon, but not after other starts. */
+  /** Runs after the daemon was started by a deployment. It does not run after a boot or a restart. */
   readonly afterDeployment?: () => Promise<unknown>;
   /** The admin socket of the process with this pid. Default: the one that is named after the daemon. */
   readonly adminSocket?: (pid: number) => string;
-  /** Default: the supervisor restarts the daemon, which then has to answer on its admin socket. */
+  /**
+   * Restarts the daemon. If omitted, the daemon's supervisor restarts it, and the caller waits until the daemon answers
+   * on its admin socket.
+   */
   readonly restart?: (signal: AbortSignal) => Promise<void>;
 }
 
@@ -76,8 +79,8 @@ export class KeyOnlyDaemon implements LocalDaemon {
   async restart({ signal }: Restart): Promise<void> {
     const { restart } = this.#program;
     if (restart !== undefined) {
-      // A custom `restart` may start a daemon that is not running. So it never runs concurrently with a removal, and is
-      // skipped if the daemon has been removed.
+      // A custom `restart` function may start the daemon even if it is not running, and so could bring back a removed
+      // daemon. The function is therefore serialised with removals, and is skipped if the daemon has been removed.
       return this.#here.inOrder(async () => {
         if (await hasKeyedDaemon(this.#node, this.#type, this.#node.handle)) await restart(signal);
       });

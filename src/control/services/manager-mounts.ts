@@ -12,9 +12,9 @@ import { evict } from "./cephfs-sessions.ts";
 export const reconnectMs = 60_000;
 
 /**
- * Evicts the CephFS sessions of a dead manager, so that metadata servers that take over do not wait for them. Ceph
- * itself blocklists only the sessions that the manager had reported. The sessions of the process `livingPid`, which is
- * the manager's next run, are kept.
+ * Evicts the CephFS sessions of a dead manager process, so that metadata servers that take over do not wait for those
+ * sessions. Ceph itself blocklists only the sessions that the manager had registered with the monitors. If the manager
+ * has restarted, `livingPid` is its new process, whose sessions are kept.
  */
 export async function evictManager(
   ceph: CephCommands,
@@ -46,7 +46,7 @@ export async function evictAbandonedSessions(
 }
 
 /**
- * Whether a Ceph user client.NAME has the same NAME as the manager mgr.NAME. That user's sessions cannot be
+ * Whether a Ceph user `client.NAME` exists for the manager `mgr.NAME`. If so, that user's CephFS sessions cannot be
  * distinguished from the manager's sessions.
  */
 async function hasNamesake(ceph: CephCommands, manager: string, call: CallOptions): Promise<boolean> {
@@ -93,7 +93,8 @@ export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps)
       const livingPid = waiting.length === 0 ? null : await deps.pid();
       if (livingPid !== null) await evictManager(ceph, waiting, { handle, livingPid }, { signal });
     } catch (error) {
-      // The monitors have no quorum yet, or the metadata server has changed its state in the meantime.
+      // Ignore errors from Ceph, because the next poll tries again. They are expected while the monitors have no
+      // quorum, or if a metadata server has just changed its state.
       if (!isMicrocephError(error)) throw error;
     }
   }

@@ -10,8 +10,8 @@ export interface PlacedDaemon {
   readonly body: DaemonBody;
   readonly open: boolean;
   /**
-   * The decision number with which the deployment was opened. A node that joined later under the same handle does not
-   * have the daemon.
+   * The decision number with which the deployment was opened. It shows whether the deployment is older than the
+   * admission of the member that now has this handle. If so, the daemon was placed on a former member.
    */
   readonly number: DecisionNumber;
 }

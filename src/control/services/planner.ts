@@ -130,10 +130,11 @@ type HostFilter = (
 ) => PlannedMember[];
 
 /**
- * Returns a filter that selects the members with an address in a network. A member that runs the daemon and has no such
- * address first counts as offline for `addressGraceMs`, and only then loses the daemon. The delay is needed after a
- * cable was unplugged: the host records that it has no address, but the other members receive that outdated record only
- * when the host is back.
+ * Returns a filter that selects the members that have an IP address in a given network.
+ *
+ * A member that runs the daemon is not dropped as soon as it lacks such an address. It counts as offline for
+ * `addressGraceMs` first. This covers a cable that was unplugged: the host records in its facts that it has no address,
+ * but the other members receive those facts only when the cable is back and the facts are already outdated.
  */
 function watchNetwork(deps: Pick<PlannerDeps, "addressIn" | "now" | "later">): HostFilter {
   let outsideSince = new Map<Handle, number>();

@@ -36,8 +36,9 @@ export interface ServiceKind<
 > extends DaemonKind<Config, Local> {
   readonly spec: z.ZodType<Spec>;
   /**
-   * Named groups of spec properties that belong together. When concurrent edits of the spec are merged, all properties
-   * of a group are taken from the same edit. A group named `placement` adds to the built-in group of placement fields.
+   * Named groups of properties of the service's desired state (its spec) that are only valid together. When concurrent
+   * edits of the spec are merged, all properties of a group are taken from the same edit. The placement fields, such as
+   * `count`, always form one group. Properties that are listed under the name `placement` join that group.
    */
   readonly linkedProperties?: Readonly<Record<string, readonly string[]>>;
   /** Unlike other daemons, a service must implement `probe`. */
@@ -55,7 +56,10 @@ export interface ServiceKind<
    * whose version lacks that format.
    */
   readonly minimumFormat?: number;
-  /** The names of the daemon's additional units besides `TYPE.HANDLE`, without the handle. */
+  /**
+   * The types of any helper daemons that run beside the main unit `TYPE.HANDLE`. Each is a unit name without the suffix
+   * `.HANDLE`.
+   */
   readonly extraUnits?: readonly string[];
   /** The memory that a node's budget reserves for the daemon and its extra units. Default: enough for a Ceph client. */
   readonly memoryBytes?: (budgetBytes: number) => number;
@@ -67,18 +71,18 @@ export interface ServiceKind<
   /** Null if the daemon does not connect to Ceph. */
   readonly cephx: (DaemonKind["cephx"] & CephClientTraits) | null;
   /**
-   * The configuration of the daemon on a member. With `null`, the configuration for a member that has no settings of
-   * its own.
+   * Derives the configuration of the daemon on the member `peer` from the service's desired state. If `peer` is null,
+   * returns the configuration for a member that has no member-specific settings.
    */
   configFor(spec: Spec, peer: PeerId | null): Config;
   /**
-   * Where the daemon accepts clients. The address is null if the daemon uses the host's address. Omitted if it has no
-   * clients.
+   * The address and ports at which the daemon accepts clients. The address is null if the daemon uses its host's
+   * address. A kind of daemon that has no clients omits this method.
    */
   listensAt?(config: Config): { readonly address: string | null; readonly ports: readonly number[] };
   /** The network (CIDR) in which a host needs an address to run the daemon. */
   requiredNetwork?(spec: Spec): string;
-  /** The placement rules that this kind of service adds to one run of the planner. */
+  /** Returns extra rules for choosing the hosts of this service. The service's planner calls this on each run. */
   placement?(round: PlacementRound<Spec, Config>): Promise<PlacementRules>;
   /** Whether the daemon runs on the member that holds the virtual IP. Its `placement` then uses `followVirtualIp`. */
   followsVirtualIp?(spec: Spec): boolean;
@@ -87,15 +91,15 @@ export interface ServiceKind<
   /** The virtual IP that this service provides. Only the ingress service implements this. */
   virtualIp?(spec: Spec): VirtualIp;
   /**
-   * The port at which the virtual IP offers another service, or null if there is none. Only the ingress service
-   * implements this.
+   * The port on the virtual IP that the load balancer forwards to the named `service`; null if it does not forward that
+   * service. Only the ingress service implements this.
    */
   forwardedPort?(config: Config, service: string, tls: boolean): number | null;
   /** What the cluster announces on the local network while this daemon serves. */
   announce?(config: Config, context: AnnouncementContext): readonly Announcement[];
   /** The URL at which clients reach the daemon of a host with this address. */
   url?(config: Config, hostAddress: string, context: ReportContext<Spec>): string;
-  /** The ports and the address that the API reports as desired. */
+  /** The service's configured ports and address, which the API includes in its report of the desired state. */
   summary?(spec: Spec, services: DesiredServices): Readonly<Record<string, number | string | null>>;
   /** The name of the group that the daemon belongs to, which MicroCeph's clients read as `group_id`. */
   group?(config: Config): string;
@@ -122,11 +126,14 @@ export interface PlacementRound<Spec, Config> extends Pick<PlannerDeps, "later" 
   readonly entries: readonly Entry[];
   readonly virtualIp: VirtualIp | null;
   /**
-   * Whether the current member with this handle is the host that the decision `since` referred to, and not a node that
-   * joined later under the same handle.
+   * Whether the member that has this handle now already had it at the time of the decision `since`. False if the
+   * decision referred to a former member with the same handle.
    */
   readonly isHost: (handle: Handle, since: DecisionNumber) => boolean;
-  /** How often a deployment on a host was abandoned since the last one that succeeded. */
+  /**
+   * The number of decisions to deploy this service on a host that were abandoned since the last successful deployment
+   * there.
+   */
   readonly refusals: (handle: Handle) => number;
 }
 
@@ -141,7 +148,10 @@ export interface PlacementRules {
   readonly excluded?: ReadonlySet<Handle>;
   /** Further lines for `microceph explain`. */
   readonly reasons?: readonly string[];
-  /** Chooses which of these hosts get their daemon in this run of the planner. The other hosts wait for a later run. */
+  /**
+   * Given the hosts that need a deployment, returns the hosts to deploy to in this run of the planner. The other hosts
+   * wait for a later run.
+   */
   readonly select?: (hosts: readonly Handle[]) => readonly Handle[];
   /** Further fields of the decision that deploys to a host; null if the host has to wait. */
   readonly deploymentFields?: (handle: Handle) => Fields | null;

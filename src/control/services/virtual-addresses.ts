@@ -1,9 +1,9 @@
 import { canonicalAddress } from "../../ids/address.ts";
 
 /**
- * The key under which the local store lists the virtual IPs that this node may hold: one, or two while the address
- * changes. They are stored apart from any daemon's files, because they must never be mistaken for this node's own
- * addresses.
+ * The local store's key for the list of virtual IPs that this node may hold. The list has one address, or two while the
+ * virtual IP is being changed. microcephd needs the list so that it never mistakes a virtual IP for one of this node's
+ * own addresses. The list is therefore stored independently of the ingress daemons' files.
  */
 export const virtualAddressesKey = "ceph/ingress-addresses";
 
