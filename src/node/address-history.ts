@@ -40,9 +40,9 @@ const maxAddresses = 128;
 const maxSubnets = 256;
 
 /**
- * Combines the addresses that the kernel lists now with the remembered addresses that are missing only because of a
- * network outage. Also marks the subnets that are new to this host. The kernel's list alone is not enough, because
- * NetworkManager and systemd-networkd remove an address when its interface loses the carrier.
+ * Returns this host's IP addresses, including remembered addresses that are missing only because of a network outage.
+ * The result also marks the subnets that are new to this host. The kernel's current list of addresses is not enough,
+ * because NetworkManager and systemd-networkd remove an address when its interface loses the carrier.
  */
 export function reviseAddresses(before: AddressHistory | null, facts: AddressFacts): RevisedAddresses {
   const { live, publicNetwork, clusterNetwork } = facts;
@@ -103,11 +103,13 @@ function isReplaced(
       name === missing.name && subnetOf(cidr)?.family === family && usableSubnet(cidr) !== undefined,
   );
   if (isReaddressed) return true;
-  // An interface that is off proves nothing, because every interface is off early in a boot. The address is therefore
-  // forgotten only if the host has another address in the same network.
+  // The interface of the missing address is switched off or absent. That does not prove that the address is gone,
+  // because every interface is off early in a boot. So forget the address only if the host has another address in the
+  // same network.
   if (linkState(missing.name) === "off") return others.length > 0;
-  // The address counts as replaced if a wired interface has a new address in the network (the cable was moved to
-  // another card), or if a wired interface takes over from Wi-Fi.
+  // The missing address counts as replaced in two cases, both of which need a wired interface with an address in the
+  // same network. Either the wired address is new, as when the cable was moved to another card, or the missing address
+  // was on Wi-Fi.
   return others.some(
     (other) =>
       !other.wireless && (missing.wireless || !known.some(({ address }) => address === other.address)),

@@ -14,7 +14,10 @@ export interface CephChangePollerDeps {
 /** The poll interval. Each poll costs this node's monitor a fraction of a millisecond. */
 const periodMs = 1_000;
 
-/** The counters of the leading monitor. Counters that grow continuously are omitted. */
+/**
+ * The cluster-wide performance counters that the leading monitor reports on its admin socket. Counters that grow
+ * continuously are omitted, because they would make every poll look like a change.
+ */
 const clusterSchema = z.object({
   cluster: z.object({
     num_mon: z.int(),

@@ -98,8 +98,8 @@ export class CephRuntime {
 
   async #previous(linked: string | null): Promise<RuntimeFacts["previous"]> {
     if (!existsSync(cephPaths(this.#stateDir).cephConf)) return null;
-    // If the symbolic link `runtime` is missing, Ceph was last started by an earlier version of microcephd, which used
-    // the distribution's Ceph.
+    // The symbolic link `runtime` records which Ceph installation was last used. If the link is missing, an earlier
+    // version of microcephd last started Ceph, and those versions always used the distribution's Ceph.
     const runtime = linked ?? systemRuntime;
     const manifest = readManifest(runtime);
     if (manifest !== null) return { runtime, ceph: manifest.ceph, etcd: manifest.etcd, exists: true };

@@ -41,9 +41,10 @@ export interface CephViewDeps {
 }
 
 /**
- * The poll intervals when nothing triggers a refresh. `calm` is the normal interval, and catches changes that cause no
- * event, such as used bytes and clock skew between monitors. `unsure` applies while Ceph does not answer or has no
- * manager. `unsure` also applies just after a change, because Ceph's health lags a few seconds behind its maps.
+ * The intervals at which Ceph's status is polled if no event triggers a poll.
+ * - `calm` is the normal interval. It catches changes that cause no event, such as used bytes and clock skew.
+ * - `unsure` applies while Ceph does not answer or has no manager. It also applies just after a change, because
+ *   Ceph's health lags a few seconds behind its maps.
  */
 const periodMs = { calm: policyDelayMs("calmCephPoll"), unsure: 3_000 };
 /** The minimum time between two polls. While a cluster is being set up, refreshes are triggered constantly. */
@@ -114,7 +115,8 @@ export class CephView {
   get health(): CephHealth | null {
     const last = this.#health;
     if (last === null || this.silent) return last && silentHealth(last);
-    // The members detect a failed host a few seconds before the remaining monitors do.
+    // Do not count monitors whose host the members consider failed. The members detect a failed host a few seconds
+    // before Ceph drops its monitor from the quorum.
     const inQuorum = this.#quorum.filter((name) => !this.#deps.isLost(name)).length;
     if (inQuorum * 2 <= last.monitors.total) return silentHealth(last);
     const counted = { ...last, monitors: { ...last.monitors, inQuorum } };
@@ -226,7 +228,10 @@ export class CephView {
     return this.#nextPoll.promise;
   }
 
-  /** The first poll, and a poll that a caller waits for, start without a gap. */
+  /**
+   * The minimum delay between the last poll and the next. The delay is 0 for the first poll, and while a caller of
+   * `renewed` is waiting for a new poll.
+   */
   #gapMs(): number {
     return this.#polls === 0 || [...this.#waiting].some(({ poll }) => poll > this.#polls) ? 0 : gapMs;
   }
@@ -289,8 +294,8 @@ export class CephView {
       this.#deps.onPoll({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
     } catch (error) {
       this.#answersNow = false;
-      // Forget the cached epoch. The monitors may be rebuilt during the outage, and the same epoch can then stand for a
-      // different map.
+      // Forget the epoch of the cached OSD map, so that the map is read again. The monitors may be rebuilt while Ceph
+      // does not answer, and the same epoch can then stand for a different map.
       this.#mapEpoch = null;
       this.#misses += 1;
       if (!this.#stop.signal.aborted) this.#deps.onPoll(null);
@@ -333,7 +338,7 @@ export class CephView {
 }
 
 function stampOf({ epochs, pgs, mgr, health, bytes, fileSystemEpoch }: CephStatus): string {
-  // A scrub changes the state of a group, but not where its data is.
+  // Ignore scrubbing in the states of placement groups. A scrub moves no data, so it must not change the fingerprint.
   const states = new Set(Object.keys(pgs.states).map((state) => state.replace(/\+(scrubbing|deep)/g, "")));
   const checks = health.checks.map(({ code }) => code);
   return JSON.stringify([

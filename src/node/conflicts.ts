@@ -41,8 +41,8 @@ const denied = defineCondition<AdmissionPlan["pending"][number]>({
 });
 
 /**
- * The health conditions for conflicts with discovered nodes. A node that was denied admission gets a condition too: the
- * operator has nothing left to decide about that node, but the node is still on the network.
+ * The health conditions for conflicts between this cluster and the nodes that it has discovered. Each node that was
+ * denied admission also gets a condition, which tells the operator that the node is still on the network.
  */
 export function conflictConditions(
   conflicts: readonly Conflict[],

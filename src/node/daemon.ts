@@ -92,7 +92,8 @@ export class Daemon implements NodeContext {
       cephNode: (handle) => this.#cephNode(handle),
       cluster: () => {
         const { discoveredPeers, api, store } = this.#require();
-        // An operator may have chosen an address a moment ago.
+        // Replace the cached list of interfaces, because an operator may have chosen an address for this node
+        // (`--microceph-ip`) a moment ago.
         this.#interfaces = this.#ownInterfaces(store);
         return {
           discoveredPeers,
@@ -240,10 +241,10 @@ export class Daemon implements NodeContext {
     duplicates.start();
     if (mayRun) return this.#run(parts);
 
-    // A node on changed hardware may be a clone. It announces itself during the check for duplicates, because two
-    // clones that boot together could not find each other otherwise. Every other node only listens, which is faster: if
-    // this node announced itself, a duplicate with the same mDNS name would stay hidden until the name conflict was
-    // settled.
+    // A node whose hardware has changed may be a clone, so it announces itself by mDNS during the check for duplicates.
+    // Otherwise two clones that boot together could not find each other. A node on unchanged hardware only listens,
+    // which finds a duplicate faster: an announcement would conflict with the duplicate's identical mDNS name, and hide
+    // the duplicate until that conflict was resolved.
     if (duplicates.own.moved) this.#announce();
     await duplicates.whenCheckedOrSlow();
     if (this.#stopped.signal.aborted) return;
@@ -252,8 +253,8 @@ export class Daemon implements NodeContext {
       return this.#run(parts);
     };
     if (duplicates.mayRun) return resume();
-    // This machine may not act as the member yet, because a duplicate was found or the check is still running. The API
-    // opens anyway, so that it can explain this to the operator.
+    // This machine may not use its member identity yet, because a duplicate was found or the check for duplicates is
+    // still running. Open the API anyway, so that the operator can see why.
     await this.#openApi();
     health.start();
     void duplicates.whenRunning().then(() => {
@@ -385,7 +386,10 @@ export class Daemon implements NodeContext {
     storeHandle(this.store, handle);
   }
 
-  /** Turns a node that no cluster needs into a fresh node with a new key. Throws RESET_REFUSED. */
+  /**
+   * Turns this node into a fresh node with a new key. Throws RESET_REFUSED if a cluster still needs this node, or if
+   * the node has OSDs and `keepDisks` is not set.
+   */
   async reset(options: { readonly keepDisks: boolean }): Promise<void> {
     await checkReset(this, options);
     await this.#life.reset();

@@ -40,7 +40,9 @@ export interface JobKind<Input> {
   readonly kind: string;
   readonly cancellable: boolean;
   readonly needs: keyof Work;
-  /** Never set. It only carries the request's type, so that `Call` can check its callers. */
+  /**
+   * Exists only for type checking, and is never set. It lets the compiler check the request that is passed to `Call`.
+   */
   readonly takes?: (request: Input) => void;
   /** Runs a job of this kind, continuing from its stored `memory`. */
   run(daemon: NodeContext, request: Json, tools: JobTools): Promise<Json>;

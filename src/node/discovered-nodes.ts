@@ -7,7 +7,7 @@ import { resolveNode } from "./resolve-node.ts";
 
 type DiscoveredNode = ReturnType<typeof currentAdmissionPlan>["pending"][number];
 
-/** The nodes in the members' lobbies, including denied nodes. */
+/** The nodes outside the cluster that any member has discovered, including nodes that were denied admission. */
 export function discoveredNodes(
   cluster: Parameters<typeof currentAdmissionPlan>[0],
 ): readonly DiscoveredNode[] {

@@ -68,8 +68,9 @@ export interface AnyFeature {
 export type Handler<Name extends keyof Endpoints> = HandlersOf<Endpoints>[Name];
 
 /**
- * Checks, by endpoint, that a feature runs before another feature's handler for that endpoint. A guard changes nothing.
- * To refuse the request, the guard throws a MicrocephError.
+ * Validation functions (guards), by endpoint name. A feature can register a guard for another feature's endpoint, and
+ * the guard then runs before that endpoint's handler. A guard must not change anything. To refuse the request, it
+ * throws a MicrocephError.
  */
 export type Guards = {
   readonly [Name in keyof Endpoints]?: (input: InputOf<Endpoints[Name]>, call: Call) => void | Promise<void>;

@@ -20,8 +20,9 @@ export function isHostOnlyBridge(name: string, directory = systemDirectory): boo
 }
 
 /**
- * Whether a bridge port can lead to other hosts. A veth or tap interface cannot. A physical device can, and so can an
- * interface that is stacked on another interface, and any interface with a DEVTYPE (vlan, bond, vxlan …).
+ * Whether a port of a Linux bridge can lead to other hosts. This is true of a physical device, of an interface that is
+ * stacked on another interface, and of any interface with a DEVTYPE (vlan, bond, vxlan …). It is false for veth and tap
+ * interfaces.
  */
 function leadsOut(port: string): boolean {
   if (existsSync(join(port, "device"))) return true;

@@ -148,7 +148,8 @@ export class Jobs {
     const stop = new AbortController();
     const done = this.#run(job, stop.signal).finally(() => this.#running.delete(job.id));
     this.#running.set(job.id, { done, stop });
-    // A job that is started while the daemon stops is left for the daemon's next run.
+    // If the daemon is already stopping, abort the new job at once. The job stays stored, and resumes at the next
+    // start.
     if (this.#stopped) stop.abort();
   }
 

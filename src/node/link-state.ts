@@ -33,8 +33,9 @@ export function isTunnel(name: string, directory = systemDirectory): boolean {
 }
 
 /**
- * The fastest network card below an interface, and the speed that it has negotiated. A bridge, a bond or a VLAN lists
- * its members as `lower_*`. Null if no card reports a speed, as Wi-Fi and virtio do not.
+ * The fastest physical network card that backs an interface, and the card's negotiated speed. For a bridge, a bond or a
+ * VLAN, the cards are found through the `lower_*` links in sysfs. Null if no card reports a speed. Wi-Fi and virtio
+ * cards never do.
  */
 export function negotiatedLink(
   name: string,

@@ -61,7 +61,7 @@ async function main(): Promise<void> {
     return daemon;
   }
 
-  /** `execve` keeps the process ID, so the restart needs no service manager. */
+  /** Restarts the process unless a job is running. It uses `execve`, so the restart works without a service manager. */
   function restartIfIdle(reason: string): void {
     if (daemon.jobs.list().some(({ state }) => state === "running")) return;
     log.info(`restarting ${reason}`);

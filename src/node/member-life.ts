@@ -34,7 +34,7 @@ interface LifeDeps {
   readonly log: Logger;
   readonly node: NodeContext;
   readonly cephNode: (handle: Handle) => CephNode;
-  /** The dependencies of a member that the node's context does not provide. */
+  /** Returns those dependencies of `ClusterRuntime` that cannot be taken from `node`. */
   readonly cluster: () => Pick<
     ClusterDeps,
     | "discoveredPeers"
@@ -67,7 +67,7 @@ export class MemberLife {
     return this.#cluster;
   }
 
-  /** Resolves when the transitions that have begun are complete. */
+  /** Resolves when every change of membership that has begun, such as joining or leaving a cluster, is complete. */
   async settled(): Promise<void> {
     await this.#changing;
   }
@@ -83,7 +83,10 @@ export class MemberLife {
     await this.#cluster?.stop();
   }
 
-  /** Continues from the local disk alone: starts a member's Ceph daemons, or finishes an interrupted removal. */
+  /**
+   * The first step at startup, which needs only the local disk. On a member, it starts the Ceph daemons. On a node that
+   * was removed from its cluster, it finishes the interrupted cleanup.
+   */
   resume(): Promise<void> {
     this.#resumed ??= this.#resume();
     return this.#resumed;
@@ -165,9 +168,9 @@ export class MemberLife {
   }
 
   /**
-   * Whether this node's monitor may start. A recovery may have removed this monitor while the node was offline, so this
-   * method first waits up to `journalWaitMs` to hear about the other members' journals. Without this check, two removed
-   * monitors could form a separate quorum.
+   * Whether this node's monitor may start at boot. A recovery of the cluster may have removed the monitor while this
+   * node was offline. So this method first waits up to `journalWaitMs` for the other members to report their newest
+   * decisions. Without this check, two removed monitors could form a separate quorum.
    */
   async mayMonitorJoin(): Promise<boolean> {
     const { node } = this.#deps;
@@ -190,7 +193,7 @@ export class MemberLife {
         { error: messageOf(error), ...coded },
         "could not start the cluster services of this member",
       );
-      // After the restart, the daemon continues from the state on disk.
+      // Exit, so that the service manager restarts microcephd. The new process continues from the state on disk.
       process.exit(isMicrocephError(error) ? error.exitCode : 1);
     });
     return this.#changing;

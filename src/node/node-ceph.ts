@@ -18,7 +18,7 @@ import { addressIn, reachableAddresses } from "./interface-facts.ts";
 import type { KnowsMembers } from "./member/member-roles.ts";
 import type { DaemonSettings } from "./settings.ts";
 
-/** The time that the monitors get to list the OSDs before a disk is erased. */
+/** The timeout for reading the OSD map from the monitors, which is checked before a disk is erased. */
 const osdMapTimeoutMs = 60_000;
 
 interface CephNodeParts {

@@ -96,8 +96,8 @@ export interface NodeContext {
   /** Turns this node into a fresh node with a new key. Throws RESET_REFUSED. */
   reset(options: { readonly keepDisks: boolean }): Promise<void>;
   /**
-   * Resolves when the membership transitions that have begun are complete. A node that became a member then has its
-   * `cluster`.
+   * Resolves when every change of membership that has begun, such as joining a cluster, is complete. If this node has
+   * joined a cluster, the property `cluster` is then set.
    */
   settled(): Promise<void>;
 }

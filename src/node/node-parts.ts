@@ -178,8 +178,8 @@ export async function openParts(
     {
       socketPath: join(settings.stateDir, "control.socket"),
       version: productVersion,
-      // The restricted API socket for Ceph's manager is opened even if the daemons run as root (`--run-as root`),
-      // because a manager that was started before that option was set still uses the socket.
+      // Ceph's manager uses a restricted API socket when it runs as an unprivileged user. Open that socket even with
+      // `--run-as root`, because a manager that was started before that option was set still uses it.
       ...(settings.snap === undefined && {
         restricted: { path: paths.managerSocket, group: daemonUser, routes: managerRoutes },
       }),
@@ -207,8 +207,8 @@ function healthOf(node: NodeContext, features: readonly AnyFeature[]): EventData
   const mesh = meshStatusOf(node);
   const conditions = node.conditions(mesh);
   const health = node.cluster?.cephView.health ?? null;
-  // Incidents are computed only if Ceph reports HEALTH_OK, because they cannot change any other status. Skipping them
-  // saves work, as this function runs after every burst of events.
+  // An incident can only turn the reported health from HEALTH_OK into a warning, so compute incidents only if Ceph
+  // reports HEALTH_OK. That saves work, because this function runs after every burst of events.
   const incidents =
     health?.status === "HEALTH_OK"
       ? features.flatMap((feature) => feature.incidents?.(node, mesh, conditions) ?? [])

@@ -12,7 +12,7 @@ import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
 
-/** This file exists from the decision to reset until all state has been deleted. */
+/** This file marks a pending reset of the node. It is written first, and is removed once all state has been deleted. */
 const markerFile = "reset.json";
 const marker = z.object({
   at: z.string().regex(/^[0-9TZ:.-]{1,40}$/),

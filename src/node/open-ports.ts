@@ -20,7 +20,11 @@ export interface PortDeps {
   readonly log: Logger;
 }
 
-/** An encrypted OSD waits for the monitors without limit, and the ports may become free in the meantime. */
+/**
+ * If microcephd cannot open its ports, it starts the Ceph daemons and then exits, so that it is restarted. This is the
+ * longest wait for those daemons. Without a limit, an encrypted OSD that waits for the monitors would keep microcephd
+ * from restarting, even after the ports have become free.
+ */
 const startTimeoutMs = 60_000;
 
 /**
@@ -37,14 +41,18 @@ export async function openPorts(meshPort: number, parts: PortParts, deps: PortDe
   }
 }
 
-/** The search for a duplicate needs only outgoing connections, so it works without the ports. */
+/**
+ * Starts the Ceph daemons although microcephd could not open its ports, unless this machine may be a clone. The check
+ * for duplicates needs only outgoing connections, so it still works.
+ */
 async function startCephUnlessClone(
   { discovery, duplicates }: PortParts,
   { startCeph, stopped, log }: PortDeps,
 ): Promise<void> {
   if (duplicates.stage === "starting") {
-    // On changed hardware, the search for a duplicate cannot be trusted. If this machine is a clone, the program that
-    // occupies the port probably runs on the original machine too, and the original could then not answer a probe.
+    // This machine's hardware has changed, so it may be a clone, and the check for duplicates could miss the original.
+    // Whatever program occupies microcephd's port here probably does so on the original machine too, and the original
+    // then cannot answer a probe.
     if (duplicates.own.moved) {
       log.error("this machine might be a clone, so Ceph is not started until microcephd can open its ports");
       return;

@@ -27,7 +27,8 @@ function serving({ reported, host, alive, seen }: OsdFacts): ReportedState {
   // The host notices an exited OSD before Ceph does.
   if (alive && reported.state !== undefined && reported.state !== "running") return reported;
   const absent = `${host} does not answer`;
-  // An OSD that Ceph does not know yet is still being created.
+  // Ceph does not answer, or does not list the OSD because the OSD is still being created. Use the state that the host
+  // has published, provided that the host is online.
   if (seen === null || seen === undefined) return alive ? reported : { state: "unknown", reason: absent };
   const isOut = seen.in ? [] : ["Ceph has marked it out and places no data on it"];
   if (!seen.up) {

@@ -26,7 +26,10 @@ interface Scope {
   readonly pools: readonly string[];
 }
 
-/** The number of placement groups that each of the pools gets. Throws OSD_NEEDED if Ceph's limit leaves too few. */
+/**
+ * The number of placement groups for each of the new pools, reduced if necessary to fit Ceph's limit per OSD
+ * (`mon_max_pg_per_osd`). Throws OSD_NEEDED if the pools do not fit.
+ */
 export async function fittingGroups(
   ceph: CephCommands,
   request: NewPools,

@@ -1,6 +1,6 @@
 import { PeriodicTask } from "../process/periodic-task.ts";
 
-/** The base of a class that is one `PeriodicTask`: it polls for changes that cause no event. */
+/** The base class of components that poll periodically for changes that cause no event. It wraps a `PeriodicTask`. */
 export abstract class Poller {
   protected abstract readonly everyMs: number;
   readonly #task = new PeriodicTask((signal) => this.poll(signal));

@@ -19,7 +19,7 @@ async function versionOf(program: Program, runtime?: string): Promise<string> {
   return /\b\d+\.\d+\.\d+/.exec(await versionOutput(program, runtime))?.[0] ?? "";
 }
 
-/** The version of the Ceph in a runtime that need not be the active one; empty if it has none. */
+/** The Ceph version in the given runtime, which need not be the active runtime. Empty if that runtime has no Ceph. */
 export function cephVersionIn(runtime: string): Promise<string> {
   return versionOf("ceph-mon", runtime);
 }

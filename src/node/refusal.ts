@@ -16,7 +16,7 @@ export async function refusalOf(check: () => Promise<unknown>): Promise<NonNulla
   }
 }
 
-/** A refusal as a plan reports it. */
+/** Converts the error with which an operation would be refused into the form that a dry run reports. */
 export function shownRefusal(error: MicrocephError | null): NonNullable<Refusal> | null {
   if (error === null) return null;
   return { code: error.code, message: error.message };

@@ -8,7 +8,10 @@ export function hideSecret(key: string, value: string): string {
   return /(?:password|secret|token|encryption_keys?)$/.test(key) ? "(hidden)" : value;
 }
 
-/** Earlier versions stored an option's secret value in the job's result, which the web page can read. */
+/**
+ * Hides the value of a secret Ceph option in a job's result. Earlier versions stored such values in the result, which
+ * the web page can read.
+ */
 export function withoutSecret(result: Json): Json {
   const fields = fieldsOf(result);
   const { key, value } = fields;

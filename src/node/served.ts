@@ -10,7 +10,10 @@ import { runtimeOf } from "./runtime-of.ts";
 
 type AnyHandler = (input: unknown, call: Call) => unknown;
 
-/** Builds the handlers of the control socket. A handler waits for another node only if the route table says so. */
+/**
+ * Builds the API handlers for the control socket from all features. Each handler first runs the features' guards for
+ * its endpoint. A handler may wait for another node only if its entry in the API's route table declares that.
+ */
 export function served(daemon: NodeContext, features: readonly AnyFeature[], metrics: () => string): Served {
   const bound = features.flatMap(({ handlers }) =>
     Object.entries(handlers as Record<string, AnyHandler>).map(([name, handler]) => {

@@ -24,9 +24,9 @@ const internalNames: readonly string[] = [
 
 /**
  * Checks the name of an environment variable, and returns a description of the mistake, or null. Variables of other
- * programs, such as `https_proxy`, are always allowed. In the settings file, any unknown name that starts with
- * `MICROCEPH` is a mistake. The inherited environment may also hold variables of our other tools, so there a name is a
- * mistake only if it looks like a misspelt setting.
+ * programs, such as `https_proxy`, are always allowed. In the settings file (`isInFile`), any unknown name that starts
+ * with `MICROCEPH` is a mistake. The process environment is checked less strictly, because it may hold variables of
+ * this project's other tools: a name there is a mistake only if it looks like a misspelt setting.
  */
 export function nameProblem(name: string, isInFile: boolean): string | null {
   if (settingNames.includes(name) || internalNames.includes(name)) return null;

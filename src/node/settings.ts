@@ -54,7 +54,10 @@ export interface DaemonSettings {
 
 export const defaultStateDir = "/var/lib/microceph";
 
-/** The longest path that leaves enough space for the socket names below it. `sun_path` holds 108 bytes (unix(7)). */
+/**
+ * The maximum length of the state directory's path. Unix sockets are created below that directory, and a socket's whole
+ * path must fit into the 108 bytes of `sun_path` (unix(7)).
+ */
 const longestStateDir = 60;
 
 const admissionModes: readonly AdmissionMode[] = ["auto", "approve", "closed"];
@@ -149,7 +152,7 @@ function hostName(): string {
   return label.replace(/[^\x21-\x7e]/g, "-").slice(0, 63) || "node";
 }
 
-/** Linux allows 15 bytes in a name, and neither blanks nor slashes. */
+/** Parses the values of `--interface`. Linux limits an interface name to 15 bytes, without spaces or slashes. */
 function interfaceNames(lists: readonly string[]): string[] {
   const names = lists.flatMap((list) => list.split(",")).map((name) => name.trim());
   const wrong = names.find((name) => !/^[^\s/]+$/.test(name) || Buffer.byteLength(name) > 15);
@@ -212,7 +215,8 @@ export function parseSettings(
   }
   const options = file === undefined ? [] : splitArguments(given.MICROCEPH_OPTIONS ?? "");
   if (attempt([...args, ...options], environment, options.join(" ")) !== null) {
-    // One wrong option must not discard the others, such as a port or the state directory.
+    // Some option in MICROCEPH_OPTIONS is invalid. Try the options one at a time, so that the valid ones, such as a
+    // port or the state directory, still apply.
     const tokens = [...args];
     for (const option of optionsIn(options)) {
       const mistake = attempt([...tokens, ...option], environment, option.join(" "));

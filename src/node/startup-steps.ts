@@ -9,7 +9,10 @@ export interface StartupSteps {
   readonly startDiscovery: () => Promise<void>;
   readonly readProgramVersions: () => Promise<void>;
   readonly scanDisks: () => Promise<void>;
-  /** Preloads what a new member needs immediately and what is slow on first use. */
+  /**
+   * Functions that preload the `ceph` client and the document's code. Both are slow on first use, and a node needs both
+   * as soon as it becomes a member.
+   */
   readonly warmUp: { readonly ceph: () => void; readonly document: () => void };
 }
 
@@ -24,7 +27,10 @@ export function runStartupSteps(steps: StartupSteps): Promise<void> {
   return steps.isFresh() ? startFresh(steps) : startMember(steps);
 }
 
-/** A member opens its API first, because other members can forward requests to it as soon as it runs. */
+/**
+ * The startup order for a member. The API opens before discovery starts, because other members may forward API requests
+ * to this node as soon as they can reach it.
+ */
 async function startMember({
   openApi,
   startDiscovery,
@@ -44,8 +50,8 @@ async function startMember({
 async function startFresh(steps: StartupSteps): Promise<void> {
   const { isFresh, openApi, startDiscovery, readProgramVersions, scanDisks, warmUp } = steps;
   await startDiscovery();
-  // Yield to the event loop, so that the first mDNS probe is sent now. The time for which a fresh node listens for
-  // other nodes is already running.
+  // Yield to the event loop, so that the first mDNS probe is sent now. A fresh node listens for other nodes for a fixed
+  // time, which has already begun, so a late probe would waste part of that time.
   await nextTurn();
   await Promise.all([readProgramVersions(), openApi(), scanDisks()]);
   // Start the `ceph` client process in advance. It loads in parallel, and is ready by the time that this node has been

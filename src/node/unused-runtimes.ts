@@ -4,7 +4,7 @@ import { unitNames } from "../ceph/runner/unit-directory.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
 import { activeRuntime, packagedRuntime, runtimesDirectory } from "../process/runtime.ts";
 
-/** The name of a runtime, possibly with the suffix that it gets while it is being deleted. */
+/** Matches the directory name of a Ceph runtime. The suffix `.deleted` marks a runtime that is being deleted. */
 const runtimeName = /^\d+-[0-9a-f]{7}(\.deleted)?$/;
 
 /**
@@ -17,8 +17,9 @@ export async function removeUnusedRuntimes(
   directory = runtimesDirectory,
 ): Promise<string[]> {
   const names = (await readdir(directory).catch(() => [])).filter((name) => runtimeName.test(name));
-  // Look up the current package's runtime only after listing the directory. A runtime that is being installed right now
-  // is then either missing from the list or recognised as the current one, and is not deleted.
+  // Look up the installed package's runtime only after listing the directory. This order protects a runtime that a
+  // package upgrade is installing right now: either the listing does not include it yet, or this lookup already returns
+  // it. In both cases it is not deleted.
   const packaged = packagedRuntime();
   if (packaged === null) return [];
   const candidates = names

@@ -70,8 +70,8 @@ export class DuplicateGuard {
   #isStored: boolean;
   #stage: KeyUsage["stage"];
   /**
-   * True during the startup check for duplicates. A fresh node whose hardware has changed runs the check too, but there
-   * the check only delays the node's answer to a claim.
+   * True during the startup check for duplicates. On a member, the check delays the start of Ceph. A fresh node runs
+   * the check if its hardware has changed, and the check then only delays the node's answer to a cluster's claim.
    */
   #isChecking: boolean;
   #startedAt = 0;
@@ -269,8 +269,9 @@ export class DuplicateGuard {
   #hints(): LobbyAddress[] {
     const { discovery, silentPeers, binding, interfaces, lobbyPort } = this.#deps;
     const { blockedBy } = this.#record;
-    // A member on changed hardware keeps probing its former addresses after the startup check. It may be a clone that
-    // booted on an isolated network, and is connected to the original machine's network later.
+    // A member whose hardware has changed keeps probing the IP addresses stored from its previous hardware, even after
+    // the startup check. This machine may be a clone that booted on an isolated network. The original machine then
+    // still has those addresses, and becomes reachable once the networks are connected.
     const needsFormer = this.#isChecking || (this.#moved && binding() === "member");
     const announced = discovery
       .discovered()
@@ -307,8 +308,8 @@ export class DuplicateGuard {
   }
 
   /**
-   * Writes the record, and keeps it in memory if that fails. A full disk must neither keep Ceph from starting
-   * nor lift a block.
+   * Stores the `MachineRecord`, or keeps it only in memory if the write fails. A full disk must not keep Ceph from
+   * starting. Nor may a full disk make this machine forget that it is blocked as a duplicate.
    */
   #tryWrite(record: MachineRecord): void {
     try {

@@ -30,8 +30,9 @@ interface SearchDeps {
 }
 
 /**
- * These limits bound the number of addresses to probe, because anyone on the LAN can suggest addresses by forged
- * announcements or probes.
+ * Limits on the addresses that are probed for a duplicate: `maxHints` for suggested addresses, such as those from mDNS,
+ * and `maxCallers` for nodes that have probed this node. The limits are needed because anyone on the LAN can forge
+ * announcements and probes.
  */
 const maxHints = 32;
 const maxCallers = 8;
@@ -43,7 +44,9 @@ const forgetMs = 20_000;
 export class DuplicateSearch {
   readonly #deps: SearchDeps;
   readonly #candidates = new Map<string, Candidate>();
-  /** Lobbies that have probed this node and are probed once in return. */
+  /**
+   * The lobby addresses of nodes that have sent this node a probe for duplicates. This node probes each one back once.
+   */
   readonly #callers = new Map<string, LobbyAddress>();
 
   constructor(deps: SearchDeps) {
@@ -58,8 +61,8 @@ export class DuplicateSearch {
         holder === null ? [] : [{ ...holder, address, port, answers: answeredAt === probedAt }],
       );
     const newest = found.filter((one, index) => found.findIndex(({ run }) => run === one.run) === index);
-    // A duplicate may answer at several addresses. One address is shown to the operator, so the choice is deterministic
-    // and prefers IPv4.
+    // A duplicate may answer at several addresses, but only one is shown to the operator. Choose that address
+    // deterministically, so that the message stays the same, and prefer IPv4.
     return newest.map((one) => {
       const addresses = found.flatMap(({ run, address }) => (run === one.run ? [address] : []));
       return { ...one, address: dialOrder(addresses, [])[0] ?? one.address };

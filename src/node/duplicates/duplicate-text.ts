@@ -49,7 +49,7 @@ function blockageOf({ blockedBy, duplicates }: DuplicateGuard): Condition | null
   return blocked.raise({ name: blockedBy.name, address });
 }
 
-/** Explains why this machine does not run as the member; null if it does. */
+/** A message that explains why the check for duplicates keeps this machine from starting Ceph; null if it does not. */
 export function startupObstacle(guard: DuplicateGuard): string | null {
   if (guard.stage === "running") return null;
   const blockage = blockageOf(guard);

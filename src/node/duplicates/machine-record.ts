@@ -21,8 +21,8 @@ const recordSchema = z.object({
   /** When the node last started, in milliseconds since the epoch. */
   lastStart: z.number(),
   /**
-   * The machine that was already running as this member when this machine started. Only an operator clears this
-   * field.
+   * The duplicate that blocks this machine: another machine that was already running with the same member identity when
+   * this machine started. Only an operator can clear this field.
    */
   blockedBy: lobbySchema.extend({ name: z.string() }).nullable(),
 });
@@ -39,8 +39,8 @@ export function writeMachineRecord(store: Pick<LocalStore, "put">, record: Machi
 }
 
 /**
- * This machine's lobby addresses. IPv6 link-local addresses are included, because they still differ between two
- * machines that have the same static address.
+ * The addresses at which this machine's lobby listens. IPv6 link-local addresses are included, because a clone may have
+ * the same static IP address as the original machine, but has a different link-local address.
  */
 export function lobbiesOn(interfaces: readonly InterfaceFact[], port: number): LobbyAddress[] {
   return interfaces

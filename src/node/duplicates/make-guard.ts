@@ -34,8 +34,9 @@ export async function makeDuplicateGuard(
   const cephIsRunning = (await runner.list()).some(
     ({ pid, supervisorPid }) => (pid ?? supervisorPid) !== null,
   );
-  // A node with Ceph data counts as a member. A member whose state.db was damaged looks like a fresh node, but the
-  // guard must not replace its node key, which the node needs to be admitted again.
+  // The duplicate guard treats a node with Ceph data as a member, even if the node appears to be fresh. A member
+  // appears fresh if its state.db was damaged. The guard may replace the key of a fresh node, but a damaged member
+  // needs its key to be admitted again.
   const hasData = await hasCephData(stateDir);
   return new DuplicateGuard(
     { self, name, hardware: readHardware(), cephIsRunning },

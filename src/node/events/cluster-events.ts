@@ -60,7 +60,8 @@ export class ClusterEvents {
     const cursor = `journal/${cluster}`;
     for (const [peer, { handle }] of journal.members()) this.#handles.set(peer, handle);
     const known = events.cursor(cursor) ?? Math.max(0, head - newsOfNewJournal);
-    // After a recovery, the journal may be shorter than the stored cursor.
+    // The cursor is the revision of the last journal record for which events were emitted. Cap it at the newest
+    // revision, because a recovery of the cluster may have shortened the journal.
     let after = Math.min(known, head);
     for (;;) {
       const records = journal.records(after, pageRecords);

@@ -16,7 +16,7 @@ export interface EmitOptions {
   /** The node that observed the event, and the time. The defaults are this node and now. */
   readonly node?: string;
   readonly at?: string;
-  /** True if this node relays the event to the other members. The key `told` is a stored name. */
+  /** True if this node relays the event to the other members. The field keeps the name `told`, because it is stored. */
   readonly told?: boolean;
 }
 
@@ -27,7 +27,9 @@ export type NewEvent = {
 
 /** The delay before events are written to disk. All events within the delay share one transaction. */
 const flushMs = 100;
-/** Sequence numbers are reserved on disk in blocks of this size. */
+/**
+ * The log reserves this many event sequence numbers with one write to disk, so that no number is reused after a crash.
+ */
 const block = 1_000;
 /** This many of the newest events are served from memory. */
 const maxInMemory = 512;

@@ -177,9 +177,10 @@ export class EventRelay {
       const after = seen();
       this.#counters.pulls += 1;
       const reply = pullReply.parse(await this.#deps.pull(peer, { after: after ?? null }, signal));
-      // Two cases only move the cursor to the member's newest event. If this node has no cursor for the member yet, the
-      // member's past events are skipped. If the newest event is below the cursor, the member has lost its event log
-      // and restarted its numbering.
+      // In two cases, no events are taken from the reply, and the cursor just jumps to the other member's newest event:
+      // 1. This node has no cursor for that member yet. The member's past events are skipped.
+      // 2. The member's newest event is below the cursor. The member has lost its event log and restarted its
+      // numbering.
       if (after === undefined)
         return seen() === undefined ? this.#advanceCursor(peer, reply.head) : undefined;
       if (reply.head < after) return this.#advanceCursor(peer, reply.head);

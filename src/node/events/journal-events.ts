@@ -34,7 +34,7 @@ export function journalEvents(
   return [made, ...followUp(kind, entry, handleOf)];
 }
 
-/** The further events that the completion of a decision implies. */
+/** The extra events for a completed decision, such as `member.joined` for an admission. */
 function followUp(kind: string, { body }: Entry, handleOf: (peer: PeerId) => Handle | null): NewEvent[] {
   const { peer: named, handle } = fieldsOf(body);
   if (typeof named !== "string") return [];

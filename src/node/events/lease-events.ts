@@ -2,7 +2,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { QuorumReport } from "../member/quorum-view.ts";
 import type { NewEvent } from "./event-log.ts";
 
-/** The state of the lease that earlier events have already reported. */
+/** The state of the leader's lease as of the last events that this node has emitted about it. */
 export interface ReportedLease {
   /** Epoch of the last `lease.taken`. */
   readonly epoch: number;
@@ -13,9 +13,9 @@ export interface ReportedLease {
 }
 
 /**
- * The events for the changes of the quorum and the leader since the last report. A member that is not a voter gets its
- * reports from different voters, and some voters may lag. A lease epoch below the last reported lease epoch is
- * therefore ignored.
+ * Compares a new quorum report with the state that was last emitted, and returns the events for any change of the
+ * quorum or the leader. A member that is not a voter gets its quorum reports from varying voters, some of which may
+ * lag. A report with an older lease epoch than the last one therefore does not count as a change of leader.
  */
 export function leaseEvents(
   reported: ReportedLease,

@@ -15,7 +15,10 @@ export interface AdmissionControlDeps {
   readonly writer: Pick<DecisionWriter, "open" | "close">;
   readonly sign: (peer: PeerId, handle: Handle, number: DecisionNumber) => Promise<MemberCertificate>;
   readonly openedNumber: (entry: EntryId) => DecisionNumber;
-  /** Delivers a claim through the member `via`, which sees the node in its lobby and may be this node. */
+  /**
+   * Sends a claim to the fresh node `peer` by way of the member `via`, which has discovered that node. `via` may be the
+   * leader itself.
+   */
   readonly claim: (
     via: PeerId,
     peer: PeerId,
@@ -30,8 +33,8 @@ export interface AdmissionControlDeps {
 }
 
 /**
- * A node that is still discovering its neighbours asks for a claim to be repeated later. This is the delay before the
- * claim is repeated, unless the node's reply specifies a delay.
+ * The default delay before the leader repeats a claim. A fresh node that is still discovering its neighbours replies
+ * that the claim should be repeated later, and its reply may specify a different delay.
  */
 const laterMs = 300;
 
@@ -56,8 +59,8 @@ export class AdmissionControl {
   }
 
   /**
-   * Executes every step of the plan. Returns true if a step changed the facts, so that the caller should plan
-   * again.
+   * Executes every step of the admission plan. Returns true if a step changed the plan's inputs, in which case the
+   * caller should plan again.
    */
   async step(signal: AbortSignal, epoch: number): Promise<boolean> {
     const { steps } = this.plan();
@@ -81,9 +84,9 @@ export class AdmissionControl {
   }
 
   /**
-   * Executes one step of the admission plan. Returns true if the step changed the journal or the cached replies to
-   * claims. A change on the joining node does not count: the leader learns of it later, from the members' lobby
-   * reports.
+   * Executes one step of the admission plan. Returns true if the step changed the plan's inputs on the leader: the
+   * journal, or the cached replies to claims. A step that only changes the joining node returns false, because the
+   * leader learns of that change later, from the members' lobby reports.
    */
   async #runStep(step: AdmissionPlan["steps"][number], epoch: number): Promise<boolean> {
     const { writer } = this.#deps;
@@ -123,8 +126,9 @@ export class AdmissionControl {
         await writer.close(entry, "done", { result, reason: `${handle} is a member` });
         this.#outcomes.delete(entry);
         if (step.admitVia !== undefined) {
-          // Delay any further claim. Until the next lobby report about the node arrives, the node looks like a member
-          // whose claim was released, and the plan would claim it again.
+          // Delay the next claim to this node, which is being admitted right now. Until a new lobby report arrives, the
+          // leader sees a node that the journal lists as a member but that holds no claim. The plan would claim such a
+          // node again.
           this.#notBefore.set(entry, this.#deps.steadyNow() + laterMs);
           await this.#deps.admit(step.admitVia, peer);
         }

@@ -5,7 +5,7 @@ import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
 import type { ReconcilerFactory } from "./reconciler.ts";
 
-/** The key in the local store that records which replacement of Ceph's keys this node has last applied. */
+/** The local store's key for the ID of the last decision that replaced Ceph's keys and that this node has applied. */
 const rekeyKey = "ceph/rekey";
 const callMs = 15_000;
 /** When the monitors have not answered for this long, this node asks a voter for their current addresses. */
@@ -35,20 +35,21 @@ export const fetchAccess: ReconcilerFactory = (member) => {
         if (cephNode.access !== null && !isSilent) return;
         const isFounded = fsidOf(entries) !== null;
         const voter = member.voters().find((peer) => mesh.connected().includes(peer));
-        // If no other voter is connected, a voter without access data reads the data from its own etcd. A sole voter
-        // needs this if another member bootstrapped Ceph.
+        // The access data normally comes from another voter. If none is connected, a voter that has no access data
+        // reads the data from its own etcd instead. That happens if this node is the only voter, and another member
+        // bootstrapped Ceph.
         if (!isFounded || (voter === undefined && (cephNode.access !== null || !member.voter.votes))) return;
         const received = cephAccess.parse(
           voter === undefined
             ? await member.cephAccess(signal)
             : await mesh.request(voter, methods.cephAccess, null, { deadlineMs: callMs, signal }),
         );
-        // Keep the current access data during a renumbering. While the monitors move to their new addresses, they do
-        // not answer, and the journal still has the old networks.
+        // Discard the received access data while the monitors are being renumbered. This node may already have their
+        // new addresses, whereas the received data may be based on the journal, which still has the old networks.
         if (cephNode.access !== null && isRenumbering(journal.entries())) return;
-        // The networks in this node's journal take precedence over the networks that the voter sent. The voter may not
-        // know of a network change yet. This node applies each change only once, so it would not correct outdated
-        // networks later.
+        // Take Ceph's networks from this node's journal, and not from the voter's reply. The voter may not know of the
+        // latest network change yet. This node applies each network change only once, so nothing would correct the
+        // outdated networks later.
         const { publicNetwork, clusterNetwork } = networksOf(journal.entries()) ?? received;
         const access = { ...received, publicNetwork, clusterNetwork };
         silentSince = steadyNow();

@@ -4,8 +4,8 @@ import { factLimits } from "../../state/document/entry-schemas.ts";
 import { addressIn } from "../interface-facts.ts";
 
 /**
- * This host's addresses in Ceph's networks that an operator should be warned about: the addresses that have an outage,
- * and the addresses on Wi-Fi.
+ * The network connections of this host to Ceph's networks that an operator should be warned about. These are the
+ * addresses that are currently interrupted, for example by an unplugged cable, and the addresses on Wi-Fi.
  */
 export function cephLinks(interfaces: readonly InterfaceFact[], publicNetwork: string | null): CephLink[] {
   const isPublic = (address: string): boolean =>

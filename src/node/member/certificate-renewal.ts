@@ -26,8 +26,8 @@ export interface CertificateRenewalDeps {
 
 const checkIntervalMs = 60_000;
 /**
- * The retry interval once the certificate has expired. It is short, because the member cannot claim nodes until
- * the renewal.
+ * How often a member retries the renewal once its membership certificate has expired. The interval is short, because a
+ * member without a valid certificate cannot invite (claim) fresh nodes.
  */
 const expiredRetryMs = 2_000;
 const replySchema = z.object({ certificate: z.unknown() });
@@ -74,8 +74,7 @@ export class CertificateRenewal {
     if (this.#renewing !== null || this.#stop.signal.aborted || certificate === null) return;
     if (!isRenewalDue(certificate, keyInUse(), now())) return;
     const able = voters();
-    // The attempts rotate through the voters, because a voter that runs an earlier release does not support the
-    // request.
+    // Ask a different voter on each attempt, because a voter that runs an earlier release cannot renew certificates.
     const voter = able[this.#turn++ % able.length];
     if (voter === undefined) return;
     this.#renewing = this.#renew(voter).finally(() => {

@@ -21,7 +21,9 @@ export interface FoundBody {
   readonly acceptors: readonly PeerId[];
   /** True if Ceph's daemons use only the msgr2 protocol. */
   readonly v2Only: boolean;
-  /** The cluster announces its name by default. False for clusters that an earlier version created. */
+  /**
+   * Whether the cluster announces its name on the LAN by default. False for clusters that an earlier version created.
+   */
   readonly announcesName: boolean;
 }
 
@@ -65,7 +67,10 @@ export function keyInUse({ journal, options }: ReadsJournal & Pick<MemberContext
   return keyReplacementOf(journal.entries())?.publicKey ?? options.cluster.publicKey;
 }
 
-/** The chain of the cluster's key replacements, limited to the latest steps that fit into a lobby message. */
+/**
+ * The chain of the cluster's signing keys. Each step is a new key, signed by the key that it replaced. Only the latest
+ * steps are returned, as many as fit into a lobby message.
+ */
 export function successionOf(entries: readonly Entry[]): KeyStep[] {
   return replacements(entries)
     .map(({ step }) => step)
@@ -97,7 +102,10 @@ export function networksOf(
   return changedNetworks(entries) ?? renumberingOf(entries) ?? lateBootstrap(entries) ?? foundingOf(entries);
 }
 
-/** If Ceph was bootstrapped after the cluster was created, the bootstrap may specify different networks. */
+/**
+ * The body of the decision that bootstrapped Ceph, if the cluster was first created without Ceph. That decision may
+ * specify networks other than those chosen at the cluster's creation.
+ */
 function lateBootstrap(entries: readonly Entry[]): z.infer<typeof bootstrapBody> | undefined {
   return originOf(entries).deferCeph ? bootstrapBody.safeParse(bootstrapOf(entries)?.body).data : undefined;
 }
@@ -168,8 +176,8 @@ export function votersOf(entries: readonly Entry[]): PeerId[] {
   const founder = foundingOf(entries)?.founder;
   const voters = new Set<PeerId>(founder === undefined ? [] : [founder]);
   for (const { kind, state, body } of voteEntries(entries)) {
-    // An abandoned decision to add a voter counts as a removal: that member is no longer in etcd, even if it was a
-    // voter before the decision.
+    // An abandoned decision to add a voter counts as a removal, because abandoning it removes the member from etcd.
+    // This matters if the decision was to replace the damaged etcd of an existing voter.
     const hasEnded = state === "done" || (state === "abandoned" && kind === kinds.voter);
     const named = hasEnded ? voterNamed.safeParse(body).data : undefined;
     if (named === undefined) continue;

@@ -22,10 +22,13 @@ type Secrets = Pick<Decider<ClusterKey>, "getSecret" | "ensureSecret">;
 const keyPairSchema = z.object({ publicKey: z.string(), privateKey: z.string() });
 const clusterKeySchema = keyPairSchema.extend({ id: z.string() });
 
-/** The name of the secret that holds the new key of one key replacement. */
+/** The name of the secret in etcd that holds the successor key that the decision `entry` created. */
 export const successorSecret = (entry: EntryId): string => `${clusterKeySecret}-after-${entry}`;
 
-/** Whether the parts of a stored signing key belong together. Earlier versions stored keys without a checksum. */
+/**
+ * Whether a stored signing key is undamaged: its public key must match its private key, and the cluster's first key
+ * must also match the cluster ID. This check works for keys that earlier versions stored without a checksum.
+ */
 export function isIntactKey(name: string, secret: Json | undefined): boolean {
   const pair = keyPairSchema.safeParse(secret).data;
   if (pair === undefined || !isKeyPair(pair)) return false;
@@ -49,14 +52,19 @@ export class ClusterKeys {
   #successor: { readonly entry: EntryId; readonly pair: KeyPair | null } | null = null;
   #reading: Promise<void> | null = null;
 
-  /** `onKey` is called once the key has been read, so that decisions can be signed. */
+  /**
+   * `onKey` is called after the cluster's signing key has been read from etcd. Decisions can be signed from then on.
+   */
   constructor(member: MemberContext, secrets: Secrets, onKey: () => void) {
     this.#member = member;
     this.#secrets = secrets;
     this.#onKey = onKey;
   }
 
-  /** Whether the key is in memory. A missing or outdated key is fetched from etcd in the background. */
+  /**
+   * Whether the cluster's first signing key is in memory. If that key or its current successor is not, this method also
+   * starts to read the keys from etcd in the background.
+   */
   isHere(): boolean {
     const { options, journal, deps } = this.#member;
     if (this.#first === null && options.founded !== null) this.#first = options.founded.key;
@@ -71,8 +79,8 @@ export class ClusterKeys {
           this.#reading = null;
         });
     }
-    // Only the cluster's first key is required, and not the successor key. A certificate that is signed before the
-    // successor key has been read has only the old signature, and its member renews it later.
+    // The cluster's first key is enough, even if the successor key has not been read yet. A certificate that is issued
+    // meanwhile lacks the successor key's signature, and the member that receives it renews it later.
     return this.#first !== null;
   }
 
@@ -116,7 +124,10 @@ export class ClusterKeys {
     return keyPairSchema.parse(verifiedKey(name, secret));
   }
 
-  /** The key that belongs in this secret, if this node knows it without etcd. */
+  /**
+   * The signing key that the etcd secret `name` should contain. Null unless this node has that key in memory or can
+   * derive it.
+   */
   knownSecret(name: string): KeyPair | null {
     if (name === clusterKeySecret) return this.#first;
     const replacement = keyReplacementOf(this.#member.journal.entries());
@@ -126,9 +137,10 @@ export class ClusterKeys {
   }
 
   /**
-   * Derives the successor key for one key replacement from this node's private key, which no other member and no backup
-   * has. The derivation is deterministic. If the leader that created the successor key is rolled back to a time before
-   * the replacement, that node can therefore derive the same key again.
+   * Derives the successor key for the key replacement decision `entry`. The seed is this node's private key, which no
+   * other member and no backup has. The derivation is deterministic, so that the key can be recovered: if this node
+   * created the successor key as the leader and is later rolled back to an earlier snapshot, it derives the same key
+   * again.
    */
   #derive(entry: EntryId): KeyPair {
     const { options, journal } = this.#member;

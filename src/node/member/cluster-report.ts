@@ -24,7 +24,10 @@ import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 
-/** The member's part of the mesh status. It is built from local state, without any request. */
+/**
+ * The fields of the mesh status that describe this member's cluster. They are built from local state, without
+ * contacting other nodes.
+ */
 export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | "self"> {
   const { journal, options } = runtime;
   const admission = currentAdmissionPlan(runtime);

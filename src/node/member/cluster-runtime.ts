@@ -177,7 +177,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         this.#news.cephChanged();
       },
     });
-    // This comes last, because a feature's reconciler may keep a reference to any of the other parts.
+    // Create the reconcilers last, because a feature's reconciler may keep a reference to any component created above.
     this.reconcilers = new MemberReconcilers(this);
   }
 
@@ -185,7 +185,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     const { log } = this.deps;
     this.journal.open();
     this.document.open();
-    // A founder or a sole member has no peer to fetch from, so its own copy is the whole document.
+    // A member that lacks the document normally fetches it from other members. A founder or a sole member has nobody to
+    // fetch from, so its own copy counts as complete.
     const alone = this.journal.members().size === 1 && this.journal.members().has(this.self);
     if (this.options.founded !== null || alone) this.document.endRefetch();
     this.clusterEvents.start();
@@ -364,7 +365,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     if (state === "failed") this.voter.memberFailed(peer);
     if (state === "suspect") this.reconcilers.links.memberSilent(peer);
     if (state === "alive") this.reconcilers.links.memberAnswers(peer);
-    // A monitor may have failed with that member, or this node may be cut off from all monitors.
+    // Poll Ceph now. If the member has failed, its monitor may have failed too. Or this node may be the one that is cut
+    // off, and may have lost contact with all monitors.
     this.cephView.refresh();
     if (state !== "suspect") this.#links.link();
     this.wake("presence");
@@ -377,9 +379,9 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /**
-   * Handles the gossip that announces a new decision. Every voter sends such an announcement. If this member has a
-   * direct connection to a voter, it ignores the announcements of voters that are not directly connected. That spreads
-   * the members' requests for the decision over the voters.
+   * Handles the gossip message with which every voter announces a new decision. This member then fetches the decision
+   * from the sender. If this member is directly connected to some voter, it ignores the announcements of all voters to
+   * which it is not. As a result, different members fetch from different voters, which spreads the load.
    */
   #headReceived(from: PeerId, body: Json): void {
     const linked = new Set(this.mesh.connected());

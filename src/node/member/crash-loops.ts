@@ -14,13 +14,14 @@ const probationMs = 10_000;
  */
 const settledMs = 60_000;
 /**
- * If a settled daemon exits, its supervisor restarts it after one second. Such an exit counts as a failure only if the
- * restart takes longer than this, or if the daemon exits a second time.
+ * A daemon that has run stably (see `settledMs`) and then exits is restarted by its supervisor after one second. That
+ * exit is reported as a failure only if the restart takes longer than this time, or if the daemon exits again.
  */
 const quickRestartMs = 3_000;
 /**
- * Keeps the reported cause of a crash loop stable when several causes alternate. A cause that was seen before replaces
- * the reported cause only after this many consecutive restarts without the reported cause.
+ * Keeps the reported cause of a crash loop from flapping when a daemon alternates between several errors. The report
+ * switches back to an earlier cause only after the currently reported cause has been absent for this many restarts in a
+ * row.
  */
 const attemptsPerCause = 3;
 
@@ -35,8 +36,8 @@ export interface CrashLoopDeps {
 interface Series {
   exits: number;
   /**
-   * The number of times that the daemon completed its start and then exited. If that happens repeatedly, another
-   * completed start does not prove that the daemon has recovered.
+   * How often the daemon has finished starting up and then exited anyway. If this count is high, finishing startup once
+   * more is no evidence that the daemon has recovered.
    */
   relapses: number;
   longestRunMs: number;

@@ -12,8 +12,8 @@ export interface DetourDeps {
   /** The OSDs of this node. */
   readonly osds: () => Promise<readonly OsdId[]>;
   /**
-   * Whether one of this node's OSDs had a temporary primary affinity in Ceph's last status. A detour on another host
-   * may have set that affinity before the OSD's disk was moved here.
+   * Whether Ceph's last status showed an OSD of this node with a primary affinity that a detour has set. This node may
+   * have no record of that detour, because the OSD's disk may have been moved here from another host.
    */
   readonly isBypassed: () => boolean;
   /** The members that this node cannot reach although other members can. */
@@ -22,7 +22,10 @@ export interface DetourDeps {
   readonly mayBeCutOff: (peer: PeerId) => boolean;
   /** Whether two other members cannot reach each other. */
   readonly isBrokenElsewhere: () => boolean;
-  /** Whether this node's monitor and an unreachable monitor keep restarting each other's elections. */
+  /**
+   * Whether the monitors must switch to the `connectivity` election strategy. They must if this node's monitor and a
+   * monitor that it cannot reach keep restarting each other's elections.
+   */
   readonly needsConnectivity: () => Promise<boolean>;
   readonly store: Pick<LocalStore, "get" | "put" | "delete">;
   readonly steadyNow: () => number;
@@ -36,7 +39,10 @@ export interface DetourDeps {
  * change is made, and is deleted after the change has been reverted.
  */
 const keys = {
-  /** The members that this node could not reach. While this key is set, Ceph avoids this node's OSDs as primaries. */
+  /**
+   * The key for the list of members to which this node's network links were broken. While the key is set, this node's
+   * OSDs have a low primary affinity.
+   */
   missed: "detour/missed",
   /** Set while Ceph prefers this node's OSDs as primaries, because two other members cannot reach each other. */
   preferred: "detour/preferred",
@@ -77,9 +83,9 @@ export class Detour {
     const { store, steadyNow, mayBeCutOff } = this.#deps;
     const unreached = this.#deps.unreached();
     const missed = store.get<PeerId[]>(keys.missed);
-    // A link that was broken counts as broken until the peer answers again or is known to be down. A silent peer proves
-    // nothing about the link: the peer's microcephd may have stopped, or there may be no third member to confirm that
-    // the peer is alive.
+    // A broken link to a peer counts as broken until the peer answers again or is known to be down. It is not enough
+    // that the peer has left `unreached`, which lists only peers that other members can reach. The peer also leaves
+    // that list if its microcephd stops, or if no third member can confirm that it is alive.
     const here = unreached.length > 0 || (missed?.some(mayBeCutOff) ?? false);
     const [was, is] = [this.#was, { here, elsewhere: this.#deps.isBrokenElsewhere() }];
     this.#was = is;
@@ -121,9 +127,9 @@ export class Detour {
   }
 
   /**
-   * Makes this host's OSDs preferred primaries. If two other hosts cannot reach each other, I/O must pass through this
-   * host. The OSDs here must not keep a low primary affinity: when Ceph skips an OSD because of its affinity, Ceph
-   * falls back to the first OSD of the placement group, which may be on one of the two disconnected hosts.
+   * Raises the primary affinity of this host's OSDs, so that I/O passes through this host while two other hosts cannot
+   * reach each other. Lowering the affinity on those two hosts is not enough. If Ceph skips every OSD of a placement
+   * group because of its affinity, Ceph falls back to the first OSD, which may be on one of the two disconnected hosts.
    */
   async #preferPrimaries(ceph: Ceph, call: CallOptions): Promise<void> {
     const { store, log } = this.#deps;
@@ -140,7 +146,8 @@ export class Detour {
   #isRestoreDue(): boolean {
     const { store } = this.#deps;
     if (store.get(keys.missed) !== undefined) return this.#isCalm("here");
-    // The longer wait lets the two hosts at the ends of the broken link restore their OSDs' affinities first.
+    // This host's OSDs are preferred primaries because a link between two other hosts broke. Use the longer delay
+    // (`anywhere`), so that those two hosts restore the primary affinity of their OSDs first.
     if (store.get(keys.preferred) !== undefined) return this.#isCalm("anywhere");
     return this.#deps.isBypassed() && this.#isCalm("here");
   }

@@ -20,8 +20,8 @@ export const documentReconcilers: ReconcilerFactory = (member) => [
 ];
 
 /**
- * On the leader, converts the document to the versioned format. The other members adopt the result when they
- * next synchronise.
+ * The reconciler that converts the document to the newer layout, in which each entry records its versions. Only the
+ * leader converts the document. The other members receive the result when they next synchronise.
  */
 function convertDocument(member: MemberContext): Reconciler {
   return {

@@ -15,8 +15,8 @@ import { methods } from "./member-rpc.ts";
 /** The kind of the decision that restricts which members may be voters. */
 export const electorateKind = "quorum.electorate";
 /**
- * The name of the setting for that restriction. The setting is not stored in the document, because every member
- * can write there.
+ * The name of the setting that restricts which members may be voters. Its value is stored in the journal and not in the
+ * document, because every member can write to the document.
  */
 export const votersSetting = "voters";
 
@@ -77,7 +77,8 @@ export async function limitVoters(
   signal: AbortSignal,
 ): Promise<void> {
   requireVote(runtime, relayedFor.getStore() ?? runtime.self);
-  // Only handles are accepted, because names are stored in the document, which every member can write.
+  // Identify members only by their handles. Display names are stored in the document, so any member could change a name
+  // to have itself listed as a permitted voter.
   const members = [...runtime.journal.members()].map(([id, { handle }]) => ({ id, name: handle }));
   const peers = value?.split(",").map((name) => resolveNode(name.trim(), members).id) ?? null;
   const body = { peers };

@@ -82,8 +82,8 @@ export class EtcdAudit extends Poller {
   }
 
   /**
-   * Throws BACKUP_REFUSED if damage remains, because a damaged backup would displace the older backups that
-   * could repair it.
+   * Audits etcd before a backup, and throws BACKUP_REFUSED if damage remains. Backups are rotated, so a damaged backup
+   * would push out an older, intact backup that is needed to repair the damage.
    */
   async checkForBackup(): Promise<void> {
     await this.checkAll();
@@ -136,12 +136,16 @@ export class EtcdAudit extends Poller {
     }
     if (found.some(({ repair }) => repair !== null)) found = await this.#find(isFull, signal);
     this.#unrepaired = found.map(({ key }) => key);
-    // The full audit counts as done only if no repair is pending. A repair can fail because a new decision was written
-    // in the meantime, and only another full audit would find the damaged old record again.
+    // Record the full audit as done only if every repairable value has been repaired. A repair can fail if a new
+    // decision was written at the same time. The full audit must then run again, because the routine audit does not
+    // check old journal records.
     if (isFull && found.every(({ repair }) => repair === null)) this.#fullAuditAt = steadyNow();
   }
 
-  /** The secrets come first, because the repair of a record may need the cluster's key. */
+  /**
+   * Finds the damaged values in etcd. Secrets are listed first, so that they are repaired first: repairing a journal
+   * record may need the cluster's signing key, which is one of the secrets.
+   */
   async #find(isFull: boolean, signal: AbortSignal): Promise<Damage[]> {
     const { journal, options } = this.#member;
     const { etcd, keys } = this.#deps;
@@ -157,9 +161,9 @@ export class EtcdAudit extends Poller {
     const [lease] = (await etcd.range(leaseKey, { signal })).kvs;
     const cluster = options.cluster.id;
     const records = await auditJournal({ cluster, etcd, copy: journal, signRecord, signal }, isFull);
-    // The lease holder must be a member that has been a voter. After the audit above, the local journal includes the
-    // decision that made the holder a voter, unless a damaged record keeps that decision from arriving. While any
-    // record is damaged, every holder is therefore accepted.
+    // The lease value counts as damaged if it names a holder that has never been a voter. The audit above has brought
+    // this node's journal up to date, so the journal lists every voter. The exception is a damaged journal record,
+    // which may hide a newer voter. While any record is damaged, every holder is therefore accepted.
     const isVoter = (peer: PeerId): boolean =>
       peer === this.#member.self || records.length > 0 || everyVoter(journal.entries()).has(peer);
     if (lease === undefined || isLeaseIntact(lease, isVoter)) return [...damage, ...records];
@@ -170,8 +174,8 @@ export class EtcdAudit extends Poller {
 
   #shouldBeReplaced(): boolean {
     const others = this.#otherVoters();
-    // If all damage was repaired, the replacement is only a precaution. It is then requested only if at least two other
-    // voters exist and all of them are healthy.
+    // If all damage was repaired, replacing this voter's etcd is only a precaution. Request the replacement then only
+    // if there are at least two other voters and all of them are healthy.
     if (this.#unrepaired.length === 0)
       return others.length >= 2 && others.every((peer) => this.#canLead(peer));
     // Request the replacement only while all other voters are voting. etcd refuses to remove a running member while
@@ -193,7 +197,8 @@ export class EtcdAudit extends Poller {
 
   #canLead(peer: PeerId): boolean {
     const { presence, lostVoters, journal } = this.#member;
-    // A damaged voter cannot lead. Otherwise two damaged voters would each leave the lease to the other.
+    // Do not count another damaged voter as a possible leader. Otherwise two damaged voters would each give up the
+    // lease in favour of the other, and neither would lead.
     if (this.#reportsDamage(peer)) return false;
     return (
       presence.stateOf(peer) === "alive" && !lostVoters.has(peer) && !expelledBy(journal.entries()).has(peer)

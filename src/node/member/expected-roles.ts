@@ -14,7 +14,7 @@ import type { MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
-/** A change of the members that an operator has requested. */
+/** A change that an operator has requested: the removal of a member, or a new zone for a member. */
 export interface MemberChange {
   readonly leaving?: PeerId;
   readonly zone?: { readonly peer: PeerId; readonly zone: string | null };

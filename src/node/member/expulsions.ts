@@ -39,9 +39,9 @@ export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leavi
 }
 
 /**
- * Asks the leader to record an expulsion, or its cancellation, in the journal. The member could undo a request
- * in the document, but not a decision. Returns false if the leader runs an earlier release that lacks this
- * request. Throws NO_QUORUM if there is no leader, or the leader's error.
+ * Asks the leader to record an expulsion, or its cancellation, as a decision in the journal. The document is not used,
+ * because the expelled member could edit the document to undo its expulsion. Returns false if the leader runs an
+ * earlier release that does not support expulsions. Throws NO_QUORUM if there is no leader, or the leader's error.
  */
 export async function requestExpulsion(
   runtime: MemberContext,

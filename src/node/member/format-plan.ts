@@ -26,11 +26,14 @@ export interface FormatFacts {
 export interface FormatPlan {
   /** The format that comes next; null if this member supports no newer one. */
   readonly next: number | null;
-  /** Why the cluster does not switch to that format now. */
+  /** The reasons why the cluster cannot switch to the format `next` now. */
   readonly obstacles: readonly string[];
 }
 
-/** The newest format that the setting allows. An invalid value allows no switch, because a switch cannot be undone. */
+/**
+ * The newest format that the value `hold` of the setting `format` allows. An invalid value allows only the initial
+ * format. That is the safe choice, because a switch to a newer format cannot be undone.
+ */
 export function formatLimit(hold: string | undefined): number {
   if (hold === undefined || hold === "auto") return Number.POSITIVE_INFINITY;
   return /^\d{1,9}$/.test(hold) ? Math.max(initialFormat, Number(hold)) : initialFormat;

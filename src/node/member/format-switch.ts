@@ -21,8 +21,8 @@ const requestTimeoutMs = 5_000;
 const withFormat = z.object({ format: z.int().min(1) });
 const switchBody = withFormat.extend({
   /**
-   * True if a member already uses this format. The switch is then only recorded again, because a restore or a recovery
-   * has removed the original decision from the journal.
+   * True if the cluster had already switched to this format, but a restore or a recovery removed that decision from the
+   * journal. Some member still uses the format, so this decision only records the switch again.
    */
   inUse: z.boolean().optional(),
 });
@@ -69,7 +69,10 @@ export function formatExecutor(leader: Leader): Executor {
   };
 }
 
-/** Published facts and settings can be outdated, so each member is also asked directly. */
+/**
+ * The reasons why the cluster cannot switch to `format` now. The members' published facts and settings may be outdated,
+ * so this also asks each member directly which format it allows.
+ */
 async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal): Promise<readonly string[]> {
   if (format > newestFormat) return ["the leader's version does not support that format"];
   const known = formatPlanOf(leader).obstacles;

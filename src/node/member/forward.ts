@@ -20,7 +20,8 @@ export async function forwardTo(
   { deadlineMs, signal }: RequestContext,
 ): Promise<ForwardReply> {
   const waitedMs = await linked(member, peer, { deadlineMs, signal });
-  // The caller's deadline applies, so a long request, such as the wait for a job, also gets a long RPC deadline.
+  // Use the rest of the caller's deadline as the RPC timeout. A fixed timeout would cut off long requests, such as the
+  // wait for a job.
   const rest = { deadlineMs: deadlineMs - waitedMs, signal };
   const reply = await member.mesh.request(peer, methods.forward, { ...request }, rest);
   const { status, body = null } = fieldsOf(reply);

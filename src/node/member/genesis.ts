@@ -71,7 +71,8 @@ export function genesisPlanner(
   return async (signal, epoch) => {
     if (founded === null) return [];
     if (foundingOf(runtime.journal.entries()) === null) {
-      // The key is stored first, because no record could be added to a journal whose signing key is lost.
+      // Store the cluster's signing key before writing the first journal record. In the other order, a crash in between
+      // could leave a journal without its signing key, and no record could ever be added to it.
       const { id, publicKey, privateKey } = key();
       await decider.ensureSecret(clusterKeySecret, () => ({ id, publicKey, privateKey }));
       const { secrets } = specOf(runtime);
@@ -98,7 +99,8 @@ export function genesisPlanner(
       };
       await decider.open(draft, { epoch });
     }
-    // The decision that creates the cluster is closed in a separate step, because a crash may have left it open.
+    // Close the decision that creates the cluster. This is done outside the block above, because an earlier run may
+    // have opened the decision and then crashed.
     const founding = runtime.journal.openEntries().find(({ kind }) => kind === foundKind);
     if (founding !== undefined) await decider.close(founding.id, "done", { reason: "founded" });
     if (signal.aborted) return [];

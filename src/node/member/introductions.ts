@@ -1,7 +1,10 @@
 import type { PeerId } from "../../ids/ids.ts";
 import type { Contact } from "../../mesh/lobby/messages.ts";
 
-/** The limit on remembered nodes. Anyone with the cluster's key could present any number of identities. */
+/**
+ * The maximum number of nodes whose certificates are remembered. Without a limit, anyone who has the cluster's key
+ * could fill the memory by presenting certificates for any number of identities.
+ */
 const mostRemembered = 64;
 /** After this long without a majority of the voters, a member accepts peers by their certificates alone. */
 export const strandedMs = 60_000;
@@ -11,10 +14,11 @@ export const strandedMs = 60_000;
  * membership, because a removed voter can still sign certificates. Normally a certificate has only two effects: it
  * supplies an address for a member that the journal lists, and it prompts this node to pull the journal.
  *
- * The exception is a "stranded" member, which has not reached a majority of the voters for a minute. A stranded member
- * accepts these nodes as peers, because it could not receive new decisions otherwise. For example, the cluster may have
- * been restored from a backup, or all other members may have been replaced while this node was off. Even a stranded
- * member requires that the certificate leads back to the cluster key that this member knows as current.
+ * The exception applies while this node is "stranded", which means that it has not reached a majority of the voters for
+ * a minute. For example, the cluster may have been restored from a backup, or all other members may have been replaced
+ * while this node was off. A stranded node accepts the remembered nodes as mesh peers, because it could not receive new
+ * decisions otherwise. Even then, a certificate must be signed by the cluster key that this node knows as current, or
+ * by a successor of that key.
  */
 export class Introductions {
   readonly #now: () => number;
@@ -27,7 +31,10 @@ export class Introductions {
     this.#strandedSince = now();
   }
 
-  /** Remembers a node. `keys` are the cluster's public keys that the node's certificate leads back to. */
+  /**
+   * Remembers a node that has presented a certificate. `keys` lists the cluster public keys that vouch for the
+   * certificate, either directly or through a chain of successor keys.
+   */
   note(contact: Contact, keys: ReadonlySet<string>): void {
     this.#heard.delete(contact.peer);
     this.#heard.set(contact.peer, { contact, keys });
@@ -49,8 +56,9 @@ export class Introductions {
   }
 
   /**
-   * The nodes that are accepted as members now. `key` is the cluster's current public key, as far as this node
-   * knows.
+   * The nodes that are accepted as members on the strength of their certificates alone. The list is empty unless this
+   * node has been cut off from a majority of the voters for `strandedMs`. `key` is the cluster's current public key, as
+   * far as this node knows.
    */
   members(key: string): Contact[] {
     if (!this.isStranded) return [];

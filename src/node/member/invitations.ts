@@ -3,8 +3,9 @@ import type { MemberContext } from "./member-context.ts";
 import type { ReadsJournal } from "./member-roles.ts";
 
 /**
- * Withdraws the unused join tokens and approvals whose author matches `isVoid`. A member can derive its tokens
- * again from its own key, so a removed member could otherwise use such a token to rejoin under a new identity.
+ * Withdraws the unused join tokens and approvals that were issued by a member for which `isVoid` is true. Join tokens
+ * are derived from their issuer's node key. A removed member could therefore recompute a token that it had issued, and
+ * use the token to rejoin under a new identity.
  */
 export function withdrawInvitations(
   member: ReadsJournal & Pick<MemberContext, "document">,
@@ -29,8 +30,11 @@ export function hasJoined({ journal }: ReadsJournal, peer: PeerId): boolean {
 
 /**
  * Switches the admission mode to `approve`, unless it is `closed`. In the mode `auto`, a revoked machine could reset
- * itself and be admitted as a new node. The mode is written even if it does not seem to be `auto` here: the `auto`
- * period may have ended only by this node's clock, or a change to `auto` may not have reached this node yet.
+ * itself and be admitted as a new node.
+ *
+ * The mode is written even if this node does not see `auto` as the current mode, because the leader still might. This
+ * node's clock may be ahead, so that `auto` has expired only here. Or a change to `auto` may not have reached this node
+ * yet.
  */
 export function endAutomaticAdmission({ document }: Pick<MemberContext, "document">): void {
   document.setAdmission(document.view().admission.mode === "closed" ? "closed" : "approve", null);

@@ -37,8 +37,10 @@ export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
 }
 
 /**
- * `make` returns the new key pair of a decision. It stores the pair in etcd before it returns, and always
- * returns the same pair for the same decision. `inUse` returns the key that is being replaced.
+ * The executor of the decision that replaces the cluster's signing key.
+ * @param make returns the new key pair for a decision, after storing it in etcd. It must always return the same pair
+ * for the same decision.
+ * @param inUse returns the key pair that is being replaced
  */
 export function keyReplacementExecutor(
   make: (entry: EntryId) => Promise<KeyPair>,

@@ -31,7 +31,7 @@ export class KillWatch {
 function nextHistory(before: History | undefined, unit: Unit, now: number): History {
   const fresh = { last: unit, kills: [], isRepeated: false };
   if (before === undefined) return fresh;
-  // A different supervisor means a restart on request, which resets the count.
+  // If the supervisor's process ID has changed, the unit was restarted on purpose, so start counting kills from zero.
   if (before.last.supervisorPid !== unit.supervisorPid) return fresh;
   // The supervisor reports only the cause of the last exit. If the unit has restarted several times since the last
   // check, all those exits are assumed to have that cause.

@@ -3,14 +3,20 @@ import type { Conflict } from "../../mesh/membership/admission-facts.ts";
 import { EntryKind } from "../../state/document/entry-kind.ts";
 import type { ReadsDocument } from "./member-roles.ts";
 
-/** The ID of another cluster that the owner has connected to this one, under the owner's name for that cluster. */
+/**
+ * The document entries for other clusters that the operator has connected to this cluster. The key contains the
+ * operator's name for the other cluster, and the value is that cluster's ID.
+ */
 export const knownClusterEntry = new EntryKind<string>({
   key: "known-cluster.",
   schema: z.string(),
   merge: "observed",
 });
 
-/** A known cluster on the same network is not a conflict. */
+/**
+ * Removes the conflicts about clusters that the operator has connected to this cluster (`knownClusterEntry`). Another
+ * cluster on the same network is normally reported as a conflict, but these clusters are expected there.
+ */
 export function withoutKnownClusters(
   member: ReadsDocument | null,
   conflicts: readonly Conflict[],

@@ -79,7 +79,10 @@ export class LinkReconciler {
     );
   }
 
-  /** Whether this node's monitor has short timers because of a silent member or a broken link. */
+  /**
+   * Whether this node has temporarily shortened its monitor's Paxos interval, because a member has stopped answering or
+   * a network link is broken.
+   */
   get isFailingOver(): boolean {
     return this.#paxosInterval.isShortened;
   }
@@ -167,9 +170,12 @@ export class LinkReconciler {
   }
 
   /**
-   * Whether the monitors need the `connectivity` election strategy, because two monitors that cannot reach each other
-   * keep restarting each other's elections. Changing the strategy needs a few seconds of quorum. To create that quorum,
-   * this method also makes the monitor with the lower rank end its elections early, while the other monitor waits.
+   * Whether the monitors need the `connectivity` election strategy. They do if two monitors that cannot reach each
+   * other keep restarting each other's elections.
+   *
+   * This method also has a side effect. The strategy can be changed only while there is a quorum, so one election has
+   * to succeed. The monitor with the lower rank is therefore made to end its elections early, while the other monitor
+   * keeps the normal timeout.
    */
   async #needsConnectivity(): Promise<boolean> {
     const { journal, presence, handle, deps } = this.#member;

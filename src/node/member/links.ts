@@ -72,7 +72,8 @@ export class MemberLinks {
   connectionChanged(): void {
     const wasStranded = this.#introductions.isStranded;
     this.#introductions.reach(this.#reachesMajority());
-    // The update is deferred until this connection change is complete, because it may close other connections.
+    // Update the set of accepted peers only after this connection event has been handled, because the update may close
+    // other connections.
     if (wasStranded !== this.#introductions.isStranded) queueMicrotask(() => this.follow());
   }
 
@@ -80,7 +81,8 @@ export class MemberLinks {
   link(): void {
     if (this.#linking) return;
     this.#linking = true;
-    // The work is deferred, because a new overlay can change presence, which calls this method again.
+    // Compute the links in a microtask, to avoid recursion. Setting a new overlay can change a member's presence, and
+    // every change of presence calls `link` again.
     queueMicrotask(() => {
       this.#linking = false;
       const { journal, mesh, presence } = this.#member;

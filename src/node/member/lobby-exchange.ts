@@ -104,8 +104,8 @@ export class LobbyExchange {
   }
 
   /**
-   * An empty report is not repeated. It means the same as no report, and every member would have to verify and
-   * forward it.
+   * Drops expired lobby reports, and gossips this node's report again. An empty report is not repeated: it means the
+   * same as no report, and every member would have to verify and forward the message.
    */
   #repeat(): void {
     const now = this.#deps.now();

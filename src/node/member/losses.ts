@@ -80,8 +80,8 @@ export class Losses {
   }
 
   /**
-   * Whether an absence has outlasted its grace period. The grace setting is read only if `awayMs` is positive, because
-   * this method runs for every member in each planning round.
+   * Whether a member or monitor that has been absent for `awayMs` has exceeded its grace period. The check for a
+   * positive `awayMs` avoids reading the setting, because this method runs for every member in each planning round.
    */
   #isOver(awayMs: number, kind: Graced): boolean {
     return awayMs > 0 && awayMs >= graceOf(kind, this.#deps.setting(graceSettings[kind])) * 1000;

@@ -17,7 +17,10 @@ export function inMaintenance(cluster: KnowsMembers): InMaintenance {
   return { members, osds: members.flatMap(({ id }) => osdsOf(cluster, id).map(({ osd }) => osd)) };
 }
 
-/** A sentence to append to a refusal; empty if no member is in maintenance. */
+/**
+ * A sentence for the error message of a failed safety check. It explains that members in maintenance count as offline.
+ * Empty if no member is in maintenance.
+ */
 export function maintenanceNote({ members }: InMaintenance): string {
   const [first] = members;
   if (first === undefined) return "";

@@ -23,7 +23,7 @@ const schema = z.object({
 });
 export type Maintained = z.infer<typeof schema>;
 
-/** The prefix of the settings that store these records. The member's handle follows it. */
+/** The prefix of the settings that store each member's maintenance state. The member's handle follows the prefix. */
 export const maintenancePrefix = "maintenance.";
 const settingOf = (handle: string): string => maintenancePrefix + handle;
 
@@ -31,7 +31,8 @@ const settingOf = (handle: string): string => maintenancePrefix + handle;
 export function maintainedOf(document: Pick<Settings, "view">, handle: string): Maintained | null {
   const text = document.view().settings[settingOf(handle)];
   if (text === undefined) return null;
-  // An unreadable record still means that maintenance was requested, although its changes are unknown.
+  // If the stored value cannot be parsed, the member still counts as in maintenance. It is then unknown which OSDs were
+  // stopped, and `noout` is assumed to be set.
   return schema.safeParse(jsonIn(text)).data ?? { at: "", noout: true, stopped: [] };
 }
 

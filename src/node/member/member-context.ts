@@ -151,11 +151,13 @@ export interface MemberContext {
 export interface VoterContext {
   /** Whether this member is a voter and its etcd is running. */
   readonly votes: boolean;
-  /** The lowest generation that this voter uses in the numbers of its decisions. It is 1 until a recovery raises it. */
+  /** The lowest generation that this voter may put into a decision number. It is 1 until a recovery of the cluster. */
   readonly generation: number;
   /** Why this voter runs without its etcd; null if its etcd is intact. */
   readonly lost: string | null;
-  /** Why this voter's etcd waits for another version of etcd to be installed. */
+  /**
+   * Why this voter's etcd cannot start until another version of etcd is installed; null if there is no such problem.
+   */
   readonly refused: string | null;
   /** What is wrong in this voter's etcd and could not be repaired. */
   readonly etcdFacts: EtcdFacts | undefined;
@@ -176,9 +178,15 @@ export interface VoterContext {
   certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate>;
   /** The cluster's key and a snapshot of etcd, for a backup. Only voters have them. */
   secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }>;
-  /** Replaces the keys of `client.admin` and `mon.` in etcd, without changing Ceph. Only the leader can. */
+  /**
+   * Overwrites the copies of the `client.admin` and `mon.` keys that etcd stores. The keys in Ceph itself are not
+   * changed. Only the leader can call this.
+   */
   storeCephKeys(keys: { readonly adminKey: string; readonly monKey: string }): Promise<void>;
-  /** Continues with this voter's data as the only member of etcd. Throws NOT_READY. */
+  /**
+   * Recovers from the loss of the other voters: makes this voter the only member of etcd, with its current data. Later
+   * decisions use the given generation. Throws NOT_READY.
+   */
   recover(generation: number): Promise<void>;
 }
 

@@ -27,8 +27,9 @@ export function enforceFormat(
   const format = formatOf(member);
   member.mesh.requireFormat(format);
   try {
-    // The format in the local store is capped at the newest format that this version supports. Otherwise an outdated
-    // version would lock itself out of the store, and could start neither itself nor Ceph.
+    // The local store records the format that a version must support to open it. Never record a format newer than this
+    // version supports. If this version is older than the cluster's format, it would otherwise be unable to open its
+    // own store, and could start neither itself nor Ceph.
     member.deps.store.requireFormat(Math.min(format, newestFormat));
   } catch (error) {
     member.deps.log.warn({ format, error: messageOf(error) }, "could not store the cluster's format yet");

@@ -12,8 +12,8 @@ type Hint = "ceph" | "lease";
 export class MemberNews {
   readonly #member: MemberContext;
   /**
-   * The members that have reported the loss of their etcd data. The value is the latest decision that had made the
-   * member a voter when the report arrived.
+   * The members that have reported the loss of their etcd data. Each maps to the ID of the last decision that had made
+   * it a voter when its report arrived. A later such decision means that the member's etcd has been replaced.
    */
   readonly #losses = new Map<PeerId, EntryId | undefined>();
   #cephEpochs: string | undefined;
@@ -24,9 +24,9 @@ export class MemberNews {
   }
 
   /**
-   * The voters that have reported the loss of their etcd data. A report expires once the journal shows that the voter's
-   * etcd was replaced. The voter also withdraws its report by gossip, but that message can be lost. Without the expiry,
-   * the leader would then replace the new etcd too.
+   * The voters that have reported the loss of their etcd data, and whose etcd the leader must therefore replace. A
+   * voter withdraws its report by gossip after the replacement, but that message can be lost. So a report is also
+   * ignored once the journal shows the replacement. Otherwise the leader would replace the new etcd too.
    */
   get lostVoters(): ReadonlySet<PeerId> {
     return new Set([...this.#losses.keys()].filter((peer) => this.#isLost(peer)));

@@ -27,7 +27,10 @@ import type { Voter } from "./voter.ts";
  */
 export const rpcMs = 2_000;
 export const pullMs = 5_000;
-/** The options for requests that bring a replica up to date. They are safe to deliver late or more than once. */
+/**
+ * The RPC options for requests that fetch updates for this member's copy of shared data, such as the journal. These
+ * requests are safe to deliver late or more than once.
+ */
 const pull = { deadlineMs: pullMs, mayArriveLate: true };
 
 /** Creates this member's copy of the journal. */
@@ -172,7 +175,8 @@ export function survivorOf(member: MemberContext, voter: Voter): Survivor {
   const { self, mesh, journal, deps } = member;
   return new Survivor({
     self,
-    // A recovery that an operator has started takes precedence.
+    // Report no etcd while a recovery request is already stored, for example by an operator. That keeps `Survivor` from
+    // starting an automatic recovery as well.
     etcd: async () => (recoveryRequestOf(member) === null ? voter.etcd() : null),
     hasQuorum: () => member.quorum.report().ok,
     members: (): PeerId[] => [...journal.members().keys()],

@@ -39,8 +39,8 @@ import { slowLinks } from "./slow-links.ts";
 
 const periodMs = 10_000;
 /**
- * While all Ceph daemons are healthy, their status is read only once in this many periods (`periodMs`). That is enough,
- * because the daemons' runner and the disk watcher report changes.
+ * While all Ceph daemons are healthy, their status is read only once in this many periodic runs. That is often enough,
+ * because the process runner and the disk watcher trigger a read whenever something changes.
  */
 const daemonsEvery = 6;
 /** The minimum time between two reads of the daemons. When many OSDs start, each reports several changes. */
@@ -121,8 +121,8 @@ export class MemberReconcilers {
         const restored = await Promise.all(
           (["mon", "mgr"] as const).map((type) => restoreTimers(paths, type, runtime.handle)),
         );
-        // An OSD's timers are shortened while microcephd waits for the OSD to come up. If microcephd was killed during
-        // that wait, the timers are still short.
+        // Restore the OSDs' default timers too. microcephd shortens an OSD's timers while it waits for the OSD to come
+        // up, and normally restores them afterwards. They are still short if microcephd was killed during that wait.
         for (const { osd } of await listLocalOsds({ paths })) await restoreTimers(paths, "osd", String(osd));
         await restoreMgrPriority(cephNode.deps, runtime.handle);
         if (restored.includes(true))
@@ -151,7 +151,7 @@ export class MemberReconcilers {
   osdMapSeen(epoch: number | null, osds: number): void {
     if (epoch !== null && osds <= maxFastReportingOsds && !this.#buildPhase.isOver)
       this.#reports.mapSeen(epoch);
-    // A failing OSD may have come up.
+    // If an OSD of this node is reported as failing, publish the facts again: the new OSD map may mean that it is up.
     if (this.#daemons?.facts.failing?.includes("osd")) this.publishFacts();
   }
 
@@ -174,8 +174,8 @@ export class MemberReconcilers {
 
   reconcile(): void {
     this.#appliedEpoch = null;
-    // The facts are published on every periodic run, for two reasons. Addresses change without an event, and an older
-    // update of the facts may have overwritten a newer update.
+    // Publish this node's facts on every periodic run, even if no change is known. The host's addresses can change
+    // without an event. Also, a delayed write of older facts may have overwritten the newer facts in the document.
     this.#daemonsAge += 1;
     this.#publishSoon();
     this.links.reconcile();
@@ -282,8 +282,8 @@ export class MemberReconcilers {
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
     // After a restart, the memory budget that was last published is kept until a new budget has been computed.
     const published = this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
-    // Each restart of a crashing monitor makes its memory target `pending` for a moment. That short-lived change is not
-    // published.
+    // While the monitor is in a crash loop, keep the memory budget that was last published. Each restart briefly marks
+    // the monitor's memory target as `pending` (not applied yet), and publishing that would make the facts flap.
     const isTransient =
       this.#daemons.facts.failing?.includes("mon") &&
       this.#memory?.daemons.some(({ source }) => source === "pending");

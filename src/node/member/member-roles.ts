@@ -4,8 +4,8 @@ import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 import type { ClusterDeps, MemberContext } from "./member-context.ts";
 
-// The parts of a member that most functions use. A function declares the parts that it needs, joined with `&`, so that
-// a reader sees what it can touch and a test can build its argument. `MemberContext` has all of them.
+// Each interface in this file is a small subset of `MemberContext`. A function declares only the subsets that it needs,
+// joined with `&`. Its signature then shows what it can access, and a test can easily build the argument.
 
 export interface ReadsDocument {
   readonly document: Pick<DocumentStore, "view">;

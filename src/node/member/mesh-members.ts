@@ -13,7 +13,10 @@ export interface MeshMembersFacts {
   readonly contacts: readonly Contact[];
   /** The nodes that have presented a certificate in the lobby. */
   readonly introduced: readonly Contact[];
-  /** The introduced nodes that are accepted by their certificate alone (see `Introductions`). */
+  /**
+   * The nodes that count as members because of their certificates alone, although the journal may not list them. Empty
+   * unless this node is cut off from the voters (see `Introductions`).
+   */
   readonly admitted: readonly Contact[];
   /** The members according to the journal. */
   readonly members: Iterable<PeerId>;
@@ -51,7 +54,8 @@ export function meshMembers(facts: MeshMembersFacts): {
     if (published) add(peer, published.addresses, published.meshPort);
     else if (!members.has(peer)) add(peer, [], null);
   }
-  // A tombstone overrides a certificate that was accepted before the removal reached this node's journal.
+  // Removed nodes are always refused. This includes a node whose certificate this node had accepted before it learned
+  // of the removal.
   const denied = [...facts.tombstones];
   for (const peer of denied) members.delete(peer);
   return { members, denied };

@@ -15,8 +15,8 @@ export interface MonitorCounts {
   /** The desired number of monitors for a cluster of this size. */
   readonly wanted: number;
   /**
-   * The handles of the monitors that are decided or being created, but are not in quorum. Empty if enough
-   * monitors are in quorum.
+   * The handles of the monitors that the journal lists as existing or being created, but that are not in quorum. Empty
+   * if enough monitors are in quorum.
    */
   readonly missing: readonly string[];
   /** For how many milliseconds too few monitors have been in quorum. */

@@ -9,7 +9,8 @@ import { methods } from "./member-rpc.ts";
 
 const deadlineMs = 5_000;
 /**
- * How many members one polling round asks in rotation, and how many overdue lobby reports it fetches at most. These
+ * Limits for one polling round. `membersInTurn` is the number of members that are polled in rotation.
+ * `mostRenewedReports` is the maximum number of members that are polled because their lobby report is overdue. The
  * limits keep the cost of a round independent of the cluster's size.
  */
 const membersInTurn = 4;
@@ -73,8 +74,8 @@ export class NewsPoll extends Poller {
       lobby.receive(peer, neighbours);
       relay.receive(peer, { v: 1, head: eventHead });
     } catch (error) {
-      // A member that runs an earlier version does not support this request, so only its events are pulled. Such a
-      // member repeats the other information by gossip.
+      // A member that runs an earlier version does not support this poll, so pull only its missed events. Nothing else
+      // is lost, because such a member periodically gossips its lobby report and any loss of etcd data.
       if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) relay.onConnect(peer);
       else deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
     }

@@ -3,9 +3,10 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /**
- * The members whose version cannot handle a cluster that has adopted an existing Ceph, or that was created without
- * Ceph. The list is empty in any other cluster. If such a member became the leader, it would bootstrap a new Ceph,
- * because it would find no bootstrap in the journal. The journal of an adopted Ceph never contains a bootstrap.
+ * The members whose version of microcephd is too old to lead this cluster. This concerns only a cluster that has
+ * adopted an existing Ceph or was created without Ceph, and the list is empty in any other cluster. The journal of such
+ * a cluster contains no decision that bootstraps Ceph. An old version would conclude, as the leader, that it must
+ * bootstrap a new Ceph.
  */
 export function olderMembers({ journal, document, self }: KnowsMembers): PeerId[] {
   const entries = journal.entries();

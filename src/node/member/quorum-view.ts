@@ -84,8 +84,8 @@ export class QuorumView {
   }
 
   /**
-   * The latest report. If no majority of the voters is reachable, the quorum counts as lost regardless of that
-   * report.
+   * The latest known state of the quorum and the leader. If this node cannot reach a majority of the voters now, the
+   * quorum is reported as lost, whatever the last poll found.
    */
   report(): QuorumReport {
     const voters = this.#deps.voters();
@@ -112,8 +112,8 @@ export class QuorumView {
   }
 
   /**
-   * This node's reply to other members. Only a voter passes its report on, and any other member reports no
-   * quorum.
+   * The reply when another member asks this node about the quorum and the leader. A voter replies with its latest
+   * state. A member that is not a voter always replies that it knows of no quorum.
    */
   async answer(): Promise<Json> {
     return this.#deps.isVoter() ? { ...this.#report } : { ...nothing };
@@ -130,8 +130,9 @@ export class QuorumView {
   /** Called for each new journal record. It triggers a poll, unless the record is from the known leader. */
   decidedBy({ by, epoch }: Pick<JournalRecord, "by" | "epoch">): void {
     const known = this.#report;
-    // Poll again if a poll is running now. The new record shows that there is a quorum, but the running poll may still
-    // fail because of a stall that has just ended.
+    // A record from the known leader normally needs no new poll, but it does if a poll is running now. That poll may
+    // still fail because of a stall that has just ended, and would then report no quorum although the new record proves
+    // that there is one.
     const isSure = known.ok && !this.#polls.isRunning && this.#silentPolls === 0;
     if (!isSure || known.holder !== by || known.epoch !== epoch) this.refresh();
   }

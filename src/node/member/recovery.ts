@@ -59,8 +59,8 @@ export function recoveryPlanner(
     }
     const { generation, lost, agreed } = request;
     const { self, handle, voter } = runtime;
-    // Wait until etcd has become a single-member cluster. While the lost voters are still members of etcd, the decision
-    // could be replicated to their journals too.
+    // Do not propose the recovery decision until this voter's etcd has become a single-member cluster, which raises
+    // `voter.generation`. While the lost voters are still members of etcd, the decision could be replicated to them.
     if (voter.generation < generation) return [];
     const body = { peer: self, generation, lost: [...lost] } as unknown as Json;
     const who = agreed === null ? "an operator declared" : `a majority of ${agreed} members declared`;

@@ -9,13 +9,15 @@ import type { KnowsMembers, KnowsServices } from "./member-roles.ts";
 const followerFormat = 3;
 
 /**
- * The format that a new member must support. Until its first format switch, a cluster also admits versions of
- * microcephd that predate `initialFormat`. The exception is a cluster that has ever used a service that those versions
- * do not know. A service that is now disabled counts too, because its decisions remain in the journal.
+ * The format that a node must support to join the cluster. After a format switch, this is the cluster's current format.
+ *
+ * Before the first switch, the cluster also admits versions of microcephd that predate `initialFormat`, unless it has
+ * ever used a service that those versions do not know. A service that is now disabled counts too, because its decisions
+ * remain in the journal.
  */
 export function requiredFormat({ deps, document, journal }: KnowsMembers & KnowsServices): number {
-  // A format switch that is still open counts too, because the leader may already have checked the members' versions
-  // for that switch.
+  // Treat an open decision to switch formats as if it were done. The leader may already have checked the members'
+  // versions for that switch, and would not notice an older node that joined afterwards.
   const switched = formatInForce(journal.entries(), { includeOpen: true });
   if (switched > initialFormat) return switched;
   const { services } = document.view();

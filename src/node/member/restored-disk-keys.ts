@@ -6,10 +6,14 @@ import { isAlive } from "./cluster-report.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 
-// The monitors are rebuilt from the OSDs, but encrypted OSDs are unlocked with keys that only the monitors store. After
-// `cluster restore`, the hosts therefore get those keys from the node that has read the backup.
+// After `cluster restore`, the monitors are rebuilt from the OSDs. An encrypted OSD must be unlocked for that, but its
+// key was stored in the lost monitors. The backup contains those keys, so each host fetches them from the node that has
+// read the backup.
 
-/** The restored node stores the backup's Ceph records under this key, until rebuilt monitors have them. */
+/**
+ * The local store's key for the data that a backup has saved from Ceph's monitors, such as the keys of encrypted OSDs.
+ * A restored node keeps the data there until it has been imported into the rebuilt monitors.
+ */
 export const restoredRecordsKey = "restore/ceph-records";
 const requestTimeoutMs = 15_000;
 
@@ -32,7 +36,7 @@ export async function restoredDiskKeys(member: MemberContext, signal: AbortSigna
       return diskKeys.parse(await mesh.request(peer, methods.restoredDiskKeys, null, options));
     } catch (error) {
       signal.throwIfAborted();
-      // A member of an earlier version does not know the request.
+      // Continue without this member's keys. The request fails, for example, if the member runs an earlier version.
       deps.log.warn({ peer, error: messageOf(error) }, "could not ask a member for a backup's disk keys");
       return {};
     }

@@ -65,8 +65,8 @@ export class RollbackWatch {
     const { access, commands, deps: cephDeps } = deps.cephNode;
     const osds = document.view().nodes[self]?.osds ?? [];
     const epochs = await newestMapEpochs(cephDeps.paths, access?.fsid, osds, { signal });
-    // An OSD that does not answer has the epoch 0 here. It still has the maps that it reported earlier, so the epoch
-    // from the earlier evidence is kept.
+    // An OSD that does not answer is listed with the epoch 0. That must not clear a rollback that was already detected,
+    // because the OSD still has its newer maps. So use the OSD map epoch from the last published finding instead.
     const stored = epochs.includes(0) ? (this.facts?.osdMaps?.osdEpoch ?? 0) : 0;
     const osdEpoch = Math.max(stored, ...epochs);
     if (commands === null || osdEpoch <= knownEpoch) return undefined;

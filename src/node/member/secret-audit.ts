@@ -30,8 +30,8 @@ export class SecretAudit {
   readonly #etcd: EtcdApi;
   readonly #keys: ClusterKeys;
   /**
-   * For each stored secret that has been examined, its undamaged text (see `originalOf`). The cache saves work
-   * in routine checks.
+   * A cache of the results of `originalOf`, which verifies the text of a secret and corrects a flipped bit. The cache
+   * keeps routine audits from examining unchanged secrets again.
    */
   #originals = new Map<string, string | null>();
 
@@ -132,8 +132,8 @@ function originalOf(name: string, text: string): string | null {
   const isProven = (candidate: string): boolean => {
     const secret = decodeSecret(candidate);
     if (secret === undefined) return false;
-    // A signing key counts as intact even without a checksum, if the parts of the key match. A flipped bit in the name
-    // of the checksum field hides the checksum, but does not damage the key.
+    // A signing key counts as intact even without a checksum, if its public and private parts match. For example, a
+    // flipped bit in the name of the checksum field makes the checksum seem absent, but leaves the key undamaged.
     return secret.hasChecksum || (isSigningKey && isIntactKey(name, secret.value));
   };
   if (isProven(text)) return text;

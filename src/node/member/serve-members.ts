@@ -59,7 +59,8 @@ export function serveMembers(runtime: MemberContext): void {
   );
   serve(methods.deliverClaim, async (from, body, signal) => {
     const { peer, entry, number } = claimDelivery.parse(body);
-    // The sender may have become a voter more recently than this node's journal shows.
+    // Bring the journal up to date before checking that the sender is a voter. The sender may have become a voter
+    // through a decision that this node has not received yet.
     await runtime.journalSync.reach(from, number, signal);
     if (!decides(from)) return notDecided;
     return { ...(await membership.deliverClaim(peer, { entry, number })) };
@@ -114,8 +115,9 @@ export function serveMembers(runtime: MemberContext): void {
 }
 
 /**
- * The reply to an admission request from a member that this node does not know as a voter. The decision that made the
- * sender a voter may not have arrived here yet, so the outcome is `unreachable`, which makes the sender retry.
+ * The reply when another member asks this node to deliver a claim or an admission, but this node's journal does not
+ * list that member as a voter. The journal may just be out of date. The outcome is therefore `unreachable`, which makes
+ * the sender retry.
  */
 const notDecided = { outcome: "unreachable", detail: "only voters decide who is admitted" };
 

@@ -43,8 +43,8 @@ export interface SurvivorDeps {
 
 const requestTimeoutMs = 3_000;
 /**
- * How long the other voter must have been unreachable. A restarting daemon is back sooner, and any action of a
- * former leader has ended by then.
+ * How long the other of two voters must have been unreachable before this voter continues alone. A daemon that is
+ * merely restarting is back sooner. If the other voter was the leader, its last actions have also ended by then.
  */
 export const goneMs = 30_000;
 

@@ -21,7 +21,8 @@ export function tokenHolder(
   uses: readonly PeerId[],
   admissions: readonly TokenAdmission[],
 ): PeerId | null {
-  // A leader of an earlier release did not record the token of an admission.
+  // Earlier releases did not record in the journal which token an admission used. Such an admission is matched by its
+  // node instead: it counts if that node has presented the token.
   const byUse = ({ peer, token, abandoned }: TokenAdmission): boolean =>
     token === null && !abandoned && uses.includes(peer);
   return (admissions.find(({ token }) => token === id) ?? admissions.find(byUse))?.peer ?? null;
@@ -85,7 +86,10 @@ export function openTokens(
   );
 }
 
-/** A token that is dated in the future would not expire when it should. */
+/**
+ * Whether a join token is valid now. A token with a creation time in the future is rejected too, because its issuer's
+ * clock was wrong and the token would stay valid for too long.
+ */
 function isCurrent({ at, expiresAt }: JoinToken, now: number): boolean {
   return Date.parse(expiresAt) > now && Date.parse(at) - now <= clockSkewMs;
 }

@@ -88,7 +88,8 @@ export class VoterControl {
     const admission = admissionControl(runtime, { writer: decider, later }, () => this.keys.key());
     const genesis = genesisPlanner(runtime, decider, () => this.keys.key());
     const isUnreachable = (peer: PeerId): boolean => runtime.isGone(peer);
-    // A Ceph command cannot be fenced, so it must end well before another voter can acquire the lease.
+    // The timeout for a Ceph command is about half of the lease's remaining time. Ceph cannot reject the commands of a
+    // former leader, so each command must end well before another voter can acquire the lease.
     const callMs = (): number => Math.min(longestCallMs, Math.max(shortestCallMs, lease.remaining() / 2));
     const leader = leaderContext(runtime, {
       etcd: async () => (await client.memberList()).flatMap((member) => handleOf(member) ?? []),
@@ -182,7 +183,8 @@ export class VoterControl {
         planners: {
           genesis,
           admission: async (signal, epoch) => {
-            // A founder claims other nodes only once it is a member itself, because it needs its certificate for that.
+            // A founder admits no other nodes until its own admission is complete, because a claim must include the
+            // sender's membership certificate.
             if (deps.membership.lifecycle.state !== "member") return [];
             while (await admission.step(signal, epoch)) if (signal.aborted) break;
             return [];
@@ -287,7 +289,8 @@ export class VoterControl {
       ?.monMap({ deadlineMs: 3000, signal, urgent })
       .catch(() => undefined);
     const entries = journal.entries();
-    // The journal does not track the monitors of an adopted Ceph.
+    // If the monitors do not answer, their addresses normally come from the journal. The journal does not track the
+    // monitors of an adopted Ceph, so use the last known addresses in that case.
     const seen = map ?? (isGuest(entries) ? (deps.cephNode.access ?? originOf(entries).adopted) : undefined);
     const monitors = plainMonitors(seen?.monitors ?? placedMonitors(entries));
     // The networks are read from the journal only after the `await`s above. A network change may have been decided in

@@ -37,16 +37,16 @@ export interface VoterParts {
   readonly control: VoterControl;
   readonly controller: Controller;
   readonly audit: EtcdAudit;
-  /** Ends the subscriptions. */
+  /** Removes the event listeners that connect these components. */
   readonly undo: () => void;
 }
 
 interface VoterHooks {
-  /** Receives the etcd process before it starts. */
+  /** Called with the object that manages the etcd process, before etcd is started. */
   readonly onEtcd: (etcd: EtcdProcess) => void;
   /** Called when the running etcd has exited permanently, because it lost its data or was removed. */
   readonly onLost: (reason: string) => void;
-  /** The audit's findings have changed. */
+  /** Called when the audit of etcd has found new damage, or its findings have otherwise changed. */
   readonly onAudit: () => void;
   readonly wake: () => void;
 }
@@ -158,8 +158,9 @@ export async function openParts(
       runtime.quorum.refresh();
     }),
     lease.on("holder", () => runtime.quorum.refresh()),
-    // The lease is `shaky`, which means possibly expired, after half a TTL without a renewal or after a clock jump. The
-    // controller treats that as a lost lease, because its running actions must end before it plans again.
+    // The event `shaky` means that the lease may have expired: it was not renewed for half a TTL, or the clock has
+    // jumped. The controller treats this as a lost lease and aborts its running work, which must have ended before the
+    // controller plans again.
     lease.on("shaky", () => controller.leaseLost()),
     lease.on("steady", () => controller.wake()),
     runtime.journal.on("change", () => {
@@ -207,7 +208,10 @@ async function prepareData(runtime: MemberContext, record: VoterRecord, dir: str
   }
 }
 
-/** Runs before the lease keeper and the controller start, so nothing else writes to etcd. */
+/**
+ * If a recovery from a rollback is pending, restores the journal in etcd from this node's local copy. This runs before
+ * the lease keeper and the controller start, so nothing else writes to etcd meanwhile.
+ */
 async function restoreAfterRollback(
   runtime: Pick<MemberContext, "deps" | "journal" | "options">,
   record: VoterRecord,

@@ -24,8 +24,8 @@ export type VoterRecord = z.infer<typeof recordSchema>;
 export const recordKey = "voter-seat";
 
 /**
- * Records that this node becomes the only voter as soon as it is a member. Its etcd will start from the data that was
- * restored from a backup into a directory next to etcd's own.
+ * Prepares a node that was restored from a backup to become the cluster's only voter, as soon as the node is a member.
+ * The restore has put the backup's etcd data into a separate directory, and etcd will start from that data.
  */
 export function voteRestored(
   store: LocalStore,

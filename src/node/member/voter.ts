@@ -27,8 +27,8 @@ import { recordKey, recordSchema, type VoterRecord } from "./voter-record.ts";
 /** The store key that holds the reason for the loss of etcd's data, until this node is a voter again. */
 const lostKey = "voter-seat-lost";
 /**
- * The store key that is set from the end of the voter role until etcd's data is deleted. No etcd may start on
- * that old data.
+ * The local store's key for a flag that means that etcd's data must be deleted. The flag is set when this node stops
+ * being a voter, and is cleared after the deletion. etcd must never start on that old data.
  */
 const clearKey = "voter-seat-clear";
 const repeatMs = 5_000;
@@ -63,7 +63,10 @@ export class Voter {
     return typeof reason === "string" ? reason : null;
   }
 
-  /** Why this voter's etcd waits for another version of etcd to be installed. Its data is left unchanged. */
+  /**
+   * Why this voter's etcd cannot start until another version of etcd is installed; null if there is no such problem.
+   * etcd's data is left unchanged meanwhile.
+   */
   get refused(): string | null {
     return this.#refused;
   }
@@ -145,8 +148,8 @@ export class Voter {
 
   async lacksDecisions(signal: AbortSignal): Promise<boolean> {
     const head = this.#runtime.journal.head();
-    // After a recovery, decisions of an earlier generation that are missing from etcd do not count. The first decision
-    // of the new generation supersedes them.
+    // Report no missing decisions if the newest decision in the local journal is from before the last recovery. etcd
+    // may lack such decisions, but the first decision of the recovery's generation will supersede them.
     if (!this.#parts || head === null || head.generation < this.generation) return false;
     return (await this.#parts.client.range(journalKey(head.revision), { signal })).kvs.length === 0;
   }
@@ -227,8 +230,8 @@ export class Voter {
           const isReplaced = voterBody.safeParse(body).data?.replaces !== undefined;
           const { by = isReplaced ? null : entry } = recordSchema.safeParse(store.get(recordKey)).data ?? {};
           if (this.generation >= generation && by === entry) return null;
-          // The running etcd is obsolete: a recovery has excluded it, or the other voters removed it while this
-          // node was offline.
+          // The leader asks this node to become a voter, but an etcd is already running here. That etcd is obsolete: it
+          // is damaged, a recovery has excluded it, or the other voters removed it while this node was offline.
           await confirm();
           if (isReplaced) {
             this.#endVoting("the leader is replacing this voter's damaged etcd");
@@ -266,8 +269,8 @@ export class Voter {
       if (!isMicrocephError(error, "STATE_CORRUPT")) throw error;
       await this.#giveUp(messageOf(error));
     });
-    // If the leader asks this node to become a voter again, that task waits for this promise, so that the damaged data
-    // has been set aside first.
+    // Make the next start of etcd wait for this one. If this start finds damaged data and the leader makes this node a
+    // voter again, the new etcd must not start until the damaged data has been set aside.
     this.#beginning = begun.catch(() => undefined);
     return begun;
   }
@@ -304,7 +307,8 @@ export class Voter {
         return survivor === undefined || survivor.isStill(await ownEtcd(this.#runtime, client));
       });
       if (survivor !== undefined && !isStill) return false;
-      // Once this is stored, this voter never decides in an earlier generation, even after a restart.
+      // Store the new generation with the voter record. From then on, this voter never makes a decision in an earlier
+      // generation, even after a restart.
       store.transaction(() => {
         store.put(recordKey, { ...record } as unknown as Json);
         survivor?.remember();
@@ -341,8 +345,8 @@ export class Voter {
   /** Ends the voter role, because etcd has exited permanently or is no longer needed. */
   #endVoting(reason: string): void {
     this.#ending = this.#ending
-      // If etcd is being started, wait for the start to finish. `#stopParts` does not know the new components until
-      // then, so they would keep running while their data is removed.
+      // If etcd is being started, wait for the start to finish. Until then, `#stopParts` cannot stop the new etcd and
+      // its related components, and they would keep running while etcd's data is removed.
       .then(() => this.#beginning)
       .then(() => this.#stopParts())
       .then(() => this.#giveUp(reason))

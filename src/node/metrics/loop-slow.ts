@@ -17,8 +17,8 @@ export interface LoopState {
 export const initialLoopState: LoopState = { slow: false, against: 0 };
 
 /**
- * A window is bad if its p99 delay is above `badSeconds`, and good if it is below `goodSeconds`. A value in
- * between changes nothing.
+ * The thresholds for the event loop's p99 delay in one measuring window. A delay above `badSeconds` is evidence that
+ * the loop is slow, and a delay below `goodSeconds` is evidence that it has recovered. A value in between is neither.
  */
 const badSeconds = 0.25;
 const goodSeconds = 0.1;

@@ -48,7 +48,10 @@ export class LoopWatch {
     if (this.#state.slow !== before) this.#onChange();
   }
 
-  /** The histogram records the time between ticks, so the delay is the part that exceeds the resolution. */
+  /**
+   * Reads the event loop's delay from the histogram. The histogram records the whole time between two ticks of a timer,
+   * so the timer's interval (`resolutionMs`) is subtracted.
+   */
   #read(): LoopDelay | null {
     const histogram = this.#histogram;
     if (histogram.count === 0) return null;

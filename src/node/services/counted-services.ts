@@ -73,8 +73,9 @@ export function configureCounted(
 }
 
 /**
- * Disables a daemon on the named members, or on this node if none is named. Throws NOT_FOUND if a member does not have
- * the daemon, and DAEMON_NEEDED if no other member runs one or could take over the monitor.
+ * Disables a monitor, manager or metadata server on the named members, or on this node if none is named. Throws
+ * NOT_FOUND if a member does not have that daemon. Throws DAEMON_NEEDED if it is the last daemon of its type, or if no
+ * other member could take over the monitor.
  */
 export function disableCounted(
   cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps" | "cephView">,
@@ -235,7 +236,10 @@ export async function waitForCounted(
 ): Promise<PlacedReport> {
   const { cluster, daemon } = tools;
   const end = performance.now() + placementTimeoutMs;
-  /** True while a pinned monitor has been added and the monitor that it replaces has not been removed yet. */
+  /**
+   * Whether the cluster has more monitors or voters than it should. This is the case while a monitor is moving to a
+   * member that the operator has named: the new monitor is added before the old one is removed.
+   */
   const hasSurplusMonitor = (): boolean => {
     const monitorCount = quorumSize(stayingMembers(cluster).length);
     return (

@@ -21,7 +21,7 @@ export function placedKeys(cluster: KnowsMembers & KnowsServices): PlacedKey[] {
     ({ type, handle, body, open }): PlacedKey[] => {
       const entity = kinds.daemons.find((kind) => kind.type === type)?.cephx?.entity(body);
       if (!entity) return [];
-      // A daemon that is still being deployed gets its key from that deployment.
+      // A daemon that is still being deployed is marked as not `reachable`, because the deployment installs its key.
       return [{ entity, type, id: handle, host: handle, reachable: !open && alive.has(handle) }];
     },
   );

@@ -38,7 +38,7 @@ export function placedOn<Config>(
     .map((member) => [member, deployed.find(({ handle }) => handle === member.handle)]);
 }
 
-/** The members that run a service or were named for it. */
+/** The members that run a service, plus the members on which the operator has explicitly enabled it. */
 export function hostsOf(cluster: KnowsMembers, kind: ServiceKind): PeerId[] {
   const named = specOf(cluster, kind)?.targets ?? [];
   return placedOn(cluster, kind).flatMap(([{ id }, one]) =>
@@ -76,7 +76,7 @@ export function placedReport(
   };
 }
 
-/** Whether the service is enabled, stores its state in pools, and no OSD is up. */
+/** Whether an enabled service has to wait for storage: it stores its state in Ceph pools, but no OSD is up. */
 export function waitsForStorage(
   cluster: KnowsMembers & Pick<MemberContext, "cephView">,
   kind: ServiceKind,

@@ -131,6 +131,7 @@ export function putSpec<Spec extends PlacementSpec>(
 ): ServiceWait {
   serviceEntry(kind).put(cluster.document, spec);
   cluster.wake(kind.type);
-  // The job ignores deployments that were abandoned before this revision, because they belong to earlier requests.
+  // Return the journal's current revision to the job that waits for this change. The job ignores deployments that were
+  // abandoned before that revision, because they belong to earlier requests.
   return { service: kind.type, after: cluster.journal.head()?.revision ?? 0 };
 }

@@ -13,7 +13,7 @@ import { readFrom } from "../member-job.ts";
 import { specOf } from "./placed-report.ts";
 import { targetsOf, zoneOf } from "./placed-services.ts";
 
-/** Something that needs packages on its host besides those that every member has. */
+/** A service or manager module that needs extra Debian packages on its host, beyond those that every member has. */
 type Packaged = Pick<ServiceKind, "type" | "packages">;
 
 export const managerModules: Readonly<Record<HttpModule, Packaged>> = {

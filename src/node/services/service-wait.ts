@@ -46,7 +46,7 @@ function isSettled(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">, k
 /** What a job waits for: that a service reaches its desired state, or that the members in `off` no longer run it. */
 export const serviceWait = z.object({
   service: z.string(),
-  /** The revision of the newest decision before the request. */
+  /** The journal's revision when the operator made the request. Failed deployments from before it are ignored. */
   after: z.number(),
   off: z.array(z.custom<PeerId>(isPeerId)).optional(),
 });
@@ -64,7 +64,7 @@ export async function waitForService(
       ? isSettled(cluster, kind)
       : placedOn(cluster, kind).every(([{ id }, one]) => one === undefined || !off.includes(id));
   const end = performance.now() + placementTimeoutMs;
-  // The job does not wait for the operator to add a disk.
+  // Stop waiting if the service needs storage and no OSD is up, because that lasts until the operator adds a disk.
   while (!isDone() && !waitsForStorage(cluster, kind)) {
     const refused = off === undefined ? refusalSince(cluster, kind, after) : null;
     if (refused !== null) {
