@@ -18,9 +18,9 @@ export interface CephChildOptions {
   readonly argv: readonly [string, ...string[]];
   /** The maximum size of one reply, in bytes; default 64 MiB. */
   readonly maxBytes?: number;
-  /** How long a query may stay unanswered before the child is killed, in milliseconds; default 8 s. */
+  /** How long a query may stay unanswered before the `ceph` child process is killed, in milliseconds; default 8 s. */
   readonly answerMs?: number;
-  /** Supplies a prestarted process, if there is one. */
+  /** Supplies a `ceph` process that was started in advance, if such a process is waiting. */
   readonly ahead?: PrestartedCeph;
 }
 
@@ -29,8 +29,9 @@ export interface ChildCallOptions {
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
   /**
-   * True for a query, which always prints JSON when it succeeds. Any other command must be followed by `sentinel` to
-   * mark the end of its output, so a query is twice as fast.
+   * True for a query, which always prints JSON when it succeeds. Other commands may print nothing, so each of them is
+   * followed by a second command (`sentinel`) whose reply marks the end of the output. A query needs no second command,
+   * and is therefore twice as fast.
    */
   readonly answers?: boolean;
 }
@@ -51,10 +52,10 @@ interface Outcome {
 }
 
 /**
- * How long the `ceph` child process may take to start and connect, and how long it may take to answer a query. If a
- * call times out sooner, the child keeps running. Otherwise, on a slow machine, every child would be killed before it
- * had connected. The exception is a command that changes the cluster: when it times out, the child is killed, so that
- * the command cannot take effect later.
+ * `connectMs` is how long the `ceph` child process may take to start and connect. `answerMs` is how long the child may
+ * take to answer a query. A call with a shorter deadline can time out without killing the child. If every timeout
+ * killed the child, no child would ever finish connecting on a slow machine. However, the child is always killed when a
+ * command that changes the cluster times out, so that the command cannot take effect later.
  */
 const connectMs = 60_000;
 const answerMs = 8_000;
@@ -70,12 +71,11 @@ const sentinel = "osd stat";
 
 /**
  * One long-lived `ceph -f json` child process that receives commands on its standard input, one at a time. A command
- * then takes about 30 ms, instead of 160 ms plus the start of Python. Commands that change the cluster overtake queued
- * queries.
- *
- * The child starts on first use. Only killing the child interrupts a command that waits for a quorum. The child is
- * therefore killed and restarted when a changing command passes its deadline, or when a query stays unanswered for
- * long.
+ * takes about 30 ms this way. In a process of its own, a command takes 160 ms plus the start of Python. Commands that
+ * change the cluster overtake queued queries.
+ * The child starts on first use. A command that waits for a quorum can be interrupted only by killing the child. The
+ * child is therefore killed and restarted when a command that changes the cluster passes its deadline, or when a query
+ * stays unanswered for a long time.
  */
 export class CephChild {
   readonly #options: CephChildOptions;
@@ -286,8 +286,8 @@ export class CephChild {
   }
 
   /**
-   * Returns the error for a call that ends without a reply. Also kills the child, unless the deadline for the child's
-   * pending output has not passed yet.
+   * Returns the error for a call that ends without a reply. Also kills the child process, unless the child is still
+   * connecting or answering a query and has time left to do so (see `#pendingOutput`).
    */
   #abandon(process: CephProcess, call: Call, begun: boolean, end: WaitEnd): MicrocephError {
     const { ended } = process;

@@ -1,18 +1,18 @@
 #!/bin/sh
 # Runs a program in a directory of CephFS (see cephfs-mount.ts). The caller has put this script into a mount namespace of
-# its own, so no other process sees the mounts, and none of them can outlive it.
+# its own. No other process therefore sees the script's mounts, and the mounts disappear when the script ends.
 #   cephfs-mount.sh BASE CONF USER FS ROOT DIRECTORY PROGRAM [ARGUMENT…]
 # MICROCEPH_MOUNT_KEY holds the key of USER. The exit code is that of the program, or 125 if the mount failed.
 set -u
 base=$1 conf=$2 user=$3 fs=$4 root=$5 directory=$6 key=$MICROCEPH_MOUNT_KEY
 shift 6
 unset MICROCEPH_MOUNT_KEY
-# The number of polls in one minute.
+# The maximum number of times that the script checks whether the mount is ready. The checks take one minute in total.
 patience=1200
 program=
 stopping=
 trap 'stopping=yes; [ -z "$program" ] || kill -TERM "$program" 2>/dev/null' TERM INT HUP
-# The reader of the output may have been killed, and the script must still unmount.
+# Survive SIGPIPE. The process that reads this script's output may have been killed, and the script must still unmount.
 trap : PIPE
 
 fail() {
@@ -45,7 +45,8 @@ until mountpoint -q "$base/root"; do
   sleep 0.05
 done
 
-# If ceph-fuse ends early, this second mount fails every access. The first one would turn into an empty directory.
+# The program uses a bind mount of the FUSE mount. If ceph-fuse exits early, every access through the bind mount fails.
+# The FUSE mount point itself would instead look like an empty directory to the program.
 mount -n --bind "$base/root/$directory" "$base/files" 2>/dev/null || fail "the directory $directory does not exist in $root"
 status=143
 if [ -z "$stopping" ]; then

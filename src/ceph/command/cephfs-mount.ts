@@ -14,8 +14,9 @@ export interface CephFsDirectory {
 }
 
 /**
- * The capabilities for each kind of access. Each kind has its own Ceph user. Only the `snapshot` user can create and
- * remove snapshots, and the flag `f` lets it do so even in a full cluster. The flag `p` allows setting layouts.
+ * The Ceph capabilities for each kind of access to a file system. Each kind of access has its own Ceph user. Only the
+ * user for `snapshot` can create and remove snapshots. The MDS flag `f` lets that user do so even in a full cluster.
+ * The MDS flag `p` allows a user to set file layouts.
  */
 const capabilities = {
   read: { mon: "allow r", mds: "allow r", osd: "allow r tag cephfs data=*" },

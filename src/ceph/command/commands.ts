@@ -10,8 +10,8 @@ export interface CallOptions {
   readonly deadlineMs?: number;
   readonly signal?: AbortSignal;
   /**
-   * True to keep this monitor command from waiting in the queue behind a query that hangs because a host has failed
-   * (see `UrgentChild`).
+   * Set to true for a monitor command that must not wait in the queue of the `ceph` child process. That queue can be
+   * blocked by a query to a host that has failed (see `UrgentChild`).
    */
   readonly urgent?: boolean;
 }
@@ -135,7 +135,7 @@ export interface OsdNode {
   readonly up: boolean;
   /** The share of its normal data that the OSD receives, from 0 (out) to 1. */
   readonly reweight: number;
-  /** Set if the OSD's primary affinity was changed temporarily, because a network link was broken. */
+  /** Set if microcephd has temporarily changed the OSD's primary affinity to route I/O around a broken network link. */
   readonly isBypassed?: true;
   readonly crushWeight: number;
   readonly deviceClass: string | null;
@@ -143,8 +143,8 @@ export interface OsdNode {
   readonly host: string | null;
   readonly rack: string | null;
   /**
-   * Set if the OSD's host is waiting for a zone. Until then, the host is below a separate CRUSH root, so no rule
-   * chooses the OSD.
+   * Set if the OSD's host has not been assigned to a zone yet. Such a host is kept below a separate CRUSH root, so no
+   * CRUSH rule places data on the OSD.
    */
   readonly awaitsZone?: true;
 }
@@ -258,7 +258,7 @@ export interface MdsStat {
    * their requests (`up:reconnect`, `up:clientreplay`).
    */
   readonly waiting: readonly string[];
-  /** The active servers that are still taking over their rank, including those in `waiting`. */
+  /** The metadata servers in `active` that are still taking over their rank. This includes the servers in `waiting`. */
   readonly takingOver: readonly string[];
   readonly fileSystems: readonly string[];
   /** The file systems that have a rank without an active metadata server. */
@@ -327,7 +327,10 @@ export interface CephCommands {
    * Ceph refuses the change if somebody else changes the CRUSH map at the same time.
    */
   createRuleFromSteps(name: string, steps: readonly string[], options?: CallOptions): Promise<number>;
-  /** Edits the output of `crushtool -d`. Ceph refuses with EPERM if somebody else changes the map at the same time. */
+  /**
+   * Decompiles the CRUSH map (`crushtool -d`), passes the text to `edit`, and installs the result as the new map. Ceph
+   * refuses with EPERM if somebody else changes the map at the same time.
+   */
   editCrushSource(edit: (source: string) => string, options?: CallOptions): Promise<void>;
 
   pools(options?: CallOptions): Promise<Pool[]>;
@@ -366,7 +369,7 @@ export interface CephCommands {
    * or error.
    */
   setSecret(key: string, value: string, options?: CallOptions): Promise<void>;
-  /** Idempotent. */
+  /** Removes a value from the monitors' key store. Idempotent. */
   removeSecret(key: string, options?: CallOptions): Promise<void>;
 
   /**

@@ -22,9 +22,10 @@ const electionsSchema = z.object({
 });
 
 /**
- * Reverts `electByConnectivity`. Does nothing if an operator has chosen another strategy. Also does nothing if the
- * operator uses stretch mode or disallowed leaders, which depend on the current strategy. This check is needed because
- * not every Ceph release refuses the change in those cases. Idempotent.
+ * Reverts `electByConnectivity`, so that the monitor with the lowest rank wins elections again. Does nothing if an
+ * operator has chosen another strategy. Also does nothing if the operator uses stretch mode or disallowed leaders,
+ * because both features depend on the current strategy. Not every Ceph release refuses the change in those cases, so
+ * this function checks for them itself. Idempotent.
  * @returns whether the strategy was reverted
  */
 export async function electByRank(ceph: Ceph, call: CallOptions): Promise<boolean> {

@@ -40,7 +40,8 @@ export async function olderKeyHealth(ceph: CephCommands, call: CallOptions): Pro
   const listed = raised.flatMap(([, { detail }]) =>
     detail.flatMap(({ message }) => /^entity (\S+) using /.exec(message)?.[1] ?? []),
   );
-  // Ceph shortens long lists (mon_health_max_detail).
+  // Ceph's health report truncates a long list of entities (mon_health_max_detail). If the list is truncated, the
+  // entities with older keys are read from `auth ls` instead.
   const clientCheck = report.checks[clientKeyCheck];
   const isShortened =
     (clientCheck?.summary.count ?? 0) > listed.filter((one) => /^client\./.test(one)).length;

@@ -223,7 +223,8 @@ export const crushRulesSchema = z
   .max(most)
   .transform((rules): CrushRule[] =>
     rules.map((rule) => {
-      // A rule with a class takes a bucket such as `default~ssd`.
+      // A rule that is restricted to a device class has a `take` step whose bucket name ends with the class, such as
+      // `default~ssd`.
       const deviceClass = rule.steps.find(({ op }) => op === "take")?.item_name?.split("~")[1];
       return {
         id: rule.rule_id,
@@ -238,8 +239,9 @@ export const tunablesSchema = z.object({ choose_total_tries: z.int().nonnegative
 export const crushVersionSchema = z.object({ crush_version: z.int().nonnegative() });
 
 /**
- * Two constants of Ceph's pg_autoscaler. `usualFewest` is its default minimum of placement groups in a pool. It changes
- * a pool only if the ideal number of groups differs from the actual number by more than the factor `threshold`.
+ * Two constants of Ceph's pg_autoscaler. `usualFewest` is the default minimum number of placement groups in a pool. The
+ * autoscaler changes a pool only if the ideal number of groups differs from the actual number by more than the factor
+ * `threshold`.
  */
 const usualFewest = 32;
 const threshold = 3;

@@ -8,8 +8,9 @@ type Ceph = Pick<CephCommands, "run">;
 /** Ceph stores a primary affinity as a whole number of steps. This many steps are an affinity of 1. */
 const fullSteps = 65_536;
 /**
- * The primary affinities that we set temporarily, in steps of 1/65536. They have the same effect as 0 and 1. No
- * operator sets these exact values, so the OSD map itself shows which affinities are ours and must be restored.
+ * The primary affinities that microcephd sets temporarily, in steps of 1/65536. In practice they act like the
+ * affinities 0 and 1. No operator would set these exact values. The OSD map alone therefore shows which OSDs have a
+ * temporary affinity that microcephd must revert.
  */
 const temporarySteps = { avoided: 1, preferred: fullSteps - 1 };
 
@@ -19,7 +20,10 @@ const temporarySteps = { avoided: 1, preferred: fullSteps - 1 };
  */
 export type PrimaryRole = keyof typeof temporarySteps | "configured";
 
-/** The operator's affinities are stored in the monitors, so they follow a disk that moves to another host. */
+/**
+ * The prefix of the `config-key` entries in which an operator's primary affinity is saved while the OSD has a temporary
+ * affinity. The monitors store these entries, so the saved value survives if the disk moves to another host.
+ */
 const savedPrefix = "microceph/primary-affinity/";
 
 const dumpSchema = z.object({
@@ -76,8 +80,8 @@ export function isTemporaryAffinity(affinity: number): boolean {
 }
 
 /**
- * The affinity for a role, in steps. If the operator's affinity (`configured`) already has the role's effect, it is
- * returned unchanged.
+ * The primary affinity for a role, in steps of 1/65536. `configured` is the affinity that the operator set. That
+ * affinity is returned unchanged if it already avoids or prefers the OSD as much as the role requires.
  */
 function stepsFor(role: PrimaryRole, configured: number): number {
   if (role === "avoided") return Math.min(configured, temporarySteps.avoided);
@@ -88,7 +92,10 @@ function inSteps(affinity: number): number {
   return Math.round(affinity * fullSteps);
 }
 
-/** Ceph rounds down, so the argument is in the middle of the step. */
+/**
+ * Converts an affinity in steps of 1/65536 to the decimal argument of Ceph's command. Ceph rounds the argument down to
+ * a whole step, so half a step is added.
+ */
 function argumentFor(steps: number): string {
   return steps === fullSteps ? "1" : ((steps + 0.5) / fullSteps).toFixed(8);
 }

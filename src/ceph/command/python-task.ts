@@ -8,9 +8,11 @@ export interface PythonTask {
   /** The Python module whose `main` calls `python_task.run`, and the module's directory. */
   readonly module: string;
   readonly directory: string;
-  /** It is passed on standard input, so it may contain a key. */
+  /**
+   * The module's input. The request is passed on standard input, not as an argument, so it may safely contain a key.
+   */
   readonly request: object;
-  /** Receives the other lines that the module prints. */
+  /** Receives each line that the module prints, except the line with the result. */
   readonly onLine?: (line: string) => void;
 }
 

@@ -2,13 +2,17 @@ import { z } from "zod";
 import { tolerate } from "./arguments.ts";
 import type { CephProgram } from "./rbd.ts";
 
-/** The image metadata in which mirroring keeps the interval of the mirror snapshots. */
+/**
+ * The RBD image metadata key under which the interval of an image's mirror snapshot schedule is saved, so that the
+ * schedule can be restored after a pause.
+ */
 const scheduleNote = "microceph.mirror.schedule";
 const schedules = z.array(z.object({ interval: z.string() })).default([]);
 
 /**
- * Runs `work` while Ceph takes no scheduled mirror snapshots of an image. If `work` fails or is interrupted, the
- * schedule stays removed until a later call succeeds, so that the other site keeps its consistent copy.
+ * Removes an image's schedule of mirror snapshots, runs `work`, and then restores the schedule. If `work` fails or is
+ * interrupted, the schedule stays removed until a later call succeeds. The half-changed image is thus not mirrored, and
+ * the other site keeps its consistent copy.
  * @param where POOL or POOL/NAMESPACE
  */
 export async function withoutMirrorSchedule(

@@ -14,7 +14,8 @@ export interface ImageWatchers {
 }
 
 /**
- * Like Ceph's own library, this recognizes a mirror daemon by its watch of the pool's object `rbd_mirroring`.
+ * Lists the clients and the rbd-mirror daemons that have an image open. A watcher counts as a mirror daemon if it also
+ * watches the pool's object `rbd_mirroring`. Ceph's own library uses the same test.
  * @param spec POOL/IMAGE or POOL/NAMESPACE/IMAGE
  */
 export async function imageWatchers(

@@ -62,7 +62,7 @@ export const statusSchema = z
       num_up_osds: z.int(),
       num_in_osds: z.int(),
     }),
-    // Before the first manager reports, and with no pool, some of these are absent.
+    // Some fields of `pgmap` are absent until the first manager has reported, and while the cluster has no pool.
     pgmap: z.object({
       pgs_by_state: z
         .array(z.object({ state_name: z.string().max(256), count: z.int() }))
@@ -181,7 +181,10 @@ export const configDumpSchema = z
   )
   .max(10_000);
 
-/** Whom an option applies to, in the form that `ceph config set` takes, such as `osd/class:ssd`. */
+/**
+ * The daemons to which a configuration option applies, in the form that `ceph config set` takes, such as
+ * `osd/class:ssd`.
+ */
 export function configuredFor({ section, mask }: { section: string; mask: string }): string {
   return mask === "" ? section : `${section}/${mask}`;
 }

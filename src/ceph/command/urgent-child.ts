@@ -3,8 +3,9 @@ import type { Json } from "../../ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
 
 /**
- * The spare `ceph` process is probed this much earlier than the regular process. That is long enough for the spare
- * process to answer if it is already connected.
+ * An urgent command runs on whichever of two `ceph` processes first answers a probe. The spare process gets its probe
+ * this much earlier than the regular process. That is enough time for the spare process to answer if it is already
+ * connected.
  */
 const headStartMs = 100;
 
@@ -60,7 +61,8 @@ export class UrgentChild {
     const spare = ask(this.#spare, options.deadlineMs);
     const usual = delay(headStartMs, undefined, { signal })
       .then(() => ask(this.#usual, Math.max(1, options.deadlineMs - headStartMs)))
-      // After the probe, the regular child may have started a queued query that hangs.
+      // After answering the probe, the regular child process may have started a queued query that hangs. The regular
+      // child is therefore used only if it is idle.
       .then((child) => (child.isIdle ? child : spare));
     try {
       // If both children fail, the spare child's error is thrown, because that child is the newer one.

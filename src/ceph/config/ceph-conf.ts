@@ -39,9 +39,9 @@ type Section = readonly [name: string, options: readonly Option[]];
 export const joiningProbeSeconds = "0.1";
 
 /**
- * Short reconnect delays for `ceph` while this node's monitor starts for the first time. By default the delay doubles
- * after each attempt, so `ceph` might connect only after twice the time that the monitor needs to start. The short
- * delays are temporary, because a monitor without a quorum logs every attempt.
+ * Short reconnect delays for the `ceph` command while this node's monitor starts for the first time. By default the
+ * delay doubles after each failed attempt, which can double the time until `ceph` connects to the starting monitor. The
+ * short delays are not kept afterwards, because a monitor without a quorum logs every connection attempt.
  */
 const eagerClient: Section = [
   "client.admin",
@@ -80,8 +80,8 @@ export function renderCephConf(input: CephConfInput): string {
     (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork &&
     !/^\s*cluster[ _-](?:network|addr)/m.test(extra);
   const clusterAddr = isOneNetwork ? publicAddr.map(([, address]) => ["cluster addr", address] as const) : [];
-  // These paths are set only in the sections of our daemons, because ceph.conf may be copied to a client machine that
-  // does not have these directories.
+  // These paths are set in the sections of our daemons, and not in `[global]`. An operator may copy ceph.conf to a
+  // client machine, and the paths must not apply there because the directories do not exist.
   const files = (socket: string, ...more: readonly Option[]): Option[] =>
     unlessGlobal(extra, [
       ["run dir", paths.run],
@@ -175,8 +175,8 @@ export function renderCephConf(input: CephConfInput): string {
 }
 
 /**
- * The options that every `ceph.conf` sets, or that belong to a single daemon. Setting them with `ceph config set` would
- * have no effect.
+ * The options on which `ceph config set` would have no effect. Either our `ceph.conf` sets the option and overrides the
+ * monitors' value, or the option's value is specific to a single daemon.
  */
 export const optionsOfCephConf: ReadonlySet<string> = new Set([
   ...[

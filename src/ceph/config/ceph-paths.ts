@@ -12,9 +12,15 @@ export interface CephPaths {
   readonly cephKeyring: string;
   readonly data: string;
   readonly run: string;
-  /** The sockets and PID files of unprivileged gateways, which must not be able to write to `run`. */
+  /**
+   * The directory for the sockets and PID files of unprivileged gateways. It is separate from the directory `run`,
+   * because gateways must not be able to write there.
+   */
   readonly gatewayRun: string;
-  /** The socket on which the manager's module reaches the routes that it may use. */
+  /**
+   * The Unix socket on which our Ceph manager module calls microcephd's API. The socket serves only the API routes that
+   * the module needs.
+   */
   readonly managerSocket: string;
   readonly logs: string;
   readonly crash: string;

@@ -1,7 +1,10 @@
 import { join } from "node:path";
 import type { CephPaths } from "./ceph-paths.ts";
 
-/** A member's kernel has one key for mapping images and another for mounting file systems. */
+/**
+ * What the kernel's Ceph client is used for: mapping RBD images and mounting CephFS. Each member has a separate Ceph
+ * key for each of the two purposes.
+ */
 export const kernelUses = ["rbd", "cephfs"] as const;
 export type KernelUse = (typeof kernelUses)[number];
 

@@ -18,7 +18,7 @@ export interface ConfigEntry {
   readonly value: string;
 }
 
-/** With a null value, the option is removed. */
+/** A change of one option in the monitors' database. A null value removes the option. */
 export type ConfigChange = Omit<ConfigEntry, "value"> & { readonly value: string | null };
 
 const global = (key: string, value: string): ConfigEntry => ({ section: "global", key, value });
@@ -35,12 +35,12 @@ const entriesOf: Readonly<Record<EncryptionMode, readonly ConfigEntry[]>> = {
     ...["cluster", "client", "service", "mon_cluster", "mon_client", "mon_service"].map((peers) =>
       global(`ms_${peers}_mode`, "secure"),
     ),
-    // Version 1 of the protocol cannot encrypt, and ignores the options above.
+    // The msgr1 protocol is turned off, because it cannot encrypt and ignores the `ms_*_mode` options.
     ...["osd", "mds", "mgr"].map((section) => ({ section, key: "ms_bind_msgr1", value: "false" })),
   ],
 };
 
-/** `rbd map` uses version 1 of the protocol unless this option or its command line says otherwise. */
+/** `rbd map` uses the unencrypted msgr1 protocol, unless `ms_mode` is set in this option or on the command line. */
 const mapOptions = global("rbd_default_map_options", "ms_mode=secure");
 
 function valueIn(
@@ -75,9 +75,10 @@ function removeSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
 }
 
 /**
- * The option changes that switch a cluster to an encryption mode. The `rbd map` options that the operator has set are
- * kept. We add the map option `ms_mode=secure` as the last step into strict mode, and remove it as the first step out.
- * So if that map option exists outside strict mode, the operator has set it.
+ * The option changes that switch a cluster to an encryption mode. Any `rbd map` options that the operator has set are
+ * kept. When the cluster enters strict mode, the `rbd map` option `ms_mode=secure` is added last. When the cluster
+ * leaves strict mode, that option is removed first. Because of this order, an `ms_mode=secure` that exists outside
+ * strict mode must have been set by the operator.
  */
 export function encryptionChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
   const changes = modeChanges(present, mode);

@@ -2,12 +2,17 @@ import { join } from "node:path";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { Account } from "../runner/runner.ts";
 
-/** The user of the daemons that make up the cluster. packaging/deb/microceph.sysusers creates both users. */
+/**
+ * The Unix user that runs Ceph's core daemons. packaging/deb/microceph.sysusers creates this user and `gatewayUser`.
+ */
 export const daemonUser = "microceph-daemon";
 /** The user of the gateways, which serve clients that have no Ceph key. */
 export const gatewayUser = "microceph-gateway";
 
-/** The mode of a file that root writes into a daemon's directory, and that the running daemon may read again. */
+/**
+ * The permissions of a file that root writes into a daemon's directory, and that the unprivileged daemon must be able
+ * to read.
+ */
 export const daemonReadable = 0o640;
 
 /**
@@ -22,14 +27,18 @@ interface Daemon extends Partial<Omit<Account, "user" | "home">> {
   readonly entity?: string;
 }
 
-/** The account of a daemon whose admin socket is in `paths.run`. */
+/**
+ * The unprivileged account (Unix user and directories) under which a daemon runs. Use this for a daemon whose admin
+ * socket is in `paths.run`.
+ */
 export function daemonAccount(paths: CephPaths, { args = [], ...daemon }: Daemon): Account {
   // The run directory has the sticky bit, so that daemons cannot replace the temporary directories that microcephd
   // keeps there.
   const run = { path: paths.run, owner: `root:${daemonUser}`, mode: "1775" };
-  // The daemon's own PID file is disabled, and root writes the file instead, for two reasons. The daemon could not
-  // write it on a disk where only root's reserved blocks are free. And a stale file that another user owns would make
-  // Ceph's tools and earlier versions fail, although they run as root (fs.protected_regular).
+  // The daemon does not write its own PID file. Root writes the file instead, for two reasons. First, the unprivileged
+  // daemon could not write the file on a disk where only root's reserved blocks are free. Second, Ceph's tools and
+  // earlier versions of microcephd run as root, and fs.protected_regular would keep them from overwriting a stale PID
+  // file that another user owns.
   return account(paths, daemonUser, run, { ...daemon, args: ["--pid-file=", ...args] });
 }
 

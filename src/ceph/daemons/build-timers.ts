@@ -82,13 +82,12 @@ export function useBuildTimersOnceUp(
 }
 
 /**
- * Shortens a monitor's timers after a boot. After a boot, OSDs and metadata servers need ten map changes before they
- * serve, and a monitor that starts a moment late delays the others by a whole election.
- *
+ * Shortens a monitor's timers after the host has booted. OSDs and metadata servers then need ten map changes before
+ * they serve clients. In addition, a monitor that starts slightly late delays the other monitors by a whole election.
  * Only the monitor of rank 0 keeps the short election timeout, because a peon's timer must not fire before its leader's
- * timer. If another monitor would win the election, it gets the short timeout for that one election only. Ceph reads
- * the option whenever it arms the timer (Elector::reset_timer), so the next election waits the usual time for a monitor
- * of lower rank that starts a moment later.
+ * timer. A monitor of another rank gets the short timeout only if it would win the current election, and only for that
+ * election. Ceph reads the timeout whenever it starts the timer (Elector::reset_timer). The next election therefore
+ * waits the usual time, which lets a late monitor of lower rank take part.
  */
 export function useBootTimers(
   paths: AdminSockets,
@@ -149,8 +148,9 @@ export async function restoreTimers(paths: AdminSockets, type: DaemonType, id: s
 }
 
 /**
- * Restores the default probe timeout of a monitor that has joined. The monitor read its short timeout from ceph.conf,
- * so `config unset` would not remove it, and the default must be set explicitly.
+ * Restores the default `mon_probe_timeout` of a monitor that has joined the cluster. The monitor read its short timeout
+ * from ceph.conf, and `config unset` does not remove a value that came from that file. The default value is therefore
+ * set explicitly.
  */
 async function probeAsUsual(socket: string): Promise<void> {
   const name = "mon_probe_timeout";
@@ -162,7 +162,7 @@ async function probeAsUsual(socket: string): Promise<void> {
 }
 
 const probeTimeout = z.object({ mon_probe_timeout: z.coerce.number() });
-/** Ceph's default. */
+/** Ceph's default for `mon_probe_timeout`. */
 const usualProbeSeconds = "2";
 
 function set(socket: string, timers: Timers): Promise<boolean> {
@@ -194,7 +194,10 @@ export interface BuildPhaseDeps {
   readonly quietMs: number;
   /** Restores the default timers of this node's daemons. */
   readonly restoreTimers: () => Promise<unknown>;
-  /** True while a failover needs short timers, which `restoreTimers` would reset too. */
+  /**
+   * True while Ceph's timers are shortened for a failover. `restoreTimers` must not run during that time, because it
+   * would also reset the failover's timers.
+   */
   readonly isFailingOver: () => boolean;
   readonly onError: (error: unknown) => void;
 }

@@ -29,7 +29,7 @@ export function unitName(type: string, id: string | number): string {
 }
 
 export function daemonEnvironment(): Readonly<Record<string, string>> {
-  // Ceph's own units set the same value in /etc/default/ceph.
+  // Ceph's own systemd services get the same tcmalloc cache size from /etc/default/ceph.
   return { ...programEnvironment(), TCMALLOC_MAX_TOTAL_THREAD_CACHE_BYTES: "134217728" };
 }
 
@@ -49,8 +49,9 @@ export function daemonSpec(
 ): UnitSpec {
   return {
     argv: [`ceph-${type}`, "-f", "-i", String(id), "-c", paths.cephConf, ...extra],
-    // A start after a crash or a reboot skips the benchmark, which writes 400 MiB. An OSD would otherwise repeat the
-    // benchmark at each start if its result was outside mClock's thresholds.
+    // When an OSD starts after a crash or a reboot, it skips mClock's disk benchmark, which writes 400 MiB. Without
+    // this flag, an OSD whose benchmark result was outside mClock's thresholds would repeat the benchmark at every
+    // start.
     ...(type === "osd" ? { afterOutage: [skipBenchmark] } : {}),
     env: { ...daemonEnvironment(), ...env },
     cwd: "/",

@@ -8,8 +8,9 @@ import { answersAt, type Listens, sendsBanner } from "./listens.ts";
 import type { PaxosInterval } from "./paxos-interval.ts";
 
 /**
- * The option for how long an election waits for a missing monitor, by default five seconds. If microcephd crashes while
- * the option is changed, its next run restores the default, because the option is also in `buildTimers`.
+ * The Ceph option that sets how long an election waits for a missing monitor, by default five seconds. A crash of
+ * microcephd cannot leave the option shortened permanently. The option is also listed in `buildTimers`, and microcephd
+ * resets all of those options after each start.
  */
 const electionTimeout = "mon_election_timeout";
 
@@ -45,8 +46,8 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   if (other === undefined || isWithout(before, failed)) return false;
   const [answers, leads] = await Promise.all([lives(other, listens), wouldLead(before, listens, failed)]);
   if (answers) return false;
-  // Do nothing if the other monitor is alive and could win an election against this monitor. If both monitors shortened
-  // their timers, they would keep restarting each other's elections.
+  // Do nothing if the unreachable monitor could win an election against this monitor, and other members can still reach
+  // its host. Both monitors would then shorten their timers, and would keep restarting each other's elections.
   if ((!before.electsByRank || other.rank < before.rank) && (await deps.isReached?.())) return false;
   const elect = async (): Promise<boolean> => {
     const now = await status();

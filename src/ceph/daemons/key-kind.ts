@@ -13,8 +13,8 @@ export async function installedKeyKind({ run }: Pick<DaemonDeps, "run">): Promis
 
 /**
  * The `monmaptool` options that make the monitors accept keys of the same type as `key`. By default, a new monitor map
- * allows only `aes256k`. For an `aes` key, the options give the settings that a cluster has after an upgrade from a
- * release without `aes256k`.
+ * allows only the key type `aes256k`. If `key` has the older type `aes`, the options allow both types and prefer `aes`.
+ * A cluster that was upgraded from a release without `aes256k` has the same settings.
  */
 export async function cipherOptions(deps: Pick<DaemonDeps, "run">, key: string): Promise<string[]> {
   if (cephKeyKind(key) !== "aes" || (await installedKeyKind(deps)) === "aes") return [];

@@ -10,8 +10,8 @@ import { type DaemonDeps, ensureCephDirectories, startDaemon, unitName } from ".
 import { prepareMgrPython } from "./mgr-python.ts";
 
 /**
- * The Ceph user with which a daemon authenticates. Daemons other than managers and metadata servers are clients of
- * Ceph.
+ * The Ceph user as which a daemon authenticates. Managers and metadata servers have their own entity types. All other
+ * daemons get a `client.` user.
  */
 export function entityOf(type: string, handle: Handle): string {
   return type === "mgr" || type === "mds" ? `${type}.${handle}` : `client.${type}.${handle}`;

@@ -18,7 +18,10 @@ export async function lastLoggedError(
 
 /** The number of bytes that are read. It is large, because a crash message is followed by a dump of recent events. */
 const logTail = 1024 * 1024;
-/** The cause is searched for within this time before the last logged error. */
+/**
+ * The cause of a daemon's failure is searched for only in the lines that were logged at most this many milliseconds
+ * before the last error.
+ */
 const causeMs = 10_000;
 
 /**

@@ -3,7 +3,7 @@ import { mdsCapabilities } from "../config/keyring.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { prepareKeyedDaemon, removeKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
 
-/** Entity and capabilities for `authGetOrCreate`. */
+/** The Ceph user name and the capabilities of a node's metadata server, as `authGetOrCreate` takes them. */
 export function mdsEntity(handle: Handle): {
   readonly entity: string;
   readonly capabilities: typeof mdsCapabilities;

@@ -15,7 +15,8 @@ _others = [path for path in sys.path if os.path.realpath(path) != _here]
 _spec = importlib.machinery.PathFinder.find_spec(__name__, _others)
 if _spec is None or _spec.loader is None:
     raise ModuleNotFoundError(f"No module named {__name__!r}", name=__name__)
-# The import statement returns whatever is in sys.modules when this file has run.
+# Replace this module with Ceph's module in sys.modules. After this file has run, Python's `import` returns whatever
+# sys.modules contains, so the importer gets Ceph's module.
 _cephs = sys.modules[__name__] = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_cephs)
 

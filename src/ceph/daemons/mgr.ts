@@ -7,7 +7,7 @@ import { lowerPriority, restorePriority } from "./priority.ts";
 /** How long to wait for the supervisor to start the manager. A longer delay indicates a fault. */
 const runsMs = 3_000;
 
-/** Entity and capabilities for `authGetOrCreate`. */
+/** The Ceph user name and the capabilities of a node's manager, as `authGetOrCreate` takes them. */
 export function mgrEntity(handle: Handle): {
   readonly entity: string;
   readonly capabilities: typeof mgrCapabilities;

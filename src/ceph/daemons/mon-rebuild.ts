@@ -16,7 +16,10 @@ import { isUnlocked } from "./osd-encryption.ts";
 import { encryptedDevices, osdParts } from "./osd-parts.ts";
 import { runBound } from "./run-bound.ts";
 
-/** The timeouts are long, because maps are read one at a time and a full OSD has thousands of them. */
+/**
+ * The timeouts are long, because the cluster maps are read from an OSD one at a time, and an OSD can store thousands of
+ * maps.
+ */
 const collectMs = 1_800_000;
 const rebuildMs = 1_800_000;
 
@@ -68,7 +71,8 @@ export async function collectOsdMaps(
       osds.push(osd);
     } catch (error) {
       signal?.throwIfAborted();
-      // A full disk is not this OSD's fault. The other OSDs would be skipped too, and their maps may be needed.
+      // Fail if the disk with the new monitor store is full, instead of skipping this OSD. Every remaining OSD would be
+      // skipped for the same reason, and the rebuild may need their maps.
       if (isMicrocephError(error, "DISK_FULL")) throw error;
       left.push(`osd.${osd}: ${messageOf(error).slice(-300)}`);
     } finally {
@@ -121,7 +125,8 @@ export async function rebuildMon(deps: DaemonDeps, mon: RebuiltMon): Promise<() 
       renderKeyring([{ entity: "client.admin", key: adminKey, capabilities: adminCapabilities }]),
       { mode: 0o600 },
     );
-    // The tool derives the first monitor map from this file. The node's own ceph.conf still lists the old monitors.
+    // `ceph-monstore-tool` derives the first monitor map from this temporary configuration file. The node's own
+    // ceph.conf cannot be used, because it still lists the old monitors.
     await writeFile(
       conf,
       configText(["[global]", `fsid = ${fsid}`, `mon host = ${addressVector(addresses)}`]),

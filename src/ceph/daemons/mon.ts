@@ -95,7 +95,7 @@ async function makeMap(
   );
 }
 
-/** This file is written last, so a store that has it is complete. */
+/** The marker file of a monitor's store. It is written last, so a store that has this file is complete. */
 export const monMarker = "microceph.json";
 
 const mapFile = "monmap";
@@ -135,7 +135,8 @@ async function makeWholeStore(
     const keyring = join(inputs, "keyring");
     const entries = await writeInputs(inputs);
     await writeFileAtomic(keyring, renderKeyring(entries));
-    // The tool must die with this process, so that it cannot keep writing during the next run.
+    // `ceph-mon --mkfs` must die when microcephd dies. Otherwise it could still be writing when the next microcephd
+    // process creates the store again.
     const made = await runBound(
       deps,
       "ceph-mon",
@@ -286,8 +287,8 @@ export async function startMon(
     throw new MicrocephError("NOT_FOUND", `the monitor ${mon.handle} has no store on this node`);
   }
   await assertNotHalted(deps.paths, mon.handle);
-  // Given a bare address, a monitor registers both protocols regardless of its configuration, so msgr2 alone
-  // needs an address vector.
+  // With `--public-addr`, a monitor registers both msgr1 and msgr2, regardless of its configuration. A monitor that
+  // must use only msgr2 therefore gets an address vector (`--public-addrv`).
   const v2Only = /^ms bind msgr1 = false$/m.test((await readFileIfPresent(deps.paths.cephConf)) ?? "");
   const where = v2Only
     ? ["--public-addrv", monitorAddressVector(mon.address, true)]

@@ -62,7 +62,10 @@ export async function findOsds(
      * trusted.
      */
     readonly registered: readonly RegisteredOsd[] | null;
-    /** Without monitors: the UUIDs of the OSDs for which `deps.keys` has a key. */
+    /**
+     * The UUIDs of the OSDs whose encryption keys `deps.keys` can supply. This list is used only if the monitors are
+     * unavailable (`registered` is null).
+     */
     readonly keyed?: readonly string[];
     readonly fsid: Fsid;
   },
@@ -143,7 +146,10 @@ async function isLuksHere(deps: DaemonDeps, path: string): Promise<boolean> {
 }
 
 export interface AdoptTools {
-  /** For a partition that was created for an OSD, returns its disk and its UUID from the partition table. */
+  /**
+   * If the device is a partition that microcephd created for an OSD, returns the partition's disk and the partition's
+   * UUID.
+   */
   readonly partitionOf: (device: BlockDevice) => Promise<OsdAux["partition"]>;
   /** The OSD's cephx key, from the monitors. */
   readonly key: string;
@@ -184,7 +190,8 @@ export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTo
     encrypted: main.encrypted ? main.device.stablePath : null,
     luks: headersOf(found),
   };
-  // The link of an encrypted device points to its dm-crypt mapping, which is created when the OSD starts.
+  // For an encrypted device, the symbolic link in the OSD's directory points to the device's dm-crypt mapping. That
+  // mapping is created when the OSD starts.
   const target = (part: FoundPart, role: LuksRole): string =>
     part.encrypted ? mappingPath(mappingName(role, osd)) : part.device.stablePath;
   await symlink(target(main, "osd"), join(work, "block"));

@@ -69,8 +69,8 @@ async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<voi
 }
 
 /**
- * This node's OSDs that are recorded as purged and are also missing from Ceph's map. A disk is never erased on
- * the evidence of only one source.
+ * This node's OSDs whose disks may be erased. Such an OSD is listed in `purged`, and is also missing from Ceph's OSD
+ * map. Both conditions are required, so that one wrong source cannot cause a disk to be erased.
  */
 export async function purgedHere(
   deps: Pick<DaemonDeps, "paths" | "log">,

@@ -9,10 +9,10 @@ const label = z.string().max(128);
 const sentences = z.array(z.string().max(200)).max(8);
 const mostRecords = 8;
 
-/** A physical disk below an OSD, as its node last saw it. */
+/** A physical disk that holds an OSD's data, DB or WAL, as the OSD's node last saw that disk. */
 const deviceRecord = z.object({
   role: z.enum(["data", "db", "wal"]),
-  /** The kernel's name of the disk. If the OSD has no such disk, this is the OSD's path. */
+  /** The kernel's name of the disk. If no physical disk is known for the OSD, this is the OSD's path instead. */
   name: label,
   model: label,
   serial: label,
@@ -36,8 +36,8 @@ export const deviceRecordsFile = "devices.json";
 const fileOf = (paths: CephPaths, osd: OsdId): string => join(paths.dataDir("osd", osd), deviceRecordsFile);
 
 /**
- * The stored records of an OSD's disks. Empty if the file is missing or unreadable, in which case it is written
- * again later.
+ * The stored records of an OSD's disks. Empty if the file is missing or unreadable, in which case microcephd writes the
+ * file again later.
  */
 export async function readDeviceRecords(paths: CephPaths, osd: OsdId): Promise<DeviceRecord[]> {
   try {

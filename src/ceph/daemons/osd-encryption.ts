@@ -40,9 +40,9 @@ export interface EncryptedOsd {
 }
 
 /**
- * The path of an OSD's encryption key in the monitors' key store. Ceph uses the same location, so `osd purge` and
- * `osd destroy` delete the key, which makes the data unreadable. (They delete only the first entry below
- * `dm-crypt/osd/UUID/`; see KVMonitor::do_osd_destroy.)
+ * The path of an OSD's encryption key in the monitors' key store. Ceph uses the same path, so `osd purge` and `osd
+ * destroy` delete the key, which makes the OSD's data unreadable. Those commands delete only the first entry below
+ * `dm-crypt/osd/UUID/`, and leave any other entry there (KVMonitor::do_osd_destroy).
  */
 export function keyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks`;
@@ -82,8 +82,8 @@ export function rotationKeyPaths(uuid: string): string[] {
  */
 export async function ensureKey(store: KeyStore, uuid: string, makeKey: () => string): Promise<string> {
   const stored = await store.secret(keyPath(uuid));
-  // An empty value can safely be replaced, because nothing is encrypted until the monitors have returned a
-  // complete key.
+  // If the stored key is an empty string, it can safely be replaced. No device can have been encrypted yet, because
+  // encryption begins only after a complete key has been read back from the monitors.
   if (stored !== undefined && stored !== "") return checked(stored);
   await store.setSecret(keyPath(uuid), makeKey());
   // The key is read back, so that the key in use is certainly the key that the monitors have stored.
@@ -159,8 +159,8 @@ async function opensAllDevices(
 }
 
 /**
- * Stores a working key that the monitors have lost. The outdated key that the monitors have is kept as the previous
- * key, because it still opens an older snapshot of the disk.
+ * Stores an encryption key that opens the OSD's disk but that the monitors have lost. If the monitors have an outdated
+ * key instead, that key is kept as the previous key, because it still opens an older snapshot of the disk.
  */
 export async function restoreKey(store: KeyStore, uuid: string, key: string): Promise<void> {
   const outdated = await store.secret(keyPath(uuid));
@@ -193,7 +193,7 @@ export async function rotateKey(
   if (begun === undefined) await store.setSecret(nextKeyPath(uuid), makeKey());
   const next = checked(begun ?? (await store.secret(nextKeyPath(uuid))) ?? "");
   const old = checked(current);
-  // After a crash, an earlier run may already have replaced the stored key. `old` then equals `next`, and the only
+  // An earlier rotation may have crashed after it replaced the stored key. `old` then equals `next`, and the only
   // remaining work is to remove the previous key from the devices' key slots.
   for (const { path } of devices) await luksAddKey(deps, path, old, next);
   if (old !== next) await store.setSecret(previousKeyPath(uuid), old);
@@ -202,8 +202,9 @@ export async function rotateKey(
   if (previous !== undefined && previous !== next) {
     for (const { path } of devices) await luksRemoveKey(deps, path, checked(previous));
   }
-  // The previous key is deleted first. After a crash between the two deletions, the next run then finds the new key in
-  // use and no previous key, and so leaves the devices unchanged.
+  // The previous key is deleted from the key store before the entry for the next key. If microcephd crashes between the
+  // two deletions, the repeated rotation finds that the new key is already in use and that no previous key exists. That
+  // rotation then leaves the devices unchanged.
   await store.removeSecret(previousKeyPath(uuid));
   await store.removeSecret(nextKeyPath(uuid));
 }

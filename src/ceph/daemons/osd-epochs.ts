@@ -7,7 +7,10 @@ import type { CephPaths } from "../config/ceph-paths.ts";
 /** Ceph 20 prints the epoch as a string. */
 const osdStatus = z.object({ cluster_fsid: z.string(), newest_map: z.coerce.number().int().min(0) });
 
-/** The epoch of the newest map that each of these local OSDs has; 0 if it is silent or belongs to another cluster. */
+/**
+ * The epoch of the newest OSD map that each of these local OSDs has. The epoch is 0 for an OSD that does not answer or
+ * that belongs to another cluster.
+ */
 export function newestMapEpochs(
   paths: CephPaths,
   fsid: Fsid | undefined,

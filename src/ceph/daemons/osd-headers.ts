@@ -13,10 +13,10 @@ const links: Readonly<Record<LuksRole, string>> = {
 };
 
 /**
- * Records the UUIDs of an OSD's LUKS headers. This is needed for devices that earlier versions formatted, because those
- * UUIDs are random. A UUID is recorded only while the device's dm-crypt mapping is open and contains this OSD's store.
- * The kernel reports the header from which a mapping was opened, so that header certainly belongs to this OSD.
- * Idempotent.
+ * Records the UUIDs of an OSD's LUKS headers. Current versions derive a header's UUID from the OSD's UUID. Earlier
+ * versions chose a random UUID, which therefore has to be recorded. The kernel reports which header an open dm-crypt
+ * mapping was opened from. That header's UUID is recorded only if the mapping contains this OSD's store, which proves
+ * that the header belongs to this OSD. Idempotent.
  */
 export async function learnHeaders(
   deps: Pick<DaemonDeps, "paths" | "run">,

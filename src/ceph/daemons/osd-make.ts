@@ -61,11 +61,11 @@ export interface MakeOsdOptions {
   readonly register: (uuid: string) => Promise<NewOsd>;
   /** Runs before the first write to the device. If it throws, the run ends and nothing is written. */
   readonly confirm?: () => Promise<void>;
-  /** Awaited when the store is finished, before the OSD starts. */
+  /** A hook that runs after the OSD's store has been created. The OSD starts only when the hook has finished. */
   readonly beforeStart?: (() => Promise<void>) | undefined;
   readonly onStep?: (step: OsdStep, osd: OsdId | null) => void;
   readonly signal?: AbortSignal;
-  /** Milliseconds to wait for `up`; default 60 s. */
+  /** How many milliseconds to wait for the new OSD to be up; default 60 s. */
   readonly upDeadlineMs?: number;
 }
 
@@ -78,10 +78,10 @@ export interface PlannedDevice {
 }
 
 /**
- * Stores the plan of a new OSD before anything is created. From then on, `makeOsd` can complete the OSD however often
- * it is interrupted. If a plan for this UUID exists, that plan is returned. `makeReady` is called once with all
- * devices, before the plan is stored. No other request gets those devices until `makeReady` returns. Throws
- * DISK_TOO_SMALL, DISK_FULL, DISK_IN_USE.
+ * Stores the plan of a new OSD before anything is created. With the stored plan, `makeOsd` can complete the OSD after
+ * any number of interruptions. If a plan for this UUID exists already, that plan is returned. The callback `makeReady`
+ * prepares the OSD's devices. It is called once with all devices, before the plan is stored. No other request can use
+ * those devices until `makeReady` returns. Throws DISK_TOO_SMALL, DISK_FULL, DISK_IN_USE.
  */
 export function planOsd(
   deps: DaemonDeps,
@@ -121,7 +121,10 @@ export function planOsd(
   });
 }
 
-/** Throws DISK_FULL if other OSDs and plans leave too little space, and DISK_IN_USE if one of them has the device. */
+/**
+ * Throws DISK_FULL if the existing and planned OSDs leave too little space for the new OSD. Throws DISK_IN_USE if one
+ * of those OSDs already uses a device of the new OSD.
+ */
 async function checkNotTaken(
   deps: DaemonDeps,
   uuid: string,

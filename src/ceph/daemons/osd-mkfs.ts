@@ -7,8 +7,8 @@ import { runBound } from "./run-bound.ts";
 
 const deadlineMs = 300_000;
 /**
- * Matches the line with the cause of a failure. `ceph-osd` follows it with recent events and a stack trace,
- * which do not help.
+ * Matches the line of `ceph-osd`'s output that states the cause of a failure. The rest of the output consists of recent
+ * events and a stack trace, which do not help the user.
  */
 const cause = /ERROR: error creating empty object store[ -~]*|FAILED ceph_assert.*|Caught signal \(.*\)/;
 
@@ -30,7 +30,8 @@ export async function makeStore(
       ...["--mkfs", "-f"],
       ...["-i", String(osd), "--osd-uuid", uuid, "-c", deps.paths.cephConf],
       ...["--osd-data", directory, "--osd-objectstore", "bluestore", "--no-mon-config"],
-      // Checking an empty store takes as long as creating it, and the OSD opens the store next anyway.
+      // Skip the fsck of the new, empty store. The fsck takes as long as creating the store, and the OSD opens the
+      // store immediately afterwards anyway.
       "--bluestore-fsck-on-mkfs=false",
       // `ceph-osd` closes its devices several times, and each close waits for one poll interval.
       // `--bdev-ioring` would avoid the wait, but with it Ceph 20.2.4 corrupts its heap in one of ten runs on a

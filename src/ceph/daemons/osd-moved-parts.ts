@@ -26,9 +26,9 @@ const partsOfOsd: readonly { readonly role: LuksRole; readonly link: string; rea
 ];
 
 /**
- * Finds the devices of an OSD that are no longer at their recorded paths, by their labels. A device that is
- * found nowhere, or twice, is omitted. The other devices are scanned only if a recorded path is wrong. Nothing
- * is written.
+ * Finds the devices of an OSD that are no longer at their recorded paths. The devices are recognised by their BlueStore
+ * labels or LUKS headers. A device is omitted if no path, or more than one path, has its label. The host's other
+ * devices are scanned only if a recorded path is wrong. Nothing is written.
  */
 export async function movedParts(
   deps: Pick<DaemonDeps, "paths">,
@@ -88,7 +88,8 @@ export async function relinkParts(
     const isEncrypted = role === "osd" ? parts.encrypted != null : aux?.encrypted === true;
     if (role === "osd" && isEncrypted) parts = { ...parts, encrypted: to };
     const link = partsOfOsd.find((one) => one.role === role)?.link ?? "block";
-    // The link of an encrypted device points to its mapping, whose name does not change.
+    // The symbolic link of an encrypted device needs no update. It points to the device's dm-crypt mapping, whose name
+    // does not change.
     if (!isEncrypted) await relink(join(home, link), to);
   }
   await writeFileAtomic(join(home, partsFile), `${JSON.stringify(parts)}\n`);

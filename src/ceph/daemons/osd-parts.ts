@@ -19,8 +19,8 @@ export const auxSchema = z.object({
   /** The backing file, if the device is a loop device or a partition of one. It is attached again after a reboot. */
   backingFile: z.string().max(4096).nullable(),
   /**
-   * Whether the device is encrypted, so that the OSD uses its mapping. Absent in files that earlier versions
-   * wrote.
+   * Whether the device is encrypted, in which case the OSD uses the device's dm-crypt mapping. Absent in files that
+   * earlier versions wrote.
    */
   encrypted: z.boolean().optional(),
 });
@@ -34,7 +34,10 @@ const partsSchema = z.object({
   db: auxSchema.nullable(),
   /** The path of the main device if it is encrypted. The link `block` then points to the mapping. */
   encrypted: z.string().max(4096).nullish(),
-  /** The UUIDs of LUKS headers that differ from `luksUuidOf`, because an earlier version chose them at random. */
+  /**
+   * The UUIDs of LUKS headers that an earlier version of microcephd chose at random. All other headers have the UUID
+   * that `luksUuidOf` computes, and are not listed.
+   */
   luks: z.partialRecord(z.enum(luksRoles), z.uuid()).optional(),
 });
 /** The devices of a finished OSD, which are needed to start, replace or remove it. */
@@ -54,7 +57,10 @@ export async function reserveParts(home: string): Promise<void> {
   if (!(await exists(path))) await writeFileAtomic(path, `${JSON.stringify(none)}\n`);
 }
 
-/** The recorded devices of an OSD. An OSD from before this file existed has only its main device. */
+/**
+ * The devices that an OSD's `parts.json` records. An OSD that an earlier version created without that file has only a
+ * main device.
+ */
 export function osdParts(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<OsdParts> {
   return partsIn(deps.paths.dataDir("osd", osd));
 }

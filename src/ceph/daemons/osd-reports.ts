@@ -4,7 +4,7 @@ import { PeriodicTask } from "../../process/periodic-task.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 
-/** The interval between two requests for a report. */
+/** The interval at which the OSDs are asked to report their placement groups to the manager. */
 const periodMs = 250;
 /**
  * How many times the OSDs are asked to report after a change of the OSD map. After that many requests, the placement

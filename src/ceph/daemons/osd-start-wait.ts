@@ -6,7 +6,7 @@ import { osdState, waitOsdUp } from "./osd.ts";
 
 export interface OsdStartOptions {
   readonly signal?: AbortSignal;
-  /** How long an OSD whose process keeps exiting is waited for; default one minute. */
+  /** How long to wait for an OSD whose process keeps exiting, in milliseconds; default one minute. */
   readonly upDeadlineMs?: number;
   /** Receives a sentence about what the OSD is doing, whenever that sentence changes. */
   readonly onProgress?: (text: string) => void;

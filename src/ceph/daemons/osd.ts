@@ -14,16 +14,25 @@ import { deviceRecordsFile } from "./osd-device-records.ts";
 import { activateDevices } from "./osd-devices.ts";
 import { partsFile, partsIn, reserveParts } from "./osd-parts.ts";
 
-/** Present once an OSD is formatted and may be started; the name is MicroCeph's. */
+/**
+ * The file that exists in an OSD's data directory once the OSD is formatted and may be started. MicroCeph uses the same
+ * file name.
+ */
 export const readyMarker = "ready";
-/** Present while the OSD is to stay stopped: an operator stopped it, or it kept failing. */
+/**
+ * The file that exists in an OSD's data directory while the OSD must stay stopped, because an operator stopped the OSD
+ * or because the OSD kept failing.
+ */
 export const stoppedMarker = "stopped";
-/** Name of a loop OSD's file inside its data directory; the name is MicroCeph's. */
+/**
+ * The name of the loop file that stores an OSD's data, inside the OSD's data directory. MicroCeph uses the same name.
+ */
 export const backingFile = "osd-backing.img";
 
 /**
  * The files in an OSD's directory that remain owned by root, because microcephd relies on them to decide which devices
- * it opens and erases. `fsid` must be writable, because the OSD opens that file for writing in order to lock it.
+ * to open and erase. The OSD process may write to `sharedFiles`. `fsid` is one of those files, because the OSD opens
+ * `fsid` for writing in order to lock it.
  */
 const storeFiles: StoreFiles = {
   rootFiles: [readyMarker, stoppedMarker, partsFile, deviceRecordsFile, "keyring", "type"],
@@ -106,8 +115,8 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   if (!(await exists(join(home, "type")))) await writeFileAtomic(join(home, "type"), "bluestore\n");
   await reserveParts(home);
   await activateDevices(deps, osd, uuid);
-  // On a loop file, the benchmark would measure a shared disk, and would permanently allocate 400 MiB of the
-  // sparse file.
+  // An OSD on a loop file skips mClock's disk benchmark. The benchmark would measure a disk that other programs share,
+  // and would permanently allocate 400 MiB of the sparse file.
   const args = (await exists(join(home, backingFile))) ? [skipBenchmark] : [];
   await startDaemon(deps, "osd", osd, { args, needs: { store: storeFiles } });
 }

@@ -3,8 +3,8 @@ import type { Json } from "../../ids/json.ts";
 import type { AdminRequest } from "../command/admin-socket.ts";
 
 /**
- * If microcephd crashes while this option is changed, its next run restores the default, because the option is also in
- * `buildTimers`.
+ * A crash of microcephd cannot leave this Ceph option shortened permanently. The option is also listed in
+ * `buildTimers`, and microcephd resets all of those options after each start.
  */
 const option = "paxos_propose_interval";
 const shortSeconds = "0.1";
@@ -38,7 +38,9 @@ export class PaxosInterval {
     }
   }
 
-  /** Resolves early if the signal is aborted. */
+  /**
+   * Shortens the monitor's Paxos interval for `durationMs`. The interval is restored early if the signal is aborted.
+   */
   shortenFor(durationMs: number, signal: AbortSignal): Promise<void> {
     return this.shortenDuring(() =>
       pause(durationMs, undefined, { signal, ref: false }).catch(() => undefined),

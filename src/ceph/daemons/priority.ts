@@ -30,8 +30,8 @@ function mayRaise(): boolean {
 }
 
 /**
- * On Linux, each thread has its own priority, and a new thread inherits its creator's (setpriority(2), kernel
- * differences).
+ * Sets the nice value of every thread of a process. On Linux, each thread has its own nice value, and a new thread
+ * inherits the value of the thread that creates it (setpriority(2), "C library/kernel differences").
  */
 async function setNice(pid: number, nice: number): Promise<void> {
   const threads = await readdir(`/proc/${pid}/task`).catch((): string[] => []);

@@ -17,7 +17,10 @@ export interface BluestoreLabel {
   readonly osdUuid: string;
   /** `main`, or `bluefs wal` or `bluefs db` for a separate device. */
   readonly part: string;
-  /** The cluster's fsid and the OSD's ID. Both are null on WAL and DB devices, and before the OSD was finished. */
+  /**
+   * The cluster's fsid and the OSD's ID. Both are null on WAL and DB devices, and on a device whose OSD has not been
+   * created completely.
+   */
   readonly cephFsid: string | null;
   readonly osd: number | null;
 }

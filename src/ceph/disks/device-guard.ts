@@ -72,7 +72,7 @@ export class DeviceGuard {
       this.#deps,
       judgeOptions,
     );
-    // Scripts for MicroCeph search for "is not pristine".
+    // The wording is fixed, because scripts that were written for MicroCeph search the error for "is not pristine".
     if (reasons.length > 0) throw inUse(path, reasons, wipeable ? " (the disk is not pristine)" : "");
     return writable(device);
   }
@@ -146,8 +146,8 @@ export class DeviceGuard {
 }
 
 /**
- * A check of one device uses the long timeout, because a sleeping disk needs seconds to answer. There is no
- * minimum size, because a WAL may be smaller than an OSD.
+ * The options for checking a single device. The read timeout is long, because a sleeping disk needs seconds to answer.
+ * The device has no minimum size, because a WAL device may be smaller than the smallest OSD.
  */
 const judgeOptions = { readTimeoutMs: diskTimeoutMs, leastBytes: 0 };
 

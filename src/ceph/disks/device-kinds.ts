@@ -18,7 +18,10 @@ export function isOnRbd(device: BlockDevice, devices: readonly BlockDevice[]): b
   return [device, ...relativesOf(device, devices).beneath].some(({ name }) => /^rbd\d/.test(name));
 }
 
-/** Why a device becomes an OSD only if the user names it; null for a disk. */
+/**
+ * Some virtual block devices, such as network block devices, become an OSD only if the user names them explicitly.
+ * Returns the explanation for such a device, and null for an ordinary disk.
+ */
 export function namedOnlyReason({ name }: BlockDevice): string | null {
   const kind = virtualKinds.find(([pattern]) => pattern.test(name))?.[1];
   return kind === undefined

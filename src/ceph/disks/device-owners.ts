@@ -5,8 +5,8 @@ import { markOf } from "./luks.ts";
 import type { OwnStore, StoreIdentity } from "./store-identity.ts";
 
 /**
- * An OSD, or its WAL or DB, that is finished or being created. Nothing else may write to its device, whether or
- * not the OSD runs.
+ * An existing or planned OSD that owns a device, as its main device, WAL or DB. Nothing else may write to that device,
+ * whether or not the OSD is running.
  */
 export interface DeviceOwner extends OwnStore {
   /** A description such as `osd.3`, `the DB of osd.3` or `being set up as an OSD`. */
@@ -71,7 +71,7 @@ export interface LocatedOwner extends DeviceOwner {
 
 /** Matches the paths of LVM, RAID and other volumes, which exist only after they have been activated. */
 const volume = /^\/dev\/(?:mapper\/|dm-|md|disk\/by-id\/(?:dm|md)-|(?!disk\/|mapper\/)[^/]+\/[^/]+$)/;
-/** Matches the descriptions from `contentOf` for a device that may contain such a volume. */
+/** Matches the content descriptions (from `contentOf`) of a device that may contain an LVM or RAID volume. */
 const container = /LVM|RAID/;
 
 /** A device together with the identity and content that were read from it. */

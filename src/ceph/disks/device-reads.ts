@@ -3,7 +3,10 @@ import { basename, dirname } from "node:path";
 import { exists } from "../../files/exists.ts";
 import { deviceNumber } from "./inventory.ts";
 
-/** A large disk needs up to 30 s to spin up, and the kernel retries a failing command for as long again. */
+/**
+ * The timeout for reading a disk. A large disk needs up to 30 s to spin up, and the kernel retries a failing command
+ * for another 30 s.
+ */
 export const diskTimeoutMs = 120_000;
 
 /**
@@ -12,7 +15,10 @@ export const diskTimeoutMs = 120_000;
  */
 const lastReads = new Map<string, Promise<unknown>>();
 
-/** Disks may occupy half of Node's I/O threads. `bin/microcephd` raises their number from libuv's default of four. */
+/**
+ * Reads of disks may occupy at most half of Node's I/O threads. `bin/microcephd` raises the number of those threads
+ * above libuv's default of four.
+ */
 const maxPendingReads = Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2);
 
 /**
@@ -47,7 +53,7 @@ export async function readInTurn<T>(
   }
 }
 
-/** One key for all names of a disk and of its partitions. It does not touch the device. */
+/** Returns a key that is the same for all names of a disk and of its partitions. The device is not opened. */
 async function diskOf(path: string): Promise<string> {
   const found = await stat(path).catch(() => undefined);
   if (!found?.isBlockDevice()) return path;

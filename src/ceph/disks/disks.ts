@@ -82,7 +82,8 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
   const partitions = (await listBlockDevices(deps.roots)).filter(({ name }) =>
     device.partitions.includes(name),
   );
-  // The label at the start is erased last, so that an interrupted wipe can still be identified and repeated.
+  // The BlueStore label at the start of the device is erased last. After an interrupted wipe, the label still
+  // identifies the device's OSD, so the wipe can be repeated.
   await writeZeros(device, [endOfDevice(device.bytes), ...labelCopies]);
   for (const each of [...partitions, device]) {
     const spared = each === device ? ["--types", "noceph_bluestore"] : [];

@@ -223,8 +223,8 @@ async function partitionNames(directory: string, name: string): Promise<string[]
 }
 
 /**
- * Describes the devices that hold a device open. Multipath, LVM and dm-crypt are recognised by their
- * device-mapper UUIDs.
+ * Describes the virtual devices that are built on top of a device (its `holders` in sysfs). Multipath, LVM and dm-crypt
+ * devices are recognised by their device-mapper UUIDs.
  */
 async function holdersOf(roots: DiskRoots, name: string): Promise<string[]> {
   const holders = await readdir(join(roots.sys, name, "holders")).catch(() => []);
@@ -251,7 +251,7 @@ async function parentOf(directory: string): Promise<BlockDevice["partOf"]> {
 
 async function vendorOf(directory: string): Promise<string> {
   const vendor = await attribute(directory, "device/vendor");
-  // virtio's vendor is a PCI number.
+  // A virtio disk reports a hexadecimal PCI ID as its vendor, which is not a useful name.
   if (vendor !== "" && !vendor.startsWith("0x")) return printable(vendor);
   // As in MicroCeph, the fallback is the first word of the model.
   return printable(await attribute(directory, "device/model")).split(/[ _]/)[0] ?? "";

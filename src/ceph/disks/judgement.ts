@@ -30,7 +30,7 @@ export interface Judgement {
   readonly reasons: readonly string[];
   /** True if only the device's content is in the way, so that a wipe would make it usable. */
   readonly wipeable: boolean;
-  /** True if the device has a partition table. Only that table shows who owns the partitions. */
+  /** True if the device has a partition table. The caller must read that table to learn who owns the partitions. */
   readonly partitioned: boolean;
 }
 
@@ -94,7 +94,7 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
     const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
     return { device, store, content };
   }
-  // blkid is skipped for a disk whose ends are all zeros, because reading them is faster than starting a
+  // blkid is skipped if both ends of the disk contain only zeros. Reading the two ends is faster than starting a blkid
   // process for each disk.
   const isEmpty = found === undefined && (await hasEmptyEnds(path, bytes));
   const known = found !== undefined && !/^data at/.test(found);

@@ -160,7 +160,7 @@ const minor = (device: number): number => (device & 0xff) | ((device >>> 12) & 0
 export async function mappedHeader({ run }: LuksDeps, name: string): Promise<string | null> {
   const ask = ["info", "--columns", "--noheadings", "--options", "uuid", name];
   const { stdout } = await run("dmsetup", ask, { deadlineMs: programDeadlineMs, okCodes: [0, 1] });
-  // As cryptsetup names it: CRYPT-LUKS2-<uuid without its hyphens>-<name>.
+  // cryptsetup gives a mapping the device-mapper UUID CRYPT-LUKS2-<header UUID without hyphens>-<name>.
   const hex = /^\s*CRYPT-LUKS[12]-([0-9a-f]{32})-/.exec(stdout)?.[1];
   return hex?.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5") ?? null;
 }
@@ -228,8 +228,9 @@ export async function luksRemoveKey(deps: LuksDeps, device: string, key: string)
 }
 
 /**
- * Makes the device's data permanently unreadable, even with the key, by erasing all key slots and the header.
- * The disk then appears empty. The header is erased last, so an interrupted run can be identified and repeated.
+ * Makes the device's data permanently unreadable, even with the key, by erasing all key slots and the header. The disk
+ * then appears empty. The header is erased last, so that the device can still be identified after an interruption, and
+ * the erasure can be repeated.
  */
 export async function luksErase(deps: LuksDeps, device: WritableDevice): Promise<void> {
   const { path, bytes } = device;

@@ -25,7 +25,10 @@ export function parseSwaps(text: string): string[] {
     });
 }
 
-/** The kernel writes blanks and backslashes as three octal digits. */
+/**
+ * In /proc's lists of mounts and swap devices, the kernel writes each blank and each backslash as a backslash followed
+ * by three octal digits.
+ */
 function unescapeMount(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_all, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),

@@ -7,8 +7,8 @@ import { signatureIn, signatureOffsets } from "./signature.ts";
 const sampleBytes = 512;
 
 /**
- * The byte offsets of the samples, where partition tables and file systems begin. MicroCeph uses the same
- * offsets.
+ * The byte offsets at which a device is sampled to see whether it is empty. Partition tables and file systems begin at
+ * these offsets. MicroCeph uses the same offsets.
  */
 const sampleOffsets = [0, 512, 1024, 2048, 4096, 64 * 1024, 1024 * 1024];
 

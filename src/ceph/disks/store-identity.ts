@@ -17,7 +17,7 @@ export interface StoreIdentity {
   readonly label: BluestoreLabel | null;
   /** True if only a backup copy of the label was found, and the start of the device is empty or unrecognised. */
   readonly isCopy: boolean;
-  /** UUID of its LUKS header. */
+  /** The UUID of the device's LUKS header; null if the device has no such header. */
   readonly luks: string | null;
 }
 

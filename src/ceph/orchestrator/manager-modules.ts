@@ -66,8 +66,9 @@ export async function prepareManagerModules(
       await installFile(join(import.meta.dirname, source), join(directory, name, file));
     }
     if (!wraps) continue;
-    // Link the other files of Ceph's package into our wrapper's directory. A manager that started while this directory
-    // was still a link to Ceph's package keeps reading the package's files from here.
+    // Link the other files of Ceph's package into our wrapper package's directory. An earlier version made this
+    // directory a link to Ceph's package. A manager that was started by that version may still be running, and still
+    // reads the package's files from this path.
     for (const entry of await readdir(join(system, name))) {
       const isOurs = entry in files || entry === "__pycache__";
       if (!isOurs) await link(join(directory, name, entry), join(system, name, entry));

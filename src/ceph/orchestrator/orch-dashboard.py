@@ -1,7 +1,7 @@
 """Ceph's dashboard, without the errors that it shows in a cluster that has neither cephadm nor Prometheus.
 
-A manager finds this package instead of Ceph's. It loads Ceph's from the directory that module.py links to, and changes
-three answers of the API when the dashboard starts to serve.
+A manager loads this package instead of Ceph's dashboard package. This package then loads Ceph's package from the
+directory that module.py links to. When the dashboard starts to serve, three endpoints of its API are patched.
 """
 
 import functools
@@ -15,13 +15,13 @@ with open(os.path.join(__path__[0], "__init__.py"), encoding="utf-8") as _source
 
 
 def _wrap(owner: type, name: str, wrapper: Callable[..., Any]) -> None:
-    """The dashboard reads an endpoint's route and parameters from the attributes that `wraps` copies."""
+    """Wraps a method. `functools.wraps` keeps the attributes that hold a dashboard endpoint's route and parameters."""
     original = getattr(owner, name)
     setattr(owner, name, functools.wraps(original)(lambda *args, **named: wrapper(original, *args, **named)))
 
 
 def _name_the_orchestrator() -> None:
-    """The overview reads the option `orchestrator`, which is empty while microceph is the default."""
+    """Gives the overview page the orchestrator's name. Ceph's option `orchestrator` is empty if the default applies."""
     from dashboard import mgr
     from dashboard.controllers.orchestrator import Orchestrator
 
@@ -32,7 +32,7 @@ def _name_the_orchestrator() -> None:
 
 
 def _tolerate_missing_cephadm() -> None:
-    """The overview asks for cephadm's options, and gets status 500 if that module is not installed."""
+    """Gives the overview page empty cephadm options instead of HTTP status 500 if cephadm is not installed."""
     from dashboard.controllers.mgr_modules import MgrModules
 
     def get(original: Any, self: Any, module_name: str) -> Any:
@@ -43,7 +43,7 @@ def _tolerate_missing_cephadm() -> None:
 
 
 def _tolerate_missing_prometheus() -> None:
-    """The overview's charts query Prometheus even if no server is configured. They stay empty instead."""
+    """Gives the overview page's charts empty results instead of errors if no Prometheus server is configured."""
     from dashboard.controllers.prometheus import PrometheusRESTController
     from dashboard.settings import Settings
 
@@ -58,7 +58,8 @@ def _tolerate_missing_prometheus() -> None:
 
 
 def _serve(original: Any, self: Any) -> Any:
-    # Every manager imports the dashboard, but only one that serves it should spend time on importing the controllers.
+    # Every manager imports the dashboard module. Importing the dashboard's controllers is slow, so they are imported
+    # and patched only here, in the manager that actually serves the dashboard.
     for change in (_name_the_orchestrator, _tolerate_missing_cephadm, _tolerate_missing_prometheus):
         try:
             change()
@@ -67,5 +68,5 @@ def _serve(original: Any, self: Any) -> Any:
     return original(self)
 
 
-# Ceph's __init__.py has imported the class.
+# Ceph's __init__.py, which was executed above, has imported the class `Module` into this file's globals.
 _wrap(globals()["Module"], "serve", _serve)

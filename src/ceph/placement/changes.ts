@@ -27,7 +27,10 @@ export type Change =
   | { readonly kind: "stop-osds"; readonly osds: readonly number[] }
   /** The OSDs run again. With `marksIn`, they also take their data back. */
   | { readonly kind: "start-osds"; readonly osds: readonly number[]; readonly marksIn?: boolean }
-  /** The OSD gets an empty disk of this size, and keeps its ID and CRUSH weight. With `host`, it moves to that host. */
+  /**
+   * The OSD gets an empty disk of this size, and keeps its ID and CRUSH weight. With `host`, the OSD also moves to that
+   * host.
+   */
   | { readonly kind: "replace-osd"; readonly osd: number; readonly sizeBytes: number; readonly host?: string }
   /**
    * Puts a host into a rack or root. The host, the rack and the root are created if necessary. An existing rack is not
@@ -148,7 +151,10 @@ function withHostAt(crush: CrushMap, name: string, { root, rack }: HostLocation)
   return host === undefined ? crush : withItem(prepared, rack ?? root, host.id, bucketWeight(host));
 }
 
-/** An OSD that starts on another host moves there with its weight. */
+/**
+ * Moves an OSD to another host's bucket and keeps the OSD's CRUSH weight, as Ceph does when the OSD starts on that
+ * host.
+ */
 function withOsdOn(crush: CrushMap, osd: number, host: string): CrushMap {
   const tree = new CrushTree(crush);
   if (tree.above(osd, "host") === host) return crush;
@@ -207,7 +213,8 @@ function newPool(snapshot: PlacementSnapshot, change: Change & { kind: "add-pool
   const { size, dataShards } = change;
   const group: GroupFacts = { state: "creating", acting: [], up: [], complete: [], copyBytes: 0 };
   return {
-    // Ceph never reuses the ID of a deleted pool, so the real ID, and with it the exact mapping, may differ.
+    // This ID is a guess. Ceph never reuses the ID of a deleted pool, so the real pool may get a higher ID. CRUSH
+    // hashes the pool's ID, so the real placement may then differ from the prediction.
     id: Math.max(0, ...snapshot.pools.map(({ id }) => id)) + 1,
     name: change.pool,
     size,

@@ -75,8 +75,8 @@ function withClass(rule: Rule, deviceClass: string | null): Rule {
 }
 
 function withSwappedIds(buckets: readonly Bucket[], deviceClass: string): Bucket[] {
-  // A bucket that an earlier simulated change has added may have no copy for this class yet, and then gets an unused
-  // ID.
+  // A bucket that an earlier simulated change has added may have no per-class copy for this device class yet. Such a
+  // bucket has no ID to swap with, and gets an unused ID instead.
   let unused = Math.min(...buckets.flatMap(({ id, classIds }) => [id, ...Object.values(classIds)]));
   const newIds = new Map(buckets.map(({ id, classIds }) => [id, classIds[deviceClass] ?? --unused]));
   return buckets.map((bucket) => ({

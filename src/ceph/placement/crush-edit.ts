@@ -29,8 +29,8 @@ export function unusedBucketIds(map: CrushMap): () => number {
 /**
  * Adds an empty bucket, unless a bucket of that name exists. CRUSH hashes bucket IDs, so the IDs are chosen exactly as
  * Ceph chooses them. The bucket gets the unused ID that is closest to zero, and its per-class copies get the next
- * unused IDs. Ceph assigns those in the order in which the classes were created. That order is derived here from the
- * IDs of the parent bucket's copies.
+ * unused IDs. Ceph numbers the copies in the order in which the device classes were created. That order is derived here
+ * from the IDs of the parent bucket's copies.
  */
 export function withBucket(map: CrushMap, name: string, type: string, parent: string): CrushMap {
   if (map.buckets.some((bucket) => bucket.name === name)) return map;

@@ -31,7 +31,10 @@ export async function applyCrushEdits(
   );
 }
 
-/** The output of `crushtool -d` with the changes that `applyChanges` predicts. */
+/**
+ * Applies the changes to the source text of a CRUSH map (the output of `crushtool -d`). `applyChanges` simulates the
+ * same changes in the placement model.
+ */
 export function editedSource(source: string, changes: readonly CrushEdit[]): string {
   return changes.reduce(withChange, source);
 }

@@ -23,7 +23,7 @@ export function crushText(map: CrushMap): string {
     "}",
   ];
 
-  /** Null for a `take` of a bucket or class that has no OSDs left. */
+  /** The source text of a rule's step. Null for a `take` step whose bucket or device class has no OSDs left. */
   const stepText = (step: RuleStep): string | null => {
     if (step.op === "emit") return "emit";
     if (step.op === "take") {

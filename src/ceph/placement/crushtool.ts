@@ -19,7 +19,7 @@ export interface CrushtoolDeps {
 
 const deadlineMs = 30_000;
 const parallelRuns = 4;
-/** Enough for a few scenarios in a cluster with many pools. */
+/** How many pool mappings are cached. This is enough for a few simulated changes in a cluster with many pools. */
 const cachedMappings = 128;
 
 /** Computes mappings with Ceph's own `crushtool`, offline. Recent results are cached, because callers poll. */
@@ -81,7 +81,8 @@ export class Crushtool {
           this.#remember(next.key, mapping);
         }
       };
-      // Every run must have ended before the directory is removed.
+      // Wait for all `crushtool` processes, even if one has failed, because they use the temporary directory that is
+      // removed next.
       const results = await Promise.allSettled(Array.from({ length: parallelRuns }, work));
       for (const result of results) if (result.status === "rejected") throw result.reason;
       return mappings;
@@ -98,8 +99,8 @@ export class Crushtool {
 }
 
 /**
- * The arguments that make `crushtool` compute the placements of a pool. With `--pool-id`, `crushtool` hashes each
- * placement's number with the pool's ID, exactly as the OSD map does.
+ * The arguments that make `crushtool` compute the OSDs of a pool's placement groups. With `--pool-id`, `crushtool`
+ * hashes each placement group's number with the pool's ID, exactly as Ceph's OSD map does.
  */
 function testArguments(snapshot: PlacementSnapshot, pool: PoolFacts): string[] {
   const reweights = new Map(snapshot.osds.map(({ id, reweight }) => [id, reweight]));

@@ -3,16 +3,20 @@ import type { Forecast, PoolForecast } from "./forecast.ts";
 import { overfullOsds, overfullText, percent, poolNamed, summarize, unmappableText } from "./obstacles.ts";
 import type { GroupFacts, PlacementSnapshot } from "./snapshot.ts";
 
-/** A paused drain resumes only this far below the nearfull ratio, so that it does not start and stop repeatedly. */
+/**
+ * A drain pauses if it would fill another OSD beyond the nearfull ratio. The drain resumes only when the predicted fill
+ * is this far below that ratio, so that the drain does not start and stop repeatedly.
+ */
 export const resumeMargin = 0.03;
 
 /** Flags with which an operator stops Ceph from moving data. */
 const freezingFlags = ["nobackfill", "norebalance", "norecover"];
 
 /**
- * The pools that would keep a drain of these OSDs from ever finishing. Ceph reports an OSD as safe to destroy only when
- * each of its placement groups has a full set of other OSDs. If the OSD is down, every placement group of the whole
- * cluster must be clean. `after` is the prediction without the OSDs.
+ * The pools that would keep a drain of these OSDs from ever finishing. Ceph reports a running OSD as safe to destroy
+ * only when each of its placement groups has moved to `size` other OSDs. Ceph reports a stopped OSD as safe only when
+ * every placement group of the whole cluster is clean. `after` is the placement model's prediction for the cluster
+ * without the drained OSDs.
  */
 export function stuckPools(
   snapshot: PlacementSnapshot,
@@ -34,7 +38,7 @@ export function isOn({ acting }: GroupFacts, osds: readonly number[]): boolean {
   return acting.some((osd) => osd !== null && osds.includes(osd));
 }
 
-/** Why data must not, or cannot, move off the OSDs that are being drained at the moment. */
+/** The reason why a drain has to wait: data currently must not, or cannot, move off the OSDs that are being drained. */
 export interface DrainHold {
   readonly kind: "too-full" | "unmappable" | "moving" | "unknown";
   /** The cause and the remedy. */
@@ -44,11 +48,17 @@ export interface DrainHold {
 export interface Drain {
   readonly osds: readonly number[];
   readonly isPaused: boolean;
-  /** The operator has accepted that groups which cannot be placed lose a replica. All other groups must still move. */
+  /**
+   * True if the operator has accepted that a placement group loses a replica when no other OSD can take that replica.
+   * All other placement groups must still move off the drained OSDs.
+   */
   readonly acceptsFewerCopies: boolean;
 }
 
-/** Null if the drain can finish. `after` is the prediction without the OSDs. */
+/**
+ * Why the drain of these OSDs has to wait; null if the drain can finish. `after` is the placement model's prediction
+ * for the cluster without the drained OSDs.
+ */
 export function drainHold(
   snapshot: PlacementSnapshot,
   after: Forecast,
@@ -80,8 +90,8 @@ export function drainHold(
 }
 
 /**
- * The number of placement groups that Ceph can still move or repair. Such a group is on the drained OSDs or lacks a
- * complete replica, and CRUSH has a full set of other OSDs for it.
+ * The number of placement groups that Ceph can still move or repair during a drain. A placement group counts if it is
+ * on a drained OSD or has too few complete replicas, provided that CRUSH maps it to `size` OSDs after the drain.
  */
 function movableGroups({ pools }: PlacementSnapshot, after: Forecast, osds: readonly number[]): number {
   return pools.flatMap(({ name, size, groups }) => {

@@ -94,7 +94,10 @@ function evaluate(
   };
 }
 
-/** Starts from each OSD's real usage, adds the groups that arrive, and subtracts the groups that leave. */
+/**
+ * Predicts the usage of each OSD. The prediction starts from the OSD's real usage, adds the placement groups that move
+ * to the OSD, and subtracts the placement groups that move away.
+ */
 function forecastOsds(
   snapshot: PlacementSnapshot,
   tree: CrushTree,
@@ -185,16 +188,19 @@ function spaceOf(
 }
 
 /**
- * The OSDs that have a placement group's data. These can be fewer than the acting OSDs. If the group's log covers its
- * whole history, Ceph does not backfill, but puts an empty OSD into the acting set at once and then recovers it. A
- * prediction must treat that OSD as not having the data yet.
+ * The OSDs that have a placement group's data. These can be fewer than the acting OSDs. If the placement group's log
+ * covers its whole history, Ceph does not backfill a new OSD. Instead, Ceph puts the empty OSD into the acting set at
+ * once and copies the data by recovery. A prediction must treat that OSD as not having the data yet.
  */
 function holdersOf({ acting, complete }: GroupFacts, isSettled: boolean): OsdSet {
   if (!isSettled || complete.length === 0) return acting;
   return acting.map((osd) => (osd !== null && complete.includes(osd) ? osd : null));
 }
 
-/** The OSDs of `target` that need data. Replicas are interchangeable, but a shard belongs to its position. */
+/**
+ * The OSDs of `target` that must receive a placement group's data. In a replicated pool, an OSD needs no data if it
+ * already has any replica. In an erasure-coded pool, the OSD must already have the shard for its position in `target`.
+ */
 function arrivals(pool: PoolFacts, holders: OsdSet, target: OsdSet = []): number[] {
   return present(
     target.filter((osd, index) => (pool.erasure ? holders[index] !== osd : !holders.includes(osd))),

@@ -14,7 +14,7 @@ export interface OsdForecast {
   readonly rack: string | null;
   readonly deviceClass: string | null;
   readonly up: boolean;
-  /** 0 if unknown. */
+  /** The OSD's capacity in bytes; 0 if it is unknown. */
   readonly sizeBytes: number;
   readonly usedBytes: number;
   /** `usedBytes / sizeBytes`. It exceeds 1 if the data would not fit, and is 0 if the size is unknown. */
@@ -43,9 +43,14 @@ export interface PoolForecast {
    * racks. Whenever CRUSH chooses such a host, it omits one replica.
    */
   readonly strayHosts: readonly string[];
-  /** The OSDs of each placement group, including OSDs that are down. Null is a shard without an OSD. */
+  /**
+   * The OSDs of each placement group, including OSDs that are down. A null entry stands for a shard that has no OSD.
+   */
   readonly mapping: readonly (readonly (number | null)[])[];
-  /** Number of groups that have fewer than `size` OSDs. In a prediction, Ceph could never make them clean. */
+  /**
+   * The number of placement groups that have fewer than `size` OSDs. If this is a prediction, Ceph could never make
+   * these placement groups clean.
+   */
   readonly unmappable: number;
   /** Number of groups that have fewer than `size` usable replicas or shards. */
   readonly degraded: number;
@@ -77,7 +82,7 @@ export interface PoolForecast {
 export interface Tolerance {
   readonly osds: number;
   readonly hosts: number;
-  /** An OSD that is in no rack counts with its host. */
+  /** The number of racks that can fail. A host that is in no rack counts as a rack of its own. */
   readonly racks: number;
   /** The OSDs, hosts and racks that are single points of failure: the failure of any one of them is not tolerated. */
   readonly criticalOsds: readonly number[];

@@ -6,7 +6,9 @@ import type { PlacementModel } from "./placement-model.ts";
 import { hasRacks, type Roles, type RoleTolerance, roleTolerances } from "./roles.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
 
-/** The placement model's prediction for changes of one snapshot. */
+/**
+ * A function that predicts the cluster after the given changes. It always starts from the same snapshot of Ceph's maps.
+ */
 export type Predict = (changes: readonly Change[]) => Promise<Forecast>;
 
 export function predictor(
@@ -28,9 +30,14 @@ export interface ProposedChange {
 export interface Verdict {
   readonly before: Forecast;
   readonly after: Forecast;
-  /** The reasons why the change must not be made. Like `losses`, they are sentences without a final full stop. */
+  /**
+   * The reasons why the change must not be made. Each reason is a sentence without a final full stop, as in `losses`.
+   */
   readonly obstacles: readonly string[];
-  /** The failures that the cluster survives now and would no longer survive. They need the operator's confirmation. */
+  /**
+   * The kinds of failure that the cluster survives now, but would not survive after the change. If there are any, the
+   * operator must confirm the change.
+   */
   readonly losses: readonly string[];
 }
 
@@ -72,7 +79,10 @@ export async function judgeChange(
 
 const failures = { osds: "disk", hosts: "host", racks: "rack" } as const;
 
-/** Each pool is named once, with the smallest failure that it would no longer survive. */
+/**
+ * Describes the fault tolerance that a change would take away. Each affected pool is named once, with the smallest
+ * failure (of a disk, a host or a rack) that the pool would no longer survive.
+ */
 function lossesOf(
   before: Forecast,
   after: Forecast,

@@ -12,7 +12,10 @@ export function stableMod(group: number, count: number): number {
   return wide < count ? wide : group % (span(count) / 2);
 }
 
-/** The share of a pool's objects that hash to a group. Unless `count` is a power of two, some groups get twice as much. */
+/**
+ * The share of a pool's objects that hash to one placement group. `count` is the pool's number of placement groups.
+ * Unless `count` is a power of two, some placement groups get twice as many objects as the others.
+ */
 export function hashShare(group: number, count: number): number {
   const half = span(count) / 2;
   const isDouble = group < half && group + half >= count;

@@ -5,8 +5,8 @@ import type { PlacementModel } from "./placement-model.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
 
 /**
- * Whether an OSD can safely be given up. Ceph must be able to restore all of the OSD's replicas elsewhere, and until
- * then the data must survive the failure of one more disk.
+ * Whether a failing OSD can safely be stopped and marked out. Ceph must be able to restore all of the OSD's replicas on
+ * other OSDs. Until Ceph has done so, the data must survive the failure of one more disk.
  */
 export async function canHealWithout(
   model: Pick<PlacementModel, "predict">,
@@ -15,8 +15,8 @@ export async function canHealWithout(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const [now, meanwhile] = [evaluateNow(snapshot), evaluateNow(snapshot, [osd])];
-  // A failing OSD may be down at this moment, and is then in no acting set. So a pool counts as being on the OSD if
-  // either the current or the predicted mapping uses the OSD.
+  // A failing OSD may be down at this moment, and is then in no acting set. A pool therefore counts as stored on the
+  // OSD if the OSD is in a current acting set of the pool, or if CRUSH maps a placement group of the pool to the OSD.
   const predict = predictor(model, snapshot, signal);
   const settled = await predict([]);
   const isOnOsd = (name: string): boolean =>

@@ -12,7 +12,10 @@ export interface JoiningHost {
   readonly defaultRule: string | null;
 }
 
-/** The bucket types above hosts, such as `rack`, over which the rules in use spread data below our root. */
+/**
+ * The bucket types above the host level, such as `rack`, over which the cluster currently spreads data. Only CRUSH
+ * rules that are in use and that start at the root `default` are considered.
+ */
 export function hostGroupTypes({ crush, pools }: PlacementSnapshot, defaultRule: string | null): string[] {
   const isInUse = ({ name, steps }: Rule): boolean =>
     (name === defaultRule || pools.some(({ rule }) => rule === name)) &&

@@ -26,12 +26,13 @@ export function ruleChanges(name: string, defaultClass: string | null = null): C
 }
 
 /**
- * The steps of the two-host rule, which chooses two OSDs on each of up to three hosts. CRUSH keeps the first four OSDs
- * that it finds. Allowing a third host keeps a pool at four replicas if a host with only one disk joins.
- *
- * The extra tries let CRUSH find the second disk of a host whose disks differ greatly in size. They do not apply to the
- * choice of hosts, because clients would use up all tries in search of a third host that does not exist. The tries for
- * hosts are raised only where necessary (see `triesNeeded`).
+ * The steps of the CRUSH rule for the two-host layout. The rule chooses two OSDs on each of up to three hosts, and
+ * CRUSH keeps the first four OSDs that it finds. The third host is allowed so that a pool keeps four replicas if a host
+ * with only one disk joins.
+ * `set_choose_tries` gives CRUSH enough tries to find the second disk of a host whose disks differ greatly in size.
+ * That step comes after the choice of hosts. Otherwise clients would spend all of those tries searching for a third
+ * host that does not exist. The number of tries for hosts is raised separately, and only where necessary (see
+ * `triesNeeded`).
  */
 export function twoHostSteps(deviceClass: string | null): Rule["steps"] {
   return [

@@ -69,7 +69,7 @@ export function unmappableText(pool: PoolForecast): string {
   const osd = deviceClass === null ? "OSD" : `${deviceClass} OSD`;
   const head = `pool ${name} keeps ${copies}`;
   if (candidates.osds < size) {
-    // The charm matches "need at least 3 OSDs".
+    // The wording is fixed, because MicroCeph's Juju charm searches the error for "need at least 3 OSDs".
     return `${head} and would need at least ${counted(size, osd)}, but would have ${candidates.osds}`;
   }
   if (failureDomain !== "osd" && candidates.domains < size && pool.unmappable === pool.mapping.length) {

@@ -7,13 +7,16 @@ import type { Forecast } from "./forecast.ts";
 import { readSnapshot, type SnapshotOptions } from "./read-snapshot.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
 
-/** The model, connected to a cluster. */
+/** The placement model, together with a way to read its input from a running cluster. */
 export interface Placement extends Pick<PlacementModel, "predict"> {
-  /** See `readSnapshot`. */
+  /** Reads a snapshot of Ceph's maps and usage (see `readSnapshot`). */
   read(options?: SnapshotOptions): Promise<PlacementSnapshot>;
 }
 
-/** `ceph` returns null while the node belongs to no cluster; `read` then throws NOT_INITIALIZED. */
+/**
+ * Connects the placement model to this node's cluster. The function `ceph` returns null while the node belongs to no
+ * cluster, and the result's `read` then throws NOT_INITIALIZED.
+ */
 export function connectPlacement(ceph: () => CephCommands | null, deps: CrushtoolDeps): Placement {
   const model = new PlacementModel(deps);
   return {

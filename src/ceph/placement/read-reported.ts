@@ -7,7 +7,10 @@ import type { PlacementSnapshot } from "./snapshot.ts";
 const pollIntervalMs = 1_000;
 const defaultDeadlineMs = 10_000;
 
-/** Whether every OSD that is up and in has reported to the manager. A new manager knows nothing for a few seconds. */
+/**
+ * Whether every OSD that is up and in has reported its usage to the manager. A manager that has just become active has
+ * no reports for a few seconds.
+ */
 export function isReported({ osds }: PlacementSnapshot, except: readonly number[] = []): boolean {
   return osds.every(
     ({ id, up, reweight, sizeBytes }) => sizeBytes > 0 || !up || reweight === 0 || except.includes(id),
@@ -15,8 +18,9 @@ export function isReported({ osds }: PlacementSnapshot, except: readonly number[
 }
 
 /**
- * Reads a snapshot on which a decision can rest: it waits until `isReported` holds. The OSDs in `except` need not
- * report. Throws DEADLINE_EXCEEDED.
+ * Reads a snapshot of Ceph's maps and usage that is complete enough for a decision. This function waits until every OSD
+ * that is up and in has reported its usage (`isReported`). The OSDs in `except` need not report. Throws
+ * DEADLINE_EXCEEDED.
  */
 export async function readReported(
   placement: Pick<Placement, "read">,
@@ -32,7 +36,7 @@ export async function readReported(
       return undefined;
     }
   };
-  // The last read starts before the caller's deadline.
+  // Stop polling one interval early, so that the last read still starts before the caller's deadline.
   const deadlineMs = (call.deadlineMs ?? defaultDeadlineMs) - pollIntervalMs;
   const reported = await pollUntil(read, { deadlineMs, intervalMs: pollIntervalMs, signal: call.signal });
   if (reported !== undefined) return reported;

@@ -24,8 +24,9 @@ export interface SnapshotOptions extends CallOptions {
 }
 
 /**
- * Ceph's full report takes about 5 KB for each group. Above this many groups the data is assumed to be spread evenly,
- * which is accurate there because each OSD holds many groups.
+ * Ceph's full report (`pg dump pgs`) takes about 5 KB for each placement group. If the cluster has more placement
+ * groups than this, only the brief report is read, and each pool's data is assumed to be spread evenly. That assumption
+ * is accurate in such a cluster, because each OSD holds many placement groups.
  */
 const mostDetailedGroups = 1024;
 
@@ -42,7 +43,7 @@ export async function readSnapshot(
   const osdMap = await read(["osd", "dump"], osdMapSchema);
   const groupCount = osdMap.pools.reduce((sum, pool) => sum + pool.pg_num, 0);
   const detail = brief || groupCount > mostDetailedGroups ? "pgs_brief" : "pgs";
-  // The CRUSH map is read after the OSD map, so it has the rule of every pool.
+  // The CRUSH map is read after the OSD map, so that the CRUSH map contains the rule of every pool in the OSD map.
   const [crush, osdUsage, poolBytes, reports] = await Promise.all([
     read(["osd", "crush", "dump"], crushMapSchema),
     withoutUsage ? { nodes: [] } : read(["osd", "df"], osdUsageSchema),
@@ -135,9 +136,10 @@ function completeOsds({ state, acting, avail_no_missing: listed }: GroupReport):
 }
 
 /**
- * Scales the logical sizes of a pool's placement groups to the space that the pool really occupies. The two differ
- * because of compression, sparse objects and small objects. While replicas are missing, `allocatedBytes` may or may not
- * still include them. That gives a range of possible scale factors, and the factor closest to 1 is used.
+ * Scales the logical sizes of a pool's placement groups to the disk space that the pool really occupies
+ * (`allocatedBytes`). Logical size and disk space differ because of compression, sparse objects and small objects. If
+ * replicas are missing, it is unknown whether `allocatedBytes` still counts the missing replicas. The scale factor is
+ * then known only within a range, and the value in that range that is closest to 1 is used.
  */
 function scaled(groups: readonly GroupFacts[], size: number, allocatedBytes: number): readonly GroupFacts[] {
   const total = (copies: (group: GroupFacts) => number): number =>

@@ -10,7 +10,7 @@ export interface Role {
 /** The daemons besides the OSDs without which I/O stops. Hosts are named by their CRUSH bucket. */
 export interface Roles {
   readonly monitors: Role;
-  /** No metadata server is needed while there is no file system. */
+  /** The hosts of the metadata servers. `needed` is 0 while the cluster has no file system. */
   readonly metadataServers: Role;
   /** The rack of each host that has one, including hosts without disks. */
   readonly racks: ReadonlyMap<string, string>;
@@ -22,7 +22,10 @@ export interface RoleTolerance extends Tolerance {
   readonly effect: string;
 }
 
-/** Hosts without a zone may share a location, so they count as one rack. */
+/**
+ * The placeholder rack of all hosts that have no zone. Such hosts might all be in the same place, so they are assumed
+ * to fail together.
+ */
 const unknownRack = "(no zone)";
 
 export function majorityOf(count: number): number {

@@ -153,7 +153,7 @@ export const crushMapSchema = z
     return {
       tunables: Object.fromEntries(tunables),
       types: dump.types.map((type) => ({ id: type.type_id, name: type.name })),
-      // Ceph lists each unused ID as `deviceN`.
+      // Ceph lists a placeholder named `deviceN` for each unused OSD ID. These placeholders are dropped.
       devices: dump.devices
         .filter((device) => device.name !== `device${device.id}` || placed.has(device.id))
         .map((device) => ({ id: device.id, deviceClass: device.class ?? null })),

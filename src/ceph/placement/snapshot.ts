@@ -37,7 +37,7 @@ export type RuleStep =
 export interface OsdFacts {
   readonly id: number;
   readonly up: boolean;
-  /** From 0 (out) to 1 (in). */
+  /** The OSD's reweight value, from 0 (out) to 1 (in). */
   readonly reweight: number;
   /** 0 if the OSD has not reported its size, which is usual for an OSD that is down. */
   readonly sizeBytes: number;
@@ -73,7 +73,7 @@ export interface PoolFacts {
    * erasure-coded pool.
    */
   readonly dataShards: number;
-  /** Name of its CRUSH rule. */
+  /** The name of the pool's CRUSH rule. */
   readonly rule: string;
   /** Number of distinct placements (`pgp_num`) once Ceph has finished adjusting it. */
   readonly placements: number;

@@ -44,7 +44,10 @@ function countBy(names: readonly string[]): Map<string, number> {
   return counts;
 }
 
-/** In the worst case the domains with the most replicas fail first. */
+/**
+ * How many failure domains can fail before a placement group has lost more than `spare` replicas. `counts` is the
+ * number of replicas in each failure domain. The worst case is assumed: the domains with the most replicas fail first.
+ */
 function failuresWithin(counts: ReadonlyMap<string, number>, spare: number): number {
   if (spare < 0) return -1;
   let left = spare;

@@ -4,7 +4,10 @@ import { inClass } from "./rule-names.ts";
 
 /** Ceph's default for `choose_total_tries`, the number of attempts that CRUSH makes to place a replica. */
 export const defaultTries = 50;
-/** The higher values that are used. There are few, so that a growing cluster causes few changes of the CRUSH map. */
+/**
+ * The values to which `choose_total_tries` may be raised. There are only a few values, so that the CRUSH map rarely has
+ * to change as the cluster grows.
+ */
 const raised = [200, 1_000, 5_000] as const;
 /** The accepted probability that CRUSH fails to place a replica of a placement group. */
 const tolerated = 1e-6;
@@ -24,8 +27,9 @@ export interface SpreadPool {
 }
 
 /**
- * The two-host rule chooses two or three hosts, so it is treated like two pools of those sizes. The choice of OSDs
- * within a host is ignored here, because the rule sets its own number of tries for that step.
+ * The two-host rule chooses two or three hosts. For the number of CRUSH tries, a pool with that rule is therefore
+ * treated like two pools over hosts, one of size 2 and one of size 3. The choice of OSDs within a host is ignored here,
+ * because the rule sets its own number of tries for that step.
  */
 const twoHostSpreads: readonly SpreadPool[] = [
   { size: 2, over: "host" },
@@ -33,9 +37,10 @@ const twoHostSpreads: readonly SpreadPool[] = [
 ];
 
 /**
- * The number of attempts that CRUSH needs to place every replica. CRUSH draws failure domains by weight, and
- * draws again if the domain already has a replica. Of three hosts with the weights 10, 3 and 1, the small host
- * is drawn once in fourteen attempts. With Ceph's 50 attempts, two groups in a hundred would never find it.
+ * The number of attempts that CRUSH needs to place every replica. CRUSH draws failure domains by weight, and draws
+ * again if the domain already has a replica. Of three hosts with the weights 10, 3 and 1, the small host is drawn once
+ * in fourteen attempts. With Ceph's 50 attempts, two placement groups in a hundred would get no replica on the small
+ * host.
  */
 export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly SpreadPool[]): number {
   const spreads = pools.flatMap((pool) =>
@@ -71,7 +76,10 @@ function placesOf(osds: readonly WeightedOsd[], over: string | null): Places {
   return { usable: [...usable.values()].sort((a, b) => b - a), total };
 }
 
-/** In the worst case, the other replicas are in the heaviest failure domains. */
+/**
+ * The number of tries that CRUSH needs to place the last replica of a placement group. The worst case is assumed: the
+ * other replicas already occupy the failure domains with the highest weights.
+ */
 function triesFor({ usable, total }: Places, copies: number): number {
   // If there are too few failure domains, more attempts do not help.
   if (usable.length < copies) return 0;

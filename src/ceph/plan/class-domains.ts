@@ -26,8 +26,8 @@ export interface ClassFacts extends CrushFacts {
   readonly defaultClass: string | null;
   readonly classPools: readonly ClassPool[];
   /**
-   * If `givesWay` is set, the device classes of the OSDs that are being removed. Only pools of these classes may get a
-   * narrower failure domain.
+   * The device classes of the OSDs that are being removed. This applies if the operator has confirmed that the removal
+   * may narrow failure domains (`givesWay`). Only pools of these classes may then get a narrower failure domain.
    */
   readonly leavingClasses?: readonly (string | null)[];
 }
@@ -46,8 +46,8 @@ export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
   );
   const withStep = (next: CrushStep): CrushPlan => ({ ...plan, next, reasons: [next.reason] });
 
-  // One removal can leave several device classes with only two hosts. All of their pools change in one step, so
-  // that the placement model evaluates them together.
+  // One removal of OSDs can leave several device classes with only two hosts. The pools of all those classes get their
+  // narrower failure domain in one step, so that the placement model evaluates the changes together.
   const cramped = facts.classPools.filter(
     (pool) => givesWay(pool.shape.deviceClass ?? facts.defaultClass) && isCramped(facts, pool),
   );

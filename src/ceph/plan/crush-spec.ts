@@ -26,8 +26,9 @@ const consentSchema = z.object({ bytes: z.number().nonnegative(), until: z.iso.d
 const automatic: DomainSpec = { level: "auto", downgrade: false };
 
 /**
- * Parses the setting `crush.failure-domain`. An unreadable value counts as `auto`. The level also counts as `auto` if
- * `narrowingForRemoval` stored it, because that level is meant only for earlier versions.
+ * Parses the setting `crush.failure-domain`. An unreadable value counts as the level `auto`. A value that has
+ * `giveWayTo` also counts as `auto`. `narrowingForRemoval` writes such a value with the level `osd`, but that level is
+ * meant only for members that run an earlier version of microcephd.
  */
 export function parseDomainSpec(text: string | undefined): DomainSpec {
   const spec = parsed(specSchema, text) ?? automatic;
@@ -35,8 +36,9 @@ export function parseDomainSpec(text: string | undefined): DomainSpec {
 }
 
 /**
- * The setting that is stored when the operator confirms that removing these OSDs may narrow the failure domain. The
- * level `osd` is stored for members of an earlier version, which ignore `giveWayTo`.
+ * The setting that is stored when the operator confirms that removing these OSDs may narrow the failure domain. Current
+ * members read only `giveWayTo`. The setting also has the level `osd`, for members that run an earlier version of
+ * microcephd and do not know `giveWayTo`.
  */
 export function narrowingForRemoval(uuids: readonly string[]): DomainSpec {
   return { level: "osd", downgrade: true, giveWayTo: uuids };

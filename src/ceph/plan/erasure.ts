@@ -10,7 +10,10 @@ export interface ErasureProfile {
 
 export type Spread = Pick<RuleShape, "domain" | "pairs">;
 
-/** Wider profiles save little more space, and make every write and repair slower. */
+/**
+ * The highest `k` of an automatically chosen erasure-coding profile. More data shards would save little additional
+ * space, and would make every write and repair slower.
+ */
 const mostAutomaticDataShards = 4;
 
 export function profileText({ k, m }: ErasureProfile): string {
@@ -39,14 +42,18 @@ export function spreadOf({ k, m }: ErasureProfile, disks: readonly number[]): Sp
   if (disks.length < minDomains) {
     return disks.reduce((sum, count) => sum + count, 0) >= shards ? { domain: "osd" } : null;
   }
-  // Otherwise each host stores two shards. Every host then needs two disks, because CRUSH may choose any host. At least
-  // three parity shards are needed: a failed host takes two shards with it, and writes need one spare shard.
+  // There are fewer hosts than shards, so each host must store two shards. Every host then needs two disks, because
+  // CRUSH may choose any host. At least three parity shards are needed: a failed host makes two shards unavailable, and
+  // Ceph accepts writes only while one spare shard remains.
   const fitsPairs =
     shards % 2 === 0 && m >= 3 && disks.length >= shards / 2 && disks.every((count) => count >= 2);
   return fitsPairs ? { domain: "host", pairs: shards / 2 } : null;
 }
 
-/** Why `spreadOf` is null. `kind` names the disks, such as "hdd disks". */
+/**
+ * Explains to the user why these hosts cannot hold the profile's shards, for when `spreadOf` returns null. `kind` names
+ * the disks, such as "hdd disks".
+ */
 export function shortageText(profile: ErasureProfile, disks: readonly number[], kind: string): string {
   const shards = profile.k + profile.m;
   const total = disks.reduce((sum, count) => sum + count, 0);

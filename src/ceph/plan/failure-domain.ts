@@ -132,7 +132,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
         );
   }
   const count = bucketsOf(facts.osds, to).size;
-  // In a cluster without zones, "0 racks" would read like an outage.
+  // A cluster without zones gets its own message. The general message would say "0 racks", which reads like an outage.
   if (count === 0 && to === "rack" && spec.level === "auto")
     return late() ?? stay("the failure domain remains host, because no running OSD is in a zone");
   if (count < minDomains)

@@ -32,7 +32,10 @@ export interface GatewayHost {
    * preferred.
    */
   readonly refusals: number;
-  /** The bytes that the host lacks for one more daemon. Hosts that lack fewer come first. Default: 0. */
+  /**
+   * How many bytes of memory the host lacks for one more daemon. Hosts with a smaller shortfall are preferred. Default:
+   * 0.
+   */
   readonly memoryShortfall?: number;
   /** True if the member is in maintenance. Such a member is chosen last. */
   readonly maintained?: boolean;
@@ -76,8 +79,8 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const others = staying.filter((host) => !targets.includes(host) && isFree(host));
   const free = Math.max(0, spec.count - targets.length);
   const candidates = others.filter((host) => host.alive && !host.lost && !isPlaced(host));
-  // With `offFirst`, a daemon is removed before its replacement starts. A daemon on a lost host is therefore kept if no
-  // other host could run the replacement.
+  // With `offFirst`, a daemon is removed before its replacement starts. If no other host could run the replacement, the
+  // removal would leave the service one daemon short. In that case a daemon on a lost host is not removed.
   const isLeft = spec.offFirst === true && candidates.length === 0;
   const kept = others
     .filter((host) => isPlaced(host) && (isLeft || !host.lost))
@@ -110,7 +113,8 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const changed = desired.filter(
     (host) => host.alive && isPlaced(host) && settingsOf(host) !== settingsFor(host),
   );
-  // An open deployment to a host that has since failed does not block other changes.
+  // An unfinished deployment normally delays the reconfiguration of other daemons. It does not do so if its host has
+  // failed since the deployment began.
   const isChanging = placed.some(
     ({ handle, open }) => open && hosts.some((one) => one.alive && one.handle === handle),
   );

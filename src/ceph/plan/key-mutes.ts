@@ -10,8 +10,8 @@ export const olderClientChecks: readonly string[] = [
 export interface HealthMute {
   readonly code: string;
   /**
-   * A sticky mute remains after its check has cleared. Ceph removes any other mute when the check clears or its
-   * count grows.
+   * A sticky mute remains after its health check has cleared. Ceph removes a non-sticky mute when the check clears, or
+   * when the number of items that the check reports grows.
    */
   readonly sticky: boolean;
   /** False for a mute that an operator has set. */
@@ -41,10 +41,10 @@ export interface MuteChange {
 }
 
 /**
- * Decides how our health mutes must change. Ceph should warn about keys of the older type, unless the operator
- * explicitly requested every such key. A mute is sticky only while a requested key is being created. Afterwards it is a
- * plain mute, which Ceph itself removes when another older key appears, even if no microcephd is running. An operator's
- * mutes are never changed.
+ * Decides how microcephd's mutes of Ceph's health checks about older keys must change. Ceph should warn about keys of
+ * the older type, unless the operator explicitly requested every such key. While a requested key is being created, the
+ * mute is sticky. Afterwards the mute is plain (not sticky). Ceph itself removes a plain mute when another older key
+ * appears, even if no microcephd is running. Mutes that an operator has set are never changed.
  */
 export function planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes }: MuteFacts): MuteChange[] {
   const allAreChosen = holders.every((entity) => chosen.includes(entity));

@@ -11,7 +11,10 @@ export interface KeyedMember {
 }
 
 export interface KeyFacts {
-  /** The types that the monitors accept, create and use for tickets; null if they support only the older type. */
+  /**
+   * The key types that the monitors accept, create and use for tickets; null if the monitors support only the older key
+   * type.
+   */
   readonly ciphers: {
     readonly allowed: readonly string[];
     readonly preferred: string;
@@ -36,13 +39,16 @@ export type KeyStep =
   | { readonly act: "set"; readonly name: CipherSetting; readonly value: string }
   /** Replace a daemon's key and restart the daemon. */
   | { readonly act: "daemon"; readonly entity: string }
-  /** Replace a key that no member stores. */
+  /** Replace a key in the monitors only, because no member stores a copy of that key. */
   | { readonly act: "entity"; readonly entity: string }
   /** Replace the keys that encrypt tickets. */
   | { readonly act: "tickets" }
   /** Replace the keys of `client.admin` and `mon.`, and distribute them to all members. */
   | { readonly act: "own" }
-  /** Nothing more can be done. `away` lists unreachable daemons and `clients` the clients that keep an older key. */
+  /**
+   * The key renewal cannot continue. `away` lists the unreachable daemons that still have an older key, and `clients`
+   * lists the clients that keep an older key.
+   */
   | { readonly act: "stop"; readonly away: readonly string[]; readonly clients: readonly string[] };
 export type CipherSetting = "auth_allowed_ciphers" | "auth_preferred_cipher" | "auth_service_cipher";
 
@@ -94,8 +100,8 @@ export function nextKeyStep(facts: KeyFacts): KeyStep {
   const client = clients.find((entity) => !kept.includes(entity));
   if (client !== undefined && shutOut) return { act: "entity", entity: client };
   if (hasOlderShared || clients.length > 0) return { act: "stop", away, clients };
-  // The ticket keys are replaced only after all other keys. Running clients of older releases do not fetch new tickets
-  // afterwards, and would hang.
+  // The keys that encrypt tickets are replaced only after all other keys. Once those keys are replaced, running clients
+  // of older Ceph releases hang, because they do not fetch new tickets.
   if (olderTickets) return keepTickets ? nothing : { act: "tickets" };
   if (ciphers.allowed.includes(olderKind)) {
     return { act: "set", name: "auth_allowed_ciphers", value: newerKind };

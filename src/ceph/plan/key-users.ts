@@ -40,8 +40,8 @@ export interface KeyUser {
 
 /**
  * Lists the connected clients that would stop working if their key were replaced. On a member, a `client.admin` session
- * is listed only if it has an image open or a file system mounted. The other such sessions belong to microcephd and to
- * short commands, which pick up a new key by themselves.
+ * is listed only if it has an image open or a file system mounted. A member's other `client.admin` sessions belong to
+ * microcephd and to short commands, which pick up a new key by themselves.
  */
 export function keyUsers({ sessions, storageClients, members }: ClientFacts): KeyUser[] {
   const inKernels = members.flatMap(({ name, kernel }) =>

@@ -58,8 +58,8 @@ export interface BudgetedDaemon {
   /** `osd`, `mon`, `mgr`, `mds`, or the type of a service. */
   readonly type: string;
   /**
-   * Set if the budget cannot change the daemon's size. This is the memory target that an operator has set, or the
-   * service's own estimate of its memory use.
+   * The daemon's memory size, if the memory budget cannot change that size. The value is either the memory target that
+   * an operator has set, or a service's own estimate of its memory use.
    */
   readonly fixedBytes?: number | undefined;
 }
@@ -102,7 +102,10 @@ export function tunableOf(type: string): Tunable | undefined {
   return tunables.get(type);
 }
 
-/** The budget of a host whose operator has set none. The system keeps a tenth, at least 384 MiB and at most 4 GiB. */
+/**
+ * The default memory budget of a host, for when the operator has set no budget. A tenth of the host's memory is left
+ * for the operating system, but at least 384 MiB and at most 4 GiB.
+ */
 export function defaultBudget(totalBytes: number): number {
   const reserve = Math.min(Math.max(totalBytes / 10, 384 * mib), 4 * gib);
   return wholeMib(Math.max(0, totalBytes - reserve));
@@ -155,8 +158,8 @@ export function memoryState({
 }
 
 /**
- * Converts the daemon groups that a member has published back into input for `planMemory`. Callers use this to plan
- * with another budget or with more daemons.
+ * Converts the memory plan that a member has published (its `DaemonGroup` list) back into input for `planMemory`.
+ * Callers use this to plan with another budget or with more daemons.
  */
 export function daemonsOf(facts: { readonly daemons: readonly DaemonGroup[] }): BudgetedDaemon[] {
   return facts.daemons.flatMap(({ type, count, bytes, source }) =>

@@ -121,7 +121,8 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
 
 /**
  * The first network in which every host has an address. A network in which the hosts' addresses all differ is
- * preferred. Equal addresses indicate a local bridge, which has the same address on many hosts.
+ * preferred. If several hosts have the same address, the network is probably a host-local bridge, which does not
+ * connect the hosts.
  */
 function sharedNetwork(
   { networks, addressIn }: Pick<RenumberFacts, "networks" | "addressIn">,

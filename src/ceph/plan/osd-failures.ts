@@ -4,10 +4,13 @@ import { osdFailureLimit } from "../../health/osd-faults.ts";
 export interface OsdSample {
   /** Milliseconds since the epoch. */
   readonly at: number;
-  /** Changes when the OSD is started or restarted on purpose. */
+  /**
+   * The PID of the OSD's supervisor. It changes only when the OSD is started or restarted on purpose, and not when the
+   * OSD crashes.
+   */
   readonly supervisorPid: number | null;
   readonly restarts: number;
-  /** 128 + the signal number if a signal ended the last run. */
+  /** The exit status of the OSD's last run. It is 128 plus the signal number if a signal ended that run. */
   readonly lastExit: number | null;
   /** The epoch of the OSD map in which the OSD last came up. */
   readonly upFrom: number;
@@ -31,14 +34,17 @@ export interface OsdHistory {
 export const failureLimit: number = osdFailureLimit;
 const failureWindowMs = 3_600_000;
 
-/** SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. An OSD aborts on an I/O error and when a thread is stuck for long. */
+/**
+ * The exit statuses that count as a crash: those of SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. An OSD aborts itself
+ * after an I/O error, and when one of its threads is stuck for a long time.
+ */
 const crashExits: readonly (number | null)[] = [132, 134, 135, 136, 139];
 
 /**
- * Adds a sample to the history of an OSD. A crash or stall counts as a failure only when the OSD comes up again. Such
- * returns are the problem, because each one resets the timer after which Ceph marks the OSD out. An OSD that stays down
- * is marked out anyway. Outages without a sign of a crash or a stall do not count, because the network, the OOM killer
- * or an operator caused them.
+ * Adds a sample to the failure history of an OSD. A crash or a stall counts as a failure only when the OSD comes up
+ * again. An OSD that keeps coming back is harmful, because each return resets the timer after which Ceph would mark the
+ * OSD out. An OSD that stays down needs no counting, because Ceph marks it out. An outage without a sign of a crash or
+ * a stall does not count, because the network, the OOM killer or an operator caused that outage.
  */
 export function recordSample(history: OsdHistory | undefined, sample: OsdSample): OsdHistory {
   if (history === undefined || history.last.supervisorPid !== sample.supervisorPid) {

@@ -4,13 +4,13 @@
  */
 export const cephPerOsd = 250;
 /**
- * The number of placement groups of a new pool. With Ceph's default of 32, S3 and one file system do not fit on
- * three disks.
+ * The number of placement groups of a new pool. With Ceph's default of 32, the pools of S3 and of one file system would
+ * exceed Ceph's limit of placement groups per OSD in a cluster with three disks.
  */
 export const newPoolPgs = 16;
 /** With fewer placement groups than this, a pool's data is spread too unevenly. */
 const fewest = 4;
-/** Ceph calculates its limit as if there were at least this many OSDs. */
+/** Ceph calculates the cluster's limit of placement groups as if the cluster had at least this many OSDs. */
 const countedOsds = 3;
 
 export interface PgFacts {
@@ -20,7 +20,7 @@ export interface PgFacts {
   readonly perOsd: number;
 }
 
-/** How many more placement group replicas Ceph's limit allows. */
+/** How many more placement group replicas the cluster can have before it reaches Ceph's limit (mon_max_pg_per_osd). */
 export function pgCapacity({ pools, osds, perOsd }: PgFacts): number {
   const made = pools.reduce((sum, { pgNumSoon, size }) => sum + pgNumSoon * size, 0);
   return Math.max(0, perOsd * Math.max(osds, countedOsds) - made);

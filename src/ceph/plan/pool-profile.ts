@@ -7,7 +7,7 @@ export interface ProfileFacts {
   readonly osds: number;
   /** OSDs that are down but still in, and are not being removed. */
   readonly downOsds?: number;
-  /** True while some OSDs are being removed, so that their data must fit on the remaining OSDs. */
+  /** True while some OSDs are being removed. Pool sizes must then be small enough for the remaining OSDs. */
   readonly givesWay?: boolean;
   /** Milliseconds for which the number of OSDs has not changed. */
   readonly stableMs: number;
@@ -20,7 +20,7 @@ export interface ProfileFacts {
 interface OwnPool {
   readonly name: string;
   readonly size: number;
-  /** The result of `replicaLimit` for the pool's rule. */
+  /** The highest number of replicas that the pool's CRUSH rule can place (see `replicaLimit`). */
   readonly limit?: number;
 }
 
@@ -30,8 +30,8 @@ export interface ProfileStep {
   /** The pools from `ourPools` whose size changes. */
   readonly pools: readonly string[];
   /**
-   * The maximum size of Ceph's own pools. It is set if OSDs are waiting to be removed, and the remaining OSDs could not
-   * hold more replicas than this.
+   * The maximum number of replicas of the pools that Ceph created for itself. The limit is set only if OSDs are waiting
+   * to be removed, and the remaining OSDs could not hold more replicas than this.
    */
   readonly most?: number;
   readonly reason: string;
@@ -53,8 +53,8 @@ export function minSizeFor(size: number): number {
  */
 export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileStep | null {
   if (facts.osds === 0) return null;
-  // An OSD that is down neither raises nor lowers the default size. Otherwise a pool that is created during the outage
-  // would permanently keep the changed size.
+  // An OSD that is down neither raises nor lowers the default pool size. Otherwise a pool that is created during the
+  // outage would permanently have a different number of replicas than intended.
   const retainedSize = Math.min(facts.defaultSize, facts.osds + (facts.downOsds ?? 0));
   const size = facts.members >= 3 ? fullSize : Math.min(fullSize, Math.max(facts.osds, retainedSize));
   const namesOf = (desired: (pool: OwnPool) => boolean): string[] =>

@@ -11,9 +11,12 @@ interface Candidate {
 }
 
 /**
- * Chooses up to `count` candidates for the voter or monitor role. The criteria are, in this order: the member is
- * preferred, it is not in maintenance, its zone has the fewest members with the role, it has been online for a while
- * (`steady`), and it was admitted earliest.
+ * Chooses up to `count` candidates for the voter or monitor role. Candidates are ranked by these criteria, in order:
+ * - The member's `rolePreference` is `preferred`.
+ * - The member is not in maintenance.
+ * - The member's zone has the fewest members with the role.
+ * - The member has been online for a while (`steady`).
+ * - The member was admitted earliest.
  */
 export function spread<T extends Candidate>(
   from: readonly T[],

@@ -44,8 +44,8 @@ export function desiredQuorum(
   );
   const others = staying.filter((member) => isVoter(member) && !isAway(member) && !isNamed(member));
   const yielding = new Set(givingWay(named, others, target));
-  // A lost member may come back with its monitor after its voter role has moved to another member. That monitor must
-  // then be given up, so that a member on which the operator enabled the monitor can run one.
+  // A lost member may come back with its monitor after its voter role has moved to another member. The returned member
+  // must then give up its monitor, to make way for a member on which the operator has enabled a monitor.
   if (named.length > 0 && named.length + others.length >= target) {
     for (const member of staying) {
       if (monitors.has(member.handle) && !isVoter(member) && !isNamed(member)) yielding.add(member);
@@ -57,8 +57,9 @@ export function desiredQuorum(
     return named.includes(member) ? { ...member, rolePreference: "preferred" } : member;
   };
   const pinned = members.map(spec);
-  // While a monitor is lost, roles are not moved between zones, so that the lost monitor is replaced first. If its
-  // member were marked to give up its roles, the member would keep the lost monitor until a successor runs.
+  // While a monitor is lost, roles are not moved between zones, so that the lost monitor is replaced first. A move
+  // could mark the lost monitor's member as `away`. The planner removes the monitor of an `away` member only after a
+  // successor runs, so the lost monitor would stay in the map.
   const zoned = hasLostMonitor ? null : followZones(pinned, target, { voters, monitors });
   const reasons = [...spared].map(
     ({ handle }) =>

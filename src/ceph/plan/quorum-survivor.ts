@@ -17,7 +17,7 @@ export interface PairFacts {
   readonly recordedEpoch: number;
 }
 
-/** A map of two monitors, one of which has failed. */
+/** A monitor map with exactly two monitors, one of which has failed. The remaining monitor has no quorum. */
 export interface BrokenPair {
   readonly survivor: { readonly peer: PeerId; readonly handle: Handle };
   readonly lost: { readonly peer: PeerId; readonly handle: Handle };
@@ -27,8 +27,8 @@ export interface BrokenPair {
 }
 
 /**
- * Finds a map of two monitors in which one monitor has failed, so that the survivor may be asked to continue alone.
- * `obstacleToContinuing` makes the final check, on the survivor's store.
+ * Detects that the monitor map has exactly two monitors and that one of them has failed. The surviving monitor may then
+ * be asked to continue alone. Before that happens, `obstacleToContinuing` checks the survivor's store.
  */
 export function findBrokenPair({ members, reports, recordedEpoch }: PairFacts): BrokenPair | null {
   const running = [...reports.values()].filter((report) => report !== null);
@@ -58,7 +58,7 @@ export function findBrokenPair({ members, reports, recordedEpoch }: PairFacts): 
 /** What the store of a stopped monitor has committed. */
 export interface MonitorStore {
   readonly epoch: number;
-  /** In the order of their ranks. */
+  /** The monitors in the committed monitor map, in the order of their ranks. */
   readonly monitors: readonly string[];
   readonly electsByRank: boolean;
   /** True if the monitor has accepted a Paxos proposal and does not know whether it was committed. */

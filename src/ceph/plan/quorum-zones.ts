@@ -54,8 +54,9 @@ export function followZones(
   const present = Math.min(
     ...[voters, monitors].filter(({ length }) => length > 0).map(zonesToleratedByQuorum),
   );
-  // While more than `target` members have the roles, as in the middle of a move, the new set need not be better than
-  // the current set. The zones then decide which members keep their roles.
+  // Normally the roles move only if the new set of members tolerates the loss of more zones than the current set. In
+  // the middle of a move, more than `target` members have the roles. It is then enough that the new set tolerates the
+  // loss of one zone, so that the spread over zones decides which members keep their roles.
   if (zonesToleratedByQuorum(best) <= (incumbents.length > target ? 0 : present)) return null;
   return members.map((member) => {
     if (best.includes(member)) return { ...member, rolePreference: "preferred" };

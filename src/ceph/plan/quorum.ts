@@ -65,7 +65,7 @@ export interface QuorumPlan {
   readonly next: QuorumStep | null;
   /** A monitor that can be added in parallel with `next`, on a member that is a voter or is about to become one. */
   readonly beside: QuorumStep | null;
-  /** Why there is, or is not, a next change. */
+  /** Sentences that explain the next change, or explain why no change is planned. */
   readonly reasons: readonly string[];
   /** True if the leader must give up its voter role, so another voter has to take the lease first. */
   readonly handOver: boolean;
@@ -274,9 +274,10 @@ function missing(count: number, target: number): number {
 }
 
 /**
- * Adds a monitor while voters are still being added. After a change, etcd refuses another member for five seconds. Ceph
- * has no such delay, so a future voter may get its monitor before it becomes a voter. If that member fails in between,
- * its monitor is handled like any lost monitor. If the member's etcd never starts, the member keeps its monitor.
+ * Plans a monitor that is added in parallel, while voters are still being added. After each membership change, etcd
+ * refuses to add another member for five seconds. Ceph has no such delay, so a future voter may get its monitor before
+ * it becomes a voter. If that member fails before it becomes a voter, its monitor is handled like any lost monitor. If
+ * the member's etcd never starts, the member keeps its monitor.
  */
 function monitorBeside(
   facts: QuorumFacts,
@@ -349,8 +350,8 @@ function shrinkMonitors(
   const rank = (member: QuorumMember): readonly number[] => [
     Number(facts.monitorsInQuorum.includes(member.handle)),
     Number(!member.maintained),
-    // The leader's monitor is removed last. A member loses its voter role after its monitor, and the leader must be the
-    // last member to lose its voter role.
+    // The leader's monitor is removed last. A member loses its voter role only after it has lost its monitor, and the
+    // leader must be the last member to lose its voter role.
     Number(member.peer === facts.self),
     -member.admitted,
   ];

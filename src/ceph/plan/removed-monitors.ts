@@ -4,8 +4,8 @@ import type { QuorumMember, QuorumStep } from "./quorum.ts";
 
 /**
  * Finds a monitor that the journal lists but that someone has removed from the monitor map with Ceph's own commands.
- * The returned step records the removal, so that the monitor's host cleans up. The caller uses this step only if no
- * other change is due.
+ * The returned step records the removal in the journal, so that the monitor's host stops the monitor and deletes its
+ * store. The caller uses this step only if no other change is due.
  */
 export function removedByHand(
   decided: ReadonlySet<Handle>,

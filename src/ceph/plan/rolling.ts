@@ -133,7 +133,7 @@ export function knowsNewerKeys(version: string): boolean {
  */
 export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[] {
   const running = daemons.flatMap(({ type, id, running: version, down, installed: ownProgram }) =>
-    // The version of a program that is not Ceph's says nothing about keys.
+    // Daemons that are not part of Ceph are skipped, because their version does not show which key types they can read.
     ownProgram !== undefined || down || knowsNewerKeys(version) ? [] : [`${type}.${id}`],
   );
   const hosts = [...installed].flatMap(([host, version]) => (knowsNewerKeys(version) ? [] : [host]));

@@ -1,13 +1,16 @@
 import type { CrushRule } from "../command/commands.ts";
 import { type FailureDomain, ourRules } from "./failure-domain.ts";
 
-/** What one of the managed CRUSH rules does. The rule's name encodes all of it. */
+/** The properties of a managed CRUSH rule. The rule's name encodes all of these properties. */
 export interface RuleShape {
   readonly erasure: boolean;
   readonly domain: FailureDomain;
   /** The number of hosts that hold two shards each. Absent if every failure domain holds one replica or shard. */
   readonly pairs?: number;
-  /** Null means the default class, which is every disk until the default rules are restricted to a class. */
+  /**
+   * The rule's device class. Null means that the rule uses the same disks as the default rules: all disks, or the class
+   * to which the default rules have been restricted.
+   */
   readonly deviceClass: string | null;
 }
 
@@ -19,7 +22,9 @@ export function ruleName({ erasure, domain, pairs, deviceClass }: RuleShape): st
   return `microceph_${erasure ? "erasure" : "auto"}_${spread}${deviceClass === null ? "" : `_${deviceClass}`}`;
 }
 
-/** Null for the two-host rule, and for every rule that is not managed. */
+/**
+ * Parses the name of a managed CRUSH rule. Returns null for the two-host rule, and for every rule that is not managed.
+ */
 export function ruleShape(name: string): RuleShape | null {
   const [, kind, level, pairs, deviceClass = null] = namePattern.exec(name) ?? [];
   if (kind === undefined || (kind === "auto" && pairs !== undefined)) return null;

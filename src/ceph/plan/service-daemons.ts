@@ -3,7 +3,7 @@ import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import { chooseInTurn, crowding, zonesTolerated } from "./zones.ts";
 
-/** Daemons placed by count: managers and metadata servers. */
+/** The daemon types of which the planner runs a certain number in the cluster: managers and metadata servers. */
 export type CountedDaemon = "mgr" | "mds";
 
 /**
@@ -26,7 +26,7 @@ export interface DaemonFacts {
     readonly away: boolean;
     /** True if the member is chosen before others. */
     readonly preferred: boolean;
-    /** The bytes that the member lacks for one more daemon. Default: 0. */
+    /** How many bytes of memory the member lacks for one more daemon. Default: 0. */
     readonly memoryShortfall?: number;
     readonly zone?: string | null;
     /** True if the member is in maintenance. Such a member is chosen last. */
@@ -110,8 +110,8 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
 }
 
 /**
- * How many managers and metadata servers should run. Both numbers are `usual`, but there is at least one metadata
- * server for each file system, plus one standby.
+ * How many managers and metadata servers should run. Normally both numbers equal the parameter `usual`. The number of
+ * metadata servers is raised if necessary, to one for each file system plus one standby.
  */
 export function limitsFor(usual: number, fileSystems: number): DaemonFacts["limit"] {
   return { mgr: usual, mds: Math.max(usual, fileSystems + 1) };
@@ -229,8 +229,8 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
 }
 
 /**
- * The operator's requests for a type. A metadata server also counts as disabled on a member whose handle Ceph
- * does not accept as its name.
+ * The members on which the operator has enabled or disabled daemons of this type. A metadata server also counts as
+ * disabled on a member if Ceph does not accept the member's handle as the name of a metadata server.
  */
 function specOf({ specs, members }: DaemonFacts, type: CountedDaemon): CountedSpec {
   const { targets, off } = specs?.[type] ?? emptySpec;

@@ -21,8 +21,9 @@ export interface SharedHosts {
 type LiveOsd = Pick<OsdNode, "host"> & Partial<Pick<OsdNode, "deviceClass">>;
 
 /**
- * Reports what the rules allow, not where the data is now. `osds` are the OSDs that are up and in. Hosts are counted
- * for each device class.
+ * Finds the pools whose CRUSH rules allow several replicas on one host. The result describes what the rules allow, and
+ * not where the data is now. `osds` are the OSDs that are up and in. Hosts are counted separately for each device
+ * class.
  */
 export function sharedHosts(
   pools: readonly Pool[],

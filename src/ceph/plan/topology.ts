@@ -66,7 +66,10 @@ export function rackOf(zone: string): string {
   return `${rackPrefix}${zone}`;
 }
 
-/** The name of a rack as operators know it. */
+/**
+ * The zone name of a rack bucket, which is the name that operators know. A rack that microcephd did not create keeps
+ * its bucket name.
+ */
 export function zoneOfRack(rack: string): string {
   return isOurRack(rack) ? rack.slice(rackPrefix.length) : rack;
 }
@@ -133,8 +136,9 @@ function isOurs({ name, type, parent }: Bucket, { zones, formerHosts }: Topology
   if (type === "rack") return isOurRack(name) && parent === ourRoot;
   if (type === "root") return name === awaitingZone.root;
   if (type !== "host" || !isOurParent(parent)) return false;
-  // A member's empty bucket is kept if it is for a zone or below `awaiting-zone`. `disk add` creates such a bucket
-  // before the first OSD starts, and without the bucket the OSD would start directly below the root.
+  // A member's empty host bucket is kept if the member has a zone, or if the bucket is below the root `awaiting-zone`.
+  // `disk add` creates the bucket in the right place before the host's first OSD starts. If the bucket were removed,
+  // the OSD would create it again directly below the root `default`.
   if (zones.has(name)) return zones.get(name) === null && parent !== awaitingZone.root;
   return formerHosts.has(name);
 }

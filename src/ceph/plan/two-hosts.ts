@@ -39,7 +39,10 @@ export interface LayoutFacts {
   readonly pools: readonly LayoutPool[];
   readonly defaultRule: string | null;
   readonly defaultSize: number;
-  /** False if the operator has chosen another layout, or while OSDs are being removed. */
+  /**
+   * Whether the cluster may switch to the two-host layout automatically. False if the operator has chosen another
+   * layout, or while OSDs are being removed.
+   */
   readonly mayEnter: boolean;
   /**
    * True if the leader switched to the two-host layout by itself only moments ago. The cluster is then probably still

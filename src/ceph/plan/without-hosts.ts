@@ -10,7 +10,7 @@ export interface Serving {
   readonly votersAlive: readonly string[];
   readonly managers: readonly string[];
   readonly metadataServers: readonly string[];
-  /** How many metadata servers the file systems need. At least one is always kept. */
+  /** How many metadata servers the file systems need. Even if this is 0, one metadata server counts as needed. */
   readonly ranks?: number;
 }
 

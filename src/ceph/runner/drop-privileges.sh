@@ -11,7 +11,8 @@
 set -uf
 IFS='
 '
-# Access is tested with a user ID that Debian reserves, because the daemon's user could kill or trace its own test.
+# File access is tested under a user ID that Debian reserves, and not under the daemon's user ID. A compromised daemon
+# could kill or trace a test process of its own user, and so force the fallback to root.
 test_uid=65533
 
 # Sets `reason` and fails.
@@ -46,13 +47,14 @@ check_paths() {
   [ -z "$denied" ] || refuse "the user $user cannot read ${denied%/.}"
 }
 
-# Sets `devices` to the block devices that links in the home directory point to. The daemon can create links there
-# too, so only those that it does not own count.
+# Sets `devices` to the block devices that symbolic links in the home directory point to. The daemon can create links
+# there too, so links that the daemon's user owns are ignored.
 find_devices() {
   devices=
   [ -n "$writable" ] || return 0
   untrusted=$uid
-  # Only an administrator can have given the directory itself to the user, and `chown -R` includes the links.
+  # If the daemon's user owns the home directory itself, an administrator must have run `chown -R`, which also changes
+  # the owner of root's links. In that case the links that the daemon's user owns are trusted.
   if [ "$(stat -c %u "$real_home")" = "$uid" ]; then untrusted=$test_uid; fi
   links=$(find "$real_home" -mindepth 1 -maxdepth 1 -type l ! -uid "$untrusted")
   for link in $links; do
@@ -65,8 +67,9 @@ find_devices() {
   done
 }
 
-# Covers each device's node with one that the user can open, in this process's own mount namespace. The host's nodes stay
-# unchanged, so udev has nothing to reset, and the user's access ends with the process.
+# Bind-mounts a device node that the daemon's user can open over the node of each device. The mounts exist only in this
+# process's own mount namespace. The host's device nodes stay unchanged, so udev has no permissions to reset, and the
+# user's access ends with the process.
 cover_devices() {
   nodes=$unit_directory/devices
   mkdir -p "$nodes" && mount -n -t tmpfs -o mode=700,size=64k,dev,nosuid,noexec devices "$nodes" ||
@@ -87,14 +90,16 @@ share_home() {
   chmod 2750 "$real_home"
 }
 
-# The daemon owns everything in its home directory except `root_files`, `shared_files` and links. It cannot replace
-# those, because the directory stays root's and is sticky. The directory opens last, so an interrupted first run is
-# repeated in full.
+# Gives the daemon's user everything in its home directory, except `root_files`, `shared_files` and symbolic links. The
+# daemon cannot replace those exceptions, because the directory itself stays owned by root and has the sticky bit. The
+# directory's final group and mode are set last. If the first run is interrupted, the next run therefore finds the old
+# mode and repeats all steps.
 hand_over_home() {
   set -- -type l -o -name '.*'
   for name in $root_files $shared_files; do set -- "$@" -o -path "./$name"; done
   if [ "$(stat -c %u:%g:%a .)" = "0:$gid:3770" ]; then
-    # Root's tools may have left files behind. A file with a second name could be a hard link that the user created.
+    # Tools that ran as root may have left files behind, which are now given to the daemon's user. A file with several
+    # hard links is skipped, because the user could have created a hard link to a file that it must not own.
     find . -mindepth 1 \( "$@" \) -prune -o \( -type d -o -links 1 \) ! -uid "$uid" \
       -execdir chown -h "$uid:$gid" {} +
   else
@@ -110,12 +115,14 @@ share_file() {
   if [ "$(stat -c %u "$1" 2>/dev/null)" = 0 ] && ! [ -h "$1" ]; then chgrp "$gid" "$1" && chmod "$2" "$1"; fi
 }
 
-# Only root can write to the directories that contain these paths, except for stale files, which are only unlinked.
+# Creates the daemon's output directories and log files, and deletes stale files. Changing the owner of these paths is
+# safe, because only root can write to their parent directories. Stale files may be in a directory that the daemon can
+# write to, but they are only unlinked.
 prepare_outputs() {
   for entry in $directories; do
     mode=${entry%% *} entry=${entry#* }
     owner=${entry%% *} path=${entry#* }
-    # A full disk is no reason to run as root.
+    # If the directory cannot be created, for example on a full disk, skip it instead of running the daemon as root.
     mkdir -p "$path" || continue
     chown "$owner" "$path" && chmod "$mode" "$path" || refuse "the owner of $path cannot be changed" || return
   done
@@ -128,7 +135,8 @@ prepare_outputs() {
   return 0
 }
 
-# Prints a path with this process's ID in place of `$pid`. The daemon keeps that ID.
+# Prints a path with this process's ID in place of `$pid`. The daemon gets the same ID, because this script ends with
+# `exec`.
 with_pid() {
   case $1 in
     *\$pid*) printf '%s\n' "${1%\$pid*}$$${1##*\$pid}" ;;
@@ -136,9 +144,10 @@ with_pid() {
   esac
 }
 
-# Creates the PID file and the link to the socket. supervise.sh deletes the files in `run-files` when the daemon has
-# exited. Daemons can plant links at both paths, so each file is created elsewhere and then renamed. A failure does not
-# keep the daemon from starting.
+# Creates the daemon's PID file and the symbolic link to its socket. Both paths are listed in the file `run-files`, so
+# that supervise.sh deletes them when the daemon has exited. A compromised daemon could have put a symbolic link at
+# either path, so each file is created elsewhere and then renamed into place. A failure here does not keep the daemon
+# from starting.
 create_run_files() {
   link=$(with_pid "${link_path-}") new=$unit_directory/.run-file
   printf '%s\n' ${pid_file-} $link >"$unit_directory/run-files" && rm -f "$new" || return
@@ -154,7 +163,8 @@ prepare_home() {
 main() {
   if check_user && check_paths && find_devices; then
     if [ -n "$devices" ] && [ -z "${has_private_mounts-}" ]; then
-      # As a slave, the namespace follows the host's unmounts and keeps no file system busy.
+      # With slave propagation, an unmount on the host also applies in the new namespace. The namespace therefore keeps
+      # no file system busy.
       if unshare --mount --propagation slave true; then
         has_private_mounts=1 exec unshare --mount --propagation slave /bin/sh "$0" "$@"
       fi
@@ -170,6 +180,7 @@ main() {
   exec env -i "$@"
 }
 
-# The shell reads the whole script before it runs any of it, so an upgrade can replace this file at any time.
+# All work happens in `main`, which is called last. The shell has thus read the whole script before it does any work,
+# and an upgrade can replace this file at any time.
 main "$@"
 exit

@@ -16,7 +16,10 @@ import { defaultStopSeconds, specHash, UnitDirectory, unitNames } from "./unit-d
 export interface ProcessRunnerOptions {
   /** The directory of all units, `<state>/supervisors`. */
   readonly directory: string;
-  /** The path of supervise.sh. By default it is next to this module, and a bundle has its own copy. */
+  /**
+   * The path of supervise.sh. By default the script is next to this module. A bundled build of microcephd passes the
+   * path of its own copy.
+   */
   readonly script?: string;
   /** Whether programs run as the users that their specs name; default false. drop-privileges.sh is beside `script`. */
   readonly dropsPrivileges?: boolean;
@@ -42,14 +45,23 @@ export class ProcessRunner implements Runner {
   readonly #options: ProcessRunnerOptions;
   readonly #log: Logger;
   readonly #queues = new Map<string, Promise<unknown>>();
-  /** The units that were ensured and have not been stopped since. Their supervisors are restarted if they die. */
+  /**
+   * The units that should be running: `ensure` was called for them, and they have not been stopped since. Their
+   * supervisors are restarted if they die.
+   */
   readonly #desired = new Set<string>();
-  /** The suspended units, and whether each was supervised before. */
+  /**
+   * The suspended units. The value says whether the unit was running before the suspension, and so must be started by
+   * `resume`.
+   */
   readonly #suspended = new Map<string, boolean>();
   readonly #watchers = new Map<string, FSWatcher>();
   readonly #listeners = new Set<(status: UnitStatus) => void>();
   readonly #lastSeen = new Map<string, string>();
-  /** A repair is not awaited, because one that waits for a slow unit must not delay the repair of the others. */
+  /**
+   * Periodically restarts supervisors that have died. The task does not await the restarts, because one slow unit must
+   * not delay the next check of the other units.
+   */
   readonly #sweep = new PeriodicTask(() => void this.#repairAll());
   #wasOpened = false;
 
@@ -222,7 +234,8 @@ export class ProcessRunner implements Runner {
   async #stop(directory: UnitDirectory): Promise<void> {
     await directory.forbid();
     const stopMs = ((await directory.spec())?.stopSeconds ?? defaultStopSeconds) * 1000;
-    // The signal is repeated every second, because it can be lost between the shell's check and its `wait`.
+    // SIGTERM is repeated every second. The supervisor is a shell script, which misses a signal that arrives after it
+    // has checked for a stop request but before it calls `wait`.
     await endProcess(await directory.supervisor(), stopMs + stopMarginMs, 1000);
     // The program is ended separately, because it keeps running if its supervisor was killed. The program gets only one
     // SIGTERM, because some Ceph daemons mishandle a second one.

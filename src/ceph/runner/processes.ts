@@ -39,7 +39,7 @@ export function parseProcessRecord(text: string | undefined): ProcessRecord | un
   return pid > 1 ? { pid, start: match[2], boot: match[3] } : undefined;
 }
 
-/** The running children of a single-threaded process; none if it is gone. */
+/** The running child processes of a single-threaded process. The list is empty if that process has exited. */
 export async function childrenOf(parent: number): Promise<ProcessRecord[]> {
   const text = await readFile(`/proc/${parent}/task/${parent}/children`, "utf8").catch(() => "");
   const children: ProcessRecord[] = [];

@@ -29,7 +29,7 @@ export interface Account {
   readonly pidFile: string | null;
   /** A symbolic link to the program's socket that exists while the program runs. `$pid` stands for its PID. */
   readonly socketLink: { readonly path: string; readonly target: string } | null;
-  /** Names as in setpriv(1), such as `net_bind_service`. */
+  /** The Linux capabilities that the daemon keeps, named as in setpriv(1), such as `net_bind_service`. */
   readonly capabilities: readonly string[];
   /**
    * Further arguments and environment variables. The program gets them only if it really runs as `user`, and not if it

@@ -38,7 +38,10 @@ export const startDetached: StartSupervisor = ({ argv: [program, ...args] }) =>
 export const daemonSlice = "microceph.slice";
 
 const systemdMs = 20_000;
-/** The service of a supervisor that has just ended keeps its name for a moment. */
+/**
+ * How long to retry if the systemd service's name is taken. After a supervisor has exited, systemd keeps its service
+ * loaded for a moment, and refuses a new service of the same name.
+ */
 const nameTakenMs = 10_000;
 const nameTaken = /already (?:loaded|exists)/;
 
@@ -59,8 +62,8 @@ export function startInSystemd(
     try {
       await startService(run, supervisor, hardening(supervisor.sandbox));
     } catch (error) {
-      // In some containers, systemd may not create the namespaces that the sandbox needs, so retry without the sandbox.
-      // The program still switches to its unprivileged user.
+      // In some containers, systemd is not permitted to create the namespaces that the sandbox needs. The service is
+      // then started again without the sandbox. The program still switches to its unprivileged user.
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       await startService(run, supervisor, []);
       log?.warn({ unit: supervisor.unit, error: error.message }, "the daemon runs without systemd's sandbox");
@@ -85,7 +88,8 @@ function hardening({ writable, needsDevices }: Sandbox): string[] {
     "ProtectKernelLogs=yes",
     "ProtectKernelModules=yes",
     "ProtectKernelTunables=yes",
-    // Root is exempt from this limit, but the program's user is not.
+    // Raise the limit on processes and threads. Root is exempt from this limit, but the program's unprivileged user is
+    // not.
     "LimitNPROC=1048576",
     ...(needsDevices ? [] : ["PrivateDevices=yes"]),
   ];
@@ -99,7 +103,8 @@ async function startService(
   const properties = [
     "Type=exec",
     "KillMode=process",
-    // By default systemd would stop the supervisor when the kernel kills its program for lack of memory.
+    // By default, systemd would stop the whole service, including the supervisor, when the OOM killer kills the
+    // supervised program.
     "OOMPolicy=continue",
     `TimeoutStopSec=${stopSeconds}`,
     "LimitNOFILE=1048576",

@@ -93,8 +93,9 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
 }
 
 /**
- * Throws USAGE unless the pattern begins with a prefix such as `^/dev/sd` or `^/dev/disk/`, which shows whether it
- * means the kernel path or the stable path. A pattern such as `[bc]$` could match the wrong kind of path by accident.
+ * Throws USAGE unless the pattern begins with a prefix such as `^/dev/sd` or `^/dev/disk/`. A disk has both a kernel
+ * path and a stable path, and the prefix shows which path the user means. A pattern such as `[bc]$` could match the
+ * other path by accident.
  */
 function assertNamesOnePath(pattern: string, { devnode, kernelPath }: MatchFacts): void {
   if (/^\^?\/dev\/[a-z]{2}[^|]*$/i.test(pattern)) return;

@@ -61,8 +61,8 @@ export function planPartitions(
   for (const spec of [specs.wal, specs.db]) {
     for (const carrier of spec?.carriers ?? []) {
       const known = states.get(carrier.path);
-      // If the WAL and DB options select the same disk and only one of them has the action `reset`, the disk is reset,
-      // because the user did request that wipe.
+      // The user's WAL and DB options may select the same disk, and only one of the options may ask to wipe it
+      // (`reset`). The disk is then wiped, because the user did request the wipe.
       if (known === undefined || carrier.action === "reset") states.set(carrier.path, stateOf(carrier));
     }
   }
