@@ -31,7 +31,7 @@ function readFlagged(mask: number, file: string): IsDeprecated {
       if ((Number.parseInt(flags, 16) & mask) !== 0) found.add(`${name} ${address}`);
     }
   } catch {
-    // Without IPv6 there is no such table.
+    // A kernel without IPv6 has no /proc/net/if_inet6, so no address is flagged.
   }
   return (interfaceName, address) =>
     found.size > 0 &&

@@ -142,7 +142,7 @@ export class Discovery {
     return this.#core.instances();
   }
 
-  /** Queries whether an instance still exists. Without an answer, it is lost after 10 s. */
+  /** Queries whether an instance still exists. If no answer arrives within 10 s, the instance is reported as lost. */
   reconfirm(instance: string): void {
     this.#core.reconfirm(instance, this.#now());
     this.#step();

@@ -25,7 +25,7 @@ export function readJoinedGroups(directory = "/proc/net"): JoinedGroups | null {
       if (group !== undefined) groups.set(`${name} ${group}`, Number(index));
     }
   } catch (error) {
-    // A kernel without IPv6 has no second table.
+    // A kernel without IPv6 has no /proc/net/igmp6. The IPv4 groups alone are then a valid result.
     if (groups.size === 0 || (error as NodeJS.ErrnoException).code !== "ENOENT") return null;
   }
   return groups;
@@ -40,7 +40,7 @@ export class GroupMembership {
   readonly #key: string;
   readonly #index: number | undefined;
 
-  /** @param groups the tables just after the socket has joined the group */
+  /** @param groups the kernel's multicast groups, as read just after the socket joined `group` */
   constructor(interfaceName: string, group: string, groups: JoinedGroups | null) {
     // Node.js lists an address alias, such as `eth0:1`, as a separate interface. The kernel's tables use the name of
     // the device, `eth0`.

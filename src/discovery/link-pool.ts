@@ -37,7 +37,7 @@ interface Entry {
   link: InterfaceLink;
   /** Null if the socket could not even be created. */
   transport: LinkTransport | null;
-  /** Set once the socket is bound. */
+  /** The socket's membership of the mDNS multicast group. It is set once the socket is bound. */
   membership?: GroupMembership;
   state: "up" | "failed";
   error: string | null;

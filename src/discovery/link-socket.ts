@@ -17,8 +17,9 @@ import {
 import { toWire } from "./wire-format.ts";
 
 /**
- * A socket that is bound to this group receives no unicast packets. Routers do not forward the group (RFC 5771 section
- * 4), so every packet that arrives was sent on one of this host's links.
+ * The IPv4 multicast address of mDNS. A socket that is bound to this address receives no unicast packets. Routers do
+ * not forward packets to this address (RFC 5771 section 4), so every packet that arrives was sent on one of this host's
+ * links.
  */
 const group4 = "224.0.0.251";
 export const mdnsGroups = { 4: group4, 6: "ff02::fb" } as const;
@@ -49,8 +50,9 @@ export interface LinkSocketDeps {
    */
   readonly onSendError: (error: Error) => void;
   /**
-   * Called when the socket is unusable, because it could not be bound or could not join the group. Without the group,
-   * the library would send over the default route, which may be another link.
+   * Called when the socket is unusable, because it could not be bound or could not join the multicast group. If the
+   * socket has not joined the group, the multicast-dns library sends over the default route, which may use a different
+   * interface.
    */
   readonly onFailed: (error: Error) => void;
 }
@@ -135,8 +137,8 @@ export class LinkSocket implements LinkTransport {
   /**
    * Whether to accept a sender whose address is in none of this host's subnets. Such a sender can still be on the link,
    * for example with /32 addresses or with several subnets on one link (RFC 6762 section 11). We cannot tell which link
-   * the sender is on, so every link accepts its packets. The sender must use port 5353, and so never gets a unicast
-   * reply, which could be routed anywhere.
+   * the sender is on, so every link accepts its packets. The sender must use port 5353. A query from any other port
+   * would get a unicast reply, and a unicast reply could be routed to any network.
    */
   #mayBeOnLink({ address, port }: RemoteInfo): boolean {
     const { family, interface: name, elsewhere } = this.#link;

@@ -24,7 +24,10 @@ export interface NameResponderOptions {
 
 export interface NameResponderDeps {
   readonly log: Logger;
-  /** Called when `claimed` has changed, and when a link has been restarted after a fault. */
+  /**
+   * Called when the label that the responder answers for (`claimed`) has changed. Also called when a link has been
+   * restarted after a fault.
+   */
   readonly onChange: () => void;
 }
 

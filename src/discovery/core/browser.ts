@@ -15,14 +15,21 @@ const maxAddresses = 16;
 /** If no instance could be evicted from a full cache, eviction is not tried again for this long. */
 const evictionRetryMs = 250;
 /**
- * When an instance may be gone, it is reconfirmed (RFC 6762 section 10.4). Its records are queried at the offsets in
- * `reconfirmAskMs`, and expire after `reconfirmMs` unless an answer arrives.
+ * When there is a sign that an instance has disappeared, the instance is reconfirmed (RFC 6762 section 10.4). Its
+ * records are queried after each delay in `reconfirmAskMs`. If no answer arrives, the records expire after
+ * `reconfirmMs`.
  */
 const reconfirmMs = 10_000;
 const reconfirmAskMs = [0, 1_000, 3_000];
-/** The minimum interval between restarts of the query schedule after an instance was lost without a goodbye. */
+/**
+ * When an instance disappears without an mDNS goodbye, the query schedule restarts in order to find the instance again.
+ * This is the minimum interval between two such restarts.
+ */
 const restartIntervalMs = 60_000;
-/** The minimum interval between queries that are triggered by an unknown host's query. */
+/**
+ * When an unknown host queries for our service, we send an extra query to discover that host (see `#onQuery`). This is
+ * the minimum interval between two such extra queries.
+ */
 const triggeredQueryIntervalMs = 15_000;
 /**
  * The TTL in seconds of records that were learned from another host's mDNS probe. A short TTL is enough, because that
@@ -65,7 +72,10 @@ export class Browser {
   readonly #dirty = new Set<string>();
   #fullUntil = Number.NEGATIVE_INFINITY;
   #searchedAt = Number.NEGATIVE_INFINITY;
-  /** When to send the query that an unknown host's query has triggered, and when the last such query was sent. */
+  /**
+   * When the next extra query is due, and when the last extra query was sent. An extra query is sent to discover an
+   * unknown host that has queried for our service (see `#onQuery`).
+   */
   #triggeredQueryAt = Number.POSITIVE_INFINITY;
   #lastTriggeredQueryAt = Number.NEGATIVE_INFINITY;
   #refused = 0;
@@ -241,7 +251,9 @@ export class Browser {
     else instance.missing ??= new QuerySchedule(now, this.#random);
   }
 
-  /** Queries immediately whether an instance still exists. Without an answer, it is lost after 10 s. */
+  /**
+   * Queries immediately whether an instance still exists. If no answer arrives within 10 s, the instance is removed.
+   */
   reconfirm(key: string, now: number): void {
     const instance = this.#instances.get(key);
     if (instance === undefined) return;

@@ -8,7 +8,10 @@ import { fold, nextHost, nextInstance } from "./names.ts";
 import type { Identity } from "./record-set.ts";
 import type { Sender } from "./responder.ts";
 
-/** The multicast DNS port. A query from any other port comes from a simple resolver. */
+/**
+ * The multicast DNS port. A query from any other source port comes from a simple resolver, which is an ordinary DNS
+ * client such as `dig` (RFC 6762 section 6.7).
+ */
 export const mdnsPort = 5353;
 /** After this many conflicts within `conflictWindowMs`, each further probe is delayed (RFC 6762 section 8.1). */
 const maxConflicts = 15;
@@ -59,11 +62,14 @@ export class DiscoveryCore {
   readonly #links = new Map<string, Link>();
   readonly #table = new InstanceTable();
   #ownAddresses: ReadonlySet<string> = new Set();
-  /** The identity that was requested. `#identity` differs from it after a name conflict. */
+  /**
+   * The names and data that the caller asked to announce. `#identity` has the names in use, which differ after a name
+   * conflict.
+   */
   #announced: Identity | null = null;
   #identity: Identity | null = null;
   #conflicts: number[] = [];
-  /** There were too many conflicts, so every probe is delayed. */
+  /** True after too many name conflicts in a short time. Every further probe is then delayed. */
   #isSlow = false;
   #packets: OutgoingPacket[] = [];
   #changes: InstanceChange[] = [];
@@ -193,7 +199,10 @@ export class DiscoveryCore {
     return this.#table.list();
   }
 
-  /** Queries immediately whether an instance still exists. Without an answer, it is lost after 10 s. */
+  /**
+   * Queries immediately whether an instance still exists. If no answer arrives within 10 s, the instance is reported as
+   * lost.
+   */
   reconfirm(instance: string, now: number): void {
     for (const { browser } of this.#links.values()) browser.reconfirm(this.#keyOf(instance), now);
   }

@@ -157,7 +157,7 @@ export class LinkPublisher {
     if (own !== undefined) this.#queue.add(own, now, null);
   }
 
-  /** The reply to a simple resolver, or null. */
+  /** The unicast reply to a query from a simple resolver (an ordinary DNS client); null if we have no answer. */
   reply(query: Message): Message | null {
     return replyToSimpleResolver(query, this.#proven);
   }

@@ -12,7 +12,10 @@ export interface Question {
 /** The parts of a DNS message that DNS-SD uses: five record types of class IN. */
 export interface Message {
   readonly kind: "query" | "response";
-  /** 0 except in a query of a simple resolver and the reply to it. */
+  /**
+   * The DNS message ID. It is 0 in multicast DNS, except in a query from a simple resolver (an ordinary DNS client) and
+   * in the reply to that query.
+   */
   readonly id: number;
   /** TC bit: more known answers follow in another packet. */
   readonly truncated: boolean;
@@ -109,7 +112,8 @@ function readQuestion(question: z.infer<typeof questionSchema>): Question[] {
 function readRecord(record: z.infer<typeof recordSchema>): ResourceRecord[] {
   const type = recordTypes.find((known) => known === record.type);
   if (type === undefined || record.class !== "IN" || !isCleanName(record.name)) return [];
-  // Cap the TTL at our own longest, or one packet could occupy the cache for years.
+  // Limit the TTL to the longest TTL that we announce ourselves. Otherwise one packet could put a record into the cache
+  // for years.
   const ttl = Math.min(record.ttl ?? 0, otherTtl);
   const base = { name: record.name, ttl, flush: record.flush ?? false };
   switch (type) {

@@ -9,8 +9,8 @@ const joinMs = 120;
 /** How long the queue remembers that a record was sent. */
 const rememberMs = 60_000;
 /**
- * The maximum number of querying hosts that are tracked for one queued answer. If more hosts ask, the answer is sent
- * even if they all list it as a known answer later.
+ * The maximum number of querying hosts that are tracked for one queued answer. An answer is normally cancelled if all
+ * of those hosts report that they already know it. If more hosts than this have asked, the answer is always sent.
  */
 const maxQueriers = 64;
 
@@ -58,8 +58,8 @@ export class MulticastQueue {
   }
 
   /**
-   * Notes that one querier no longer needs a queued answer, because a later packet of its query lists the record as a
-   * known answer. The answer is dropped once no querier needs it.
+   * Notes that one querier no longer needs a queued answer, because a later packet from that querier lists the record
+   * as a known answer. The answer is dropped once no querier needs it.
    */
   cancel(identity: string, querier: string): void {
     const one = this.#waiting.get(identity);

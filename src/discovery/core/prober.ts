@@ -9,7 +9,9 @@ const probeIntervalMs = 250;
 /** How long the loser of a tie-break waits before it probes again (RFC 6762 section 8.2). */
 const tieBreakWaitMs = 1_000;
 
-/** Which of our names another host owns, or null if neither. */
+/**
+ * Which of our two names, the instance name or the host name, another host already owns; null if there is no conflict.
+ */
 export type NameConflict = "instance" | "host" | null;
 
 /** The schedule of the probes on one link. `step` returns what is due. */
@@ -43,7 +45,8 @@ export class Prober {
   }
 
   /**
-   * Call after losing a tie-break. The winner announces its records during the delay, and we then detect the conflict.
+   * Delays the probes. Call this after another host's simultaneous probe has won the tie-break for a name. The winner
+   * announces its records during the delay, and we then detect the name conflict.
    */
   postpone(now: number): void {
     this.#sent = 0;
@@ -57,8 +60,8 @@ export class Prober {
  */
 export function probeMessages(set: RecordSet): Message[] {
   const proposals = [...Map.groupBy(set.unique, ({ name }) => name)];
-  // A probe carries one question and all records for each name. A question is never larger than the smallest record
-  // with the same name, so the size of that record stands in for the size of the question.
+  // Estimates the bytes that one name adds to a probe: one question, plus all records of that name. The question is
+  // counted with the size of the name's smallest record, because a question is never larger than that record.
   const bytesOf = ([, records]: (typeof proposals)[number]): number =>
     records.reduce((sum, record) => sum + recordBytes(record), Math.min(...records.map(recordBytes)));
   return inPackets(proposals, bytesOf).map((group) => ({

@@ -1,10 +1,12 @@
 import type { Question } from "./message.ts";
 import { fold } from "./names.ts";
 
-/** The maximum number of questions per step, and the delay before the next step sends more. */
+/** At most `maxQuestions` DNS questions are sent in one batch. The next batch follows after `pauseMs`. */
 const maxQuestions = 64;
 const pauseMs = 250;
-/** The maximum length of the backlog. It grows far beyond one step only in an attack. */
+/**
+ * The maximum number of questions that wait to be sent. Only an attack makes the backlog much longer than one batch.
+ */
 const maxWaiting = 1_024;
 
 /** Limits the rate of the questions that other hosts' packets cause us to send. */

@@ -15,7 +15,10 @@ export interface CachedRecord {
   readonly receivedAt: number;
   /** When the record expires. This is earlier than its TTL implies after a goodbye, a flush or a reconfirmation. */
   expiresAt: number;
-  /** The record's owner has withdrawn it, so there is no reason to search for it. */
+  /**
+   * True if the host that announced the record has withdrawn it with a goodbye. There is then no reason to query for
+   * the record again.
+   */
   goodbye: boolean;
   /** The times at which to query the record again, in ascending order. */
   refreshAt: number[];
@@ -57,9 +60,10 @@ export class RecordCache {
   }
 
   /**
-   * Caches a record. If the record has the cache-flush bit, the other cached records of the same name and type expire.
-   * SRV and TXT records expire immediately. Records of other types may arrive spread over several packets, so they
-   * expire only if they were received more than `graceMs` ago, and only after another `graceMs`.
+   * Caches a record. If the record has the cache-flush bit, it replaces the other cached records of the same name and
+   * type. Replaced SRV and TXT records expire immediately. A set of records of any other type may arrive in several
+   * packets, so records that arrived within the last `graceMs` are kept. The older records of that set expire after
+   * another `graceMs`.
    * @returns false if the cache is full, or if the record is a goodbye for an unknown record
    */
   put(record: ResourceRecord, now: number, limit: number): boolean {

@@ -143,7 +143,8 @@ export function difference(
   const has = new Set(after.all.map(identityOf));
   const gone = before.all.filter((record) => !has.has(identityOf(record)));
   const changed = [...gone, ...after.all.filter((record) => !had.has(identityOf(record)))];
-  // The flush bit applies to a whole set, so if one address is added or removed, all addresses are announced again.
+  // The cache-flush bit makes clients drop all other records of the same name and type. If one address is added or
+  // removed, all addresses must therefore be announced again.
   const announced = after.all.filter((record) => changed.some(({ name, type }) => isOf(record, name, type)));
   const replaced = ({ name, type, flush }: ResourceRecord): boolean =>
     flush && after.all.some((record) => isOf(record, name, type));

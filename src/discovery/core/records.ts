@@ -82,7 +82,10 @@ export function dataBytes(body: RecordBody): Uint8Array {
   }
 }
 
-/** The first window of an NSEC record's bitmap (RFC 4034 section 4.1.2). */
+/**
+ * Encodes record types as the type bitmap of an NSEC record. Only the first window, for the types 0 to 255, is needed
+ * (RFC 4034 section 4.1.2).
+ */
 function typeBitmap(types: readonly RecordType[]): number[] {
   const numbers = types.map((type) => typeNumbers[type]);
   const bytes = Array.from({ length: (Math.max(0, ...numbers) >> 3) + 1 }, (_, index) =>

@@ -8,7 +8,10 @@ import { identityOf, type ResourceRecord, recordBytes } from "./records.ts";
 const sharedDelayMs = { from: 20, to: 120 };
 /** The range of the delay for a query whose known answers continue in another packet (RFC 6762 section 7.2). */
 const truncatedDelayMs = { from: 400, to: 500 };
-/** The maximum TTL in a reply to a simple resolver, which does not follow cache updates (RFC 6762 section 6.7). */
+/**
+ * The maximum TTL in a reply to a simple resolver (an ordinary DNS client). The TTL is short, because such a client
+ * does not receive multicast updates of its cached records (RFC 6762 section 6.7).
+ */
 const simpleResolverTtl = 10;
 
 export interface Sender {
@@ -44,7 +47,10 @@ export function answerQuery(
   }
 }
 
-/** A known answer suppresses ours only if at least half of its TTL is left (RFC 6762 section 7.1). */
+/**
+ * Whether a known answer in a query is recent enough that we need not send our own record. At least half of the
+ * record's TTL must be left (RFC 6762 section 7.1).
+ */
 function isFresh(known: ResourceRecord, set: RecordSet): boolean {
   const identity = identityOf(known);
   const own = set.all.find((record) => identityOf(record) === identity);

@@ -17,8 +17,9 @@ const slowRetryMs = 5_000;
 const quickRetries = 5;
 
 /**
- * The addresses that are exempt from name conflicts. The set is empty, so even this host's own addresses cause a
- * conflict: if a local avahi-daemon uses the same host name, avahi must be able to keep that name.
+ * The addresses whose records never count as a name conflict. For a shared name this set is empty, so even a record
+ * with one of this host's own addresses is a conflict. If an avahi-daemon on this host uses the same host name, the
+ * shared name is thus renamed, and avahi keeps its name.
  */
 const noAddresses: ReadonlySet<string> = new Set();
 

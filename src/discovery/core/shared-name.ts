@@ -34,7 +34,10 @@ export interface SharedService {
 const encoder = new TextEncoder();
 const maxStringBytes = 255;
 
-/** The record by which the machines of one owner recognise each other's responses. */
+/**
+ * A TXT record that contains the shared name's `owner`. Machines that may announce the same shared name recognise each
+ * other's responses by this record.
+ */
 export function ownerRecord({ owner, label }: SharedName): ResourceRecord {
   const data = [encoder.encode(`owner=${owner}`)];
   return { name: `${label}.local`, type: "TXT", ttl: otherTtl, flush: true, data };

@@ -24,7 +24,10 @@ export type WsdRequest = { readonly messageId: string } & (
 );
 
 interface Element {
-  /** The qualified names from the root to this element, with the prefixes of `namespaces`. */
+  /**
+   * The qualified names of the elements from the root to this element. The names use our own prefixes (see
+   * `namespaces`), and not the sender's prefixes.
+   */
   readonly path: string;
   /** The namespaces that are in scope, by the sender's prefixes. */
   readonly scope: ReadonlyMap<string, string>;
@@ -94,7 +97,10 @@ function elementsOf(xml: string): Element[] {
   return open.length === 0 ? elements : [];
 }
 
-/** Replaces the sender's prefix with ours, or with `unknown`. */
+/**
+ * Replaces the sender's XML namespace prefix in a name with our prefix for the same namespace. A namespace that is not
+ * in `namespaces` gets the prefix `unknown`.
+ */
 function qualified(name: string, scope: ReadonlyMap<string, string>): string {
   const colon = name.indexOf(":");
   const uri = scope.get(name.slice(0, Math.max(colon, 0)));

@@ -61,7 +61,8 @@ export class WsdResponder {
       socket.addMembership(group.address, ownAddress);
       socket.setMulticastInterface(ownAddress);
       socket.setMulticastTTL(1);
-      // A local wsdd may already use the standard port. The messages include the port, so any other port works too.
+      // A wsdd daemon on this host may already use the standard port for the metadata server. Any free port works too,
+      // because our WS-Discovery messages tell clients the port.
       await once(server.listen(metadataPort, ownAddress), "listening").catch(() =>
         once(server.listen(0, ownAddress), "listening"),
       );
