@@ -7,15 +7,19 @@ export const keyUsageSchema = z.object({
   run: z.string().max(64),
   name: label,
   /**
-   * The node's relation to a cluster, which decides whether the node key can be replaced. A node that has a member's
-   * Ceph data on disk counts as `member`, even if its stored state does not say so.
+   * How far this node has joined a cluster: not at all, by accepting a claim, as a member, or as a removed member. The
+   * value decides whether the node may replace its key if another machine has the same key. A node that has a member's
+   * Ceph data on disk counts as `member`, even if its stored membership state says otherwise.
    */
   binding: z.enum(["none", "claim", "member", "removed"]),
   /** Only a daemon in the stage `running` runs Ceph daemons and takes part in the mesh. */
   stage: z.enum(["starting", "running", "blocked"]),
   /** True if the state directory was last used on different hardware, which suggests that this machine is a clone. */
   moved: z.boolean(),
-  /** When this state directory last entered the stage `running` after a boot, in epoch milliseconds; 0 if unknown. */
+  /**
+   * When a daemon with this state directory last reached the stage `running` after a boot. The time is in epoch
+   * milliseconds, or 0 if unknown.
+   */
   lastStart: z.number().min(0).max(8.64e15),
 });
 export type KeyUsage = z.infer<typeof keyUsageSchema>;
@@ -37,8 +41,9 @@ export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction
     }
     case "member":
       if (own.stage !== "starting" || !isActiveMember(other)) return "continue";
-      // An empty run ID means that the other daemon runs version 0.1, which does not report its state. That daemon may
-      // be an unused clone of the same machine image, so it does not block a member whose hardware is unchanged.
+      // An empty run ID means that the other daemon runs version 0.1, which does not report whether it is a member. The
+      // other daemon may be only an unused clone of the same machine image. This daemon therefore continues to start,
+      // unless its own state directory was last used on different hardware.
       if (other.run === "" && !own.moved) return "continue";
       return other.stage === "running" || startsFirst(other, own) ? "block" : "continue";
     case "removed":

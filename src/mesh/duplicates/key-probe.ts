@@ -20,7 +20,10 @@ const requestSchema = z.object({
 });
 export type KeyProbeRequest = z.infer<typeof requestSchema>;
 
-/** Version 0.1 does not know the request and never blocks itself, so it has to be treated as a running member. */
+/**
+ * The answer that is assumed for a daemon of version 0.1, which does not understand a key probe. That version never
+ * blocks itself when it has a duplicate key, so it has to be treated as a running member.
+ */
 const olderDaemon: KeyUsage = {
   run: "",
   name: "an older version",

@@ -10,6 +10,7 @@ export function abortConnection(connection: Connection, reason: string): void {
   try {
     connection.abort(new Error(reason));
   } catch {
-    // The muxer could not send its goodbye, because the socket is already closed.
+    // `abort` throws if the socket is already closed, because the stream multiplexer then cannot send its closing
+    // frame. The connection is closed anyway, so ignore the error.
   }
 }

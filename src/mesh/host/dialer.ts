@@ -50,13 +50,14 @@ const higherPeerDelayMs = 250;
 const stableAfterMs = 5000;
 
 /**
- * If a connection has carried a heartbeat but is lost before `stableAfterMs`, the backoff's failure count is capped at
- * this value. The peer is evidently running and accepts this node, so a long backoff is not justified.
+ * Limits the delay before a redial after a short-lived connection. If a connection has carried a heartbeat but is lost
+ * within `stableAfterMs`, the count of failed dials is capped at this value. The heartbeat shows that the peer is
+ * running and accepts this node, so a long backoff is not justified.
  */
 const maxFailuresAfterShortConnection = 3;
 /**
- * While a connection is open but has carried no heartbeat yet, the dialer checks at this interval whether it has
- * closed.
+ * The interval at which the dialer checks whether a new connection is still open. The checks end when the first
+ * heartbeat arrives on the connection.
  */
 const unprovenPollMs = 1000;
 

@@ -3,8 +3,9 @@ import type { Connection, Stream, Topology } from "@libp2p/interface";
 /** If gossip on a connection stays broken for this many heartbeat intervals, the gossip streams are reset. */
 const firstResetTicks = 3;
 /**
- * The wait between two resets doubles up to this many heartbeat intervals, so that a slow link has time to open new
- * streams.
+ * While gossip on a connection stays broken, the gossip streams are reset repeatedly. The wait between two resets
+ * doubles each time, so that a slow link has time to open new streams. This is the longest wait, in heartbeat
+ * intervals.
  */
 const longestWaitTicks = 60;
 
@@ -47,8 +48,8 @@ export class GossipRepair {
     this.#broken.set(connection, { ticks, resetAt });
     if (isDue) this.#reset(connection, streams);
     else {
-      // Report the peer to gossipsub again, which opens the outbound gossip stream if it is missing. When the peer sees
-      // a new stream, it opens its own outbound stream if that is missing too.
+      // Tell gossipsub again that the peer has connected. gossipsub then opens its outbound stream to the peer if that
+      // stream is missing. When the peer sees the new stream, the peer also opens its own outbound stream if necessary.
       for (const topology of this.#deps.topologies()) {
         void topology.onConnect?.(connection.remotePeer, connection);
       }
@@ -56,8 +57,9 @@ export class GossipRepair {
   }
 
   /**
-   * Closes the gossip streams of a connection. New streams are opened only at the next heartbeat, because gossipsub
-   * drops the peer once more when it notices the aborted streams.
+   * Closes the gossip streams of a connection. New streams are opened only at the next heartbeat, and not here. When
+   * gossipsub later notices the aborted streams, it forgets the peer a second time, which would undo an immediate
+   * reconnect.
    */
   #reset(connection: Connection, streams: readonly Stream[]): void {
     this.#deps.onReset(connection);
@@ -71,8 +73,8 @@ export class GossipRepair {
 }
 
 /**
- * When the peer's gossipsub forgets this node, the peer closes its end of both gossip streams. This node can detect
- * that only from the remote write status.
+ * Whether both ends can still write to a gossip stream. When the peer's gossipsub forgets this node, the peer closes
+ * its end of both gossip streams. The stream's `remoteWriteStatus` is the only sign of that on this node.
  */
 function isOpenAtBothEnds({ writeStatus, remoteWriteStatus }: Stream): boolean {
   return writeStatus === "writable" && remoteWriteStatus === "writable";

@@ -6,8 +6,9 @@ import { meshProtocol } from "../../version/protocol.ts";
 export const heartbeatProtocol = `/microceph/pulse/${meshProtocol}`;
 
 /**
- * How long a refused member is reported as outdated. A running member redials at least every 30 s, so a member that has
- * not tried to connect for this long is offline.
+ * After this node has refused a member's connection because the member's version is too old, the member is reported as
+ * outdated for this long. A running member redials at least every 30 s. A member that has not tried to connect for this
+ * long is therefore offline.
  */
 const rememberMs = 90_000;
 
@@ -55,8 +56,9 @@ export class LinkFormats {
   accepts(peer: PeerId, protocol: string): boolean {
     const format = this.#formats.get(protocol) ?? initialFormat;
     const isAccepted = format >= this.#required;
-    // Remember the peer as outdated only if this node supports a newer format than the negotiated one. Otherwise it is
-    // this node that lacks the required format.
+    // The negotiated format is the newest format that both ends support. If this node supports a newer format than
+    // that, the peer is the outdated end. Otherwise this node itself lacks the required format, and must not blame the
+    // peer.
     if (!isAccepted && format < this.#newest) this.#refusedAt.set(peer, this.#now());
     else this.#refusedAt.delete(peer);
     return isAccepted;

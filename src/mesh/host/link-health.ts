@@ -1,8 +1,9 @@
 /** The number of missed heartbeats that a healthy link tolerates. A heartbeat is sent every second. */
 const minSilentTicks = 3;
 /**
- * The number of missed heartbeats that a link tolerates at most. The tolerance grows towards this limit on a link that
- * has been slow before, for example on a loaded host or during a long transfer.
+ * The upper limit for the number of missed heartbeats that a link tolerates before it is closed. A link that has
+ * recently been slow tolerates more missed heartbeats than a healthy link, up to this limit. A link can be slow on a
+ * loaded host or during a long transfer.
  */
 const maxSilentTicks = 6;
 const decay = 0.1;

@@ -13,7 +13,10 @@ interface Link extends LinkFacts {
   readonly health: LinkHealth;
   proven: boolean;
   heartbeatStream: Stream | undefined;
-  /** Another connection to the peer was chosen. This one is closed after a grace period for its open streams. */
+  /**
+   * True if this connection is redundant, because another connection to the same peer was chosen. A retired connection
+   * is closed after a short delay, so that its open streams can finish.
+   */
   retired: boolean;
   /**
    * True while the connection is being aborted. Aborting closes the heartbeat stream, and this flag keeps the stream's
@@ -32,7 +35,10 @@ export interface LinksDeps {
   readonly log: Logger;
   readonly admits: (peer: PeerId) => boolean;
   readonly formats: LinkFormats;
-  /** Called when the first connection to a peer is proven (`up`), and when the last proven connection closes. */
+  /**
+   * Called with `up` true when a peer becomes connected, which is when a heartbeat first arrives from the peer. Called
+   * with `up` false when no connection that has carried a heartbeat from the peer is left.
+   */
   readonly onChange: (peer: PeerId, up: boolean) => void;
   /** Called for each heartbeat that arrives from a peer. */
   readonly onHeartbeat: (peer: PeerId) => void;
@@ -74,7 +80,7 @@ export class Links {
     for (const timer of this.#timers) clearTimeout(timer);
   }
 
-  /** Peers with a proven connection. */
+  /** The peers with an open connection on which a heartbeat has arrived. */
   peers(): PeerId[] {
     return [...this.#up];
   }
@@ -90,7 +96,7 @@ export class Links {
     return chooseLink(usable)?.connection;
   }
 
-  /** Whether there is any connection, proven or not. */
+  /** Whether there is any connection to the peer, even a connection on which no heartbeat has arrived yet. */
   has(peer: PeerId): boolean {
     return this.#linksTo(peer).length > 0;
   }
@@ -101,7 +107,8 @@ export class Links {
   }
 
   /**
-   * Whether this node has just dialled the peer successfully, which makes a simultaneous dial by the peer redundant.
+   * Whether this node has just dialled the peer, and a heartbeat has already arrived on that connection. If the peer
+   * dials this node at the same time, the peer's connection is then redundant.
    */
   justDialed(peer: PeerId): boolean {
     const since = this.#deps.now() - simultaneousMs;

@@ -36,8 +36,9 @@ export async function createMemberHost({
         maxInboundStreams: 2048,
         maxOutboundStreams: 2048,
         streamOptions: {
-          // A stream whose reader is paused may still receive a whole flow-control window of data. The window must fit
-          // into the read buffer, or the stream is reset.
+          // While the reader of a stream is paused, the sender may still send a whole flow-control window of data. The
+          // read buffer must be large enough for that much data, because libp2p resets a stream whose read buffer
+          // overflows.
           maxStreamWindowSize: 1024 * 1024,
           maxReadBufferLength: 8 * 1024 * 1024,
         },

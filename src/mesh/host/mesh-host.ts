@@ -36,7 +36,10 @@ export interface MeshHostOptions {
    * a heartbeat.
    */
   readonly heartbeatIntervalMs?: number;
-  /** The newest format that this host offers. Default: the newest that this version supports. */
+  /**
+   * The newest cluster format that this host offers when it connects to a member. Default: the newest format that this
+   * version of the daemon supports.
+   */
   readonly format?: number;
 }
 
@@ -48,8 +51,8 @@ export interface MeshHostDeps {
   readonly now?: () => number;
   readonly random?: () => number;
   /**
-   * Whether the member's version puts the ID of the target's replay cache into each relayed request (see
-   * replay-cache.ts).
+   * Whether the given member runs a version that protects its relayed requests against replay. Such a version puts the
+   * ID of the receiver's cache of nonces into each request (see replay-cache.ts).
    */
   readonly sendsCacheId?: (peer: PeerId) => boolean;
 }
@@ -78,7 +81,10 @@ export class MeshHost {
   readonly #gossip: Gossip;
   readonly #tunnels: Tunnels;
   readonly #listeners = new Set<ConnectionListener>();
-  /** Members whose connection was lost. A member is removed from the set when it reconnects or refuses a dial. */
+  /**
+   * The members whose connection was lost. If such a member's host refuses a new connection, the member's daemon has
+   * exited. A member is removed from the set at that refusal, or when it reconnects.
+   */
   readonly #lost = new Set<PeerId>();
   readonly #exitListeners = new Set<(peer: PeerId) => void>();
   readonly #heartbeatListeners = new Set<(peer: PeerId) => void>();
@@ -326,7 +332,8 @@ export class MeshHost {
   /** Reconciles the dialer's targets and the open connections with the roster and the overlay. */
   #apply(): void {
     const linked = this.#overlay?.linked(this.self);
-    // A member that the overlay does not include yet gets a direct link in the meantime.
+    // Keep a direct link to each member that the overlay assigns to this node. Also link directly to a new member,
+    // until the overlay has been updated to include that member.
     const wants = (peer: PeerId): boolean =>
       linked === undefined || linked.has(peer) || !this.#overlay?.members.has(peer);
     for (const peer of this.#dialer.targets()) {

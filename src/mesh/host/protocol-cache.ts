@@ -1,9 +1,10 @@
 import type { Peer, PeerId, PeerStore } from "@libp2p/interface";
 
 /**
- * Patches libp2p's peer store, so that it records each of our protocols only once per connection. Unpatched, libp2p
- * records the protocol for every new stream, and each time takes a lock, decodes the peer's data and sets timers.
- * Skipping that is safe, because nothing reads our protocols from the peer store.
+ * Patches libp2p's peer store to save CPU time. For every new stream, libp2p records in the store that the peer
+ * supports the stream's protocol. Each such write takes a lock, decodes the peer's data and sets timers. With the
+ * patch, each `/microceph/` protocol is recorded only once per connection. That is safe, because nothing reads these
+ * protocols from the peer store.
  */
 export function recordProtocolsOnce(store: Pick<PeerStore, "merge">): void {
   const merge = store.merge.bind(store);

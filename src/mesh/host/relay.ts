@@ -20,15 +20,19 @@ export interface RelayLimits {
   readonly carried: number;
   /** The maximum number of concurrently forwarded requests from one neighbour. */
   readonly carriedPerPeer: number;
-  /** The number of nonces after which the replay cache starts a new set with a new cache ID (see replay-cache.ts). */
+  /**
+   * The capacity of the cache of nonces that detects replayed requests. After this many nonces, the cache starts an
+   * empty set of nonces and takes a new ID (see replay-cache.ts).
+   */
   readonly remembered: number;
   /** The maximum number of routes that are tried, one after the other. */
   readonly routes: number;
 }
 
 /**
- * The maximum number of attempts per request. A request is sent again if the ID of the target's replay cache has
- * changed, for example because the target has restarted.
+ * The maximum number of attempts per relayed request. Each request names the ID of the target's cache of nonces (see
+ * replay-cache.ts). If that ID has changed, for example because the target has restarted, the target rejects the
+ * request. The request is then sent again with the new ID.
  */
 const maxAttempts = 3;
 const defaultLimits: RelayLimits = { carried: 64, carriedPerPeer: 16, remembered: 16_384, routes: 3 };
@@ -57,8 +61,8 @@ const replySchema = z.looseObject({
   signature,
 });
 /**
- * The reply with which the target rejects a request that names an unknown replay cache. The request was not executed.
- * `relayMemory` is the current ID of the target's replay cache.
+ * The reply with which the target rejects a relayed request without executing it, because the request names the wrong
+ * ID for the target's cache of nonces (see replay-cache.ts). `relayMemory` is the current ID of that cache.
  */
 const expiredCacheSchema = z.looseObject({
   error: z.looseObject({ data: z.looseObject({ relayMemory: z.string().regex(/^[0-9a-f]{12}$/) }) }),
@@ -76,8 +80,8 @@ export interface RelayDeps {
   readonly open: (reply: Json) => Json;
   readonly admits: (peer: PeerId) => boolean;
   /**
-   * Whether the member's version puts the ID of the target's replay cache into each relayed request. Earlier versions
-   * do not.
+   * Whether the member `author` runs a version that protects its relayed requests against replay. Such a version puts
+   * the ID of the receiver's cache of nonces into each request (see replay-cache.ts).
    */
   readonly sendsCacheId: (author: PeerId) => boolean;
   readonly isConnected: (peer: PeerId) => boolean;
@@ -117,8 +121,9 @@ export class Relay {
   }
 
   /**
-   * Throws the same errors as a direct request. The next route is tried only if a relay reports that it did not forward
-   * the request. If that report is false, the target recognises the nonce and does not execute the request twice.
+   * Sends a request to `target` through relays, and throws the same errors as a direct request. Another route is tried
+   * only if a relay reports that it did not forward the request. Even if the relay did forward the request after all,
+   * the target does not execute it twice, because both copies carry the same nonce.
    */
   async request(target: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
     const endsAt = performance.now() + deadline.deadlineMs;
@@ -260,7 +265,8 @@ async function isSigned(by: PeerId, bytes: () => Uint8Array, signature: string):
   try {
     return await publicKey.verify(bytes(), Buffer.from(signature, "base64"));
   } catch {
-    // The data is nested too deeply to be serialised again, or the signature is malformed.
+    // The signature cannot be verified. Either it is malformed, or the signed message is nested too deeply to be
+    // serialised as canonical JSON.
     return false;
   }
 }

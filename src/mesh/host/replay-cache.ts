@@ -34,7 +34,10 @@ interface Generation {
 export class ReplayCache {
   readonly #capacity: number;
   #current: Generation = newGeneration();
-  /** The cache's previous ID and its nonces. They are kept, because requests with that ID may still be in flight. */
+  /**
+   * The ID that this cache had before it last filled up, and the nonces that were recorded under that ID. Both are
+   * kept, because requests with the previous ID may still be in flight.
+   */
   #previous: Generation | null = null;
 
   constructor(capacity: number) {
@@ -47,7 +50,8 @@ export class ReplayCache {
   }
 
   /**
-   * Returns `known` for a duplicate and `gone` for an expired cache ID. Otherwise records the nonce and returns `new`.
+   * Checks the nonce of a relayed request. Returns `known` if the nonce has been seen before, and `gone` if the cache
+   * ID in the nonce has expired. Otherwise the method records the nonce and returns `new`.
    */
   take(nonce: string): "new" | "known" | "gone" {
     const generations = this.#previous === null ? [this.#current] : [this.#current, this.#previous];

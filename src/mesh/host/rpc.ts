@@ -22,9 +22,10 @@ export type RpcHandler = (from: PeerId, body: Json, signal: AbortSignal) => Prom
 
 export interface RequestOptions extends Deadline {
   /**
-   * Set this if it does no harm when the member executes the request after the caller has given up, as with a query.
-   * Such a request may be sent on an idle stream from an earlier request. Any other request is sent only after the
-   * member has accepted a new stream, which shows that the member is responsive.
+   * Set this if it is harmless for the member to execute the request after the caller has given up, as with a query.
+   * The request may then be sent on an idle stream that an earlier request has left open. Without this option, the
+   * request is sent only after the member has accepted a new stream. That keeps the request from being queued for an
+   * unresponsive member, which could execute it much later.
    */
   readonly mayArriveLate?: boolean;
 }
@@ -159,7 +160,8 @@ export class Rpc {
         try {
           next = await readRequest(frames, { deadlineMs: streamIdleTimeoutMs + receiveTimeoutMs, signal });
         } catch (error) {
-          // The caller resets a stream that it no longer needs, so this is not an error.
+          // The client resets an idle stream when it has no further requests. A read that fails for this reason is not
+          // an error.
           if (stream.status !== "open") return;
           throw error;
         }

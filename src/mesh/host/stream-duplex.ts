@@ -66,7 +66,8 @@ export class StreamDuplex extends Duplex {
   }
 
   #onClose(error: Error | undefined): void {
-    // The muxer reports a lost connection as a close without an error.
+    // The absence of an error does not prove a clean close, because the stream multiplexer also reports a lost
+    // connection without an error. The close is clean only if both ends have finished writing.
     if (error === undefined && this.#remoteClosed && this.#closing) return;
     const message = "the connection to the other node was interrupted";
     this.destroy(new MicrocephError("PEER_UNREACHABLE", message, { cause: error }));
@@ -75,14 +76,15 @@ export class StreamDuplex extends Duplex {
   override _read(): void {
     this.#wantsPause = false;
     if (this.#stream.readStatus !== "paused") return;
-    // resume() first delivers the buffered data, and then tells the muxer to continue. A pause() in between would be
-    // lost, and the buffer would grow until the stream is reset. Any pause is therefore deferred until resume()
-    // returns.
+    // The stream's resume() first delivers the buffered data, and then tells the multiplexer to continue. A call of
+    // pause() during that delivery would have no lasting effect, and the read buffer would grow until libp2p resets the
+    // stream. While `#resuming` is set, any pause is therefore deferred until resume() returns.
     this.#resuming = true;
     try {
       this.#stream.resume();
     } catch {
-      // The connection was lost. The buffered data has already been delivered.
+      // resume() throws if the connection was lost. By then it has already delivered the buffered data, so ignore the
+      // error.
     } finally {
       this.#resuming = false;
     }
@@ -101,7 +103,8 @@ export class StreamDuplex extends Duplex {
   }
 
   /**
-   * Accepts the next write only when the muxer has taken all of the previous one, so at most one chunk is queued here.
+   * Lets the Duplex accept the next write once the multiplexer has taken all bytes of the previous write. At most one
+   * chunk is therefore queued in the libp2p stream.
    */
   #continueWriting(): void {
     if (this.#stream.writableNeedsDrain || this.#stream.writeBufferLength > 0) return;

@@ -121,7 +121,8 @@ export class TcpListener {
   }
 
   /**
-   * Opens a new encrypted, multiplexed connection. With `expect`, the dial fails unless the peer proves that PeerId.
+   * Opens a new encrypted, multiplexed connection. If `expect` is given, the dial fails unless the handshake proves
+   * that the peer has this PeerId.
    */
   async dial(
     address: string,

@@ -29,8 +29,8 @@ export interface TunnelDeps {
 }
 
 /**
- * Raw byte streams between members, each to a named service. After one small header in each direction, the stream
- * belongs to the caller.
+ * Provides tunnels, which are raw byte streams from one member to a named service on another member. Each end first
+ * sends one small header to set the tunnel up. All later bytes are the caller's own data, and pass unchanged.
  */
 export class Tunnels {
   readonly #deps: TunnelDeps;
@@ -125,7 +125,8 @@ export class Tunnels {
     const duplex = new StreamDuplex(stream);
     this.#open.add(duplex);
     duplex.once("close", () => this.#open.delete(duplex));
-    // The tunnel's user gets errors through its own listener. Until that is added, an error must not crash the process.
+    // The code that uses the tunnel adds its own error listener later. Until then, this empty listener keeps an error
+    // from crashing the process.
     duplex.on("error", () => undefined);
     return duplex;
   }
@@ -146,7 +147,8 @@ function joinDuplexes(a: Duplex, b: Duplex): void {
     b.destroy();
     return;
   }
-  // pipe() first reads `b` in a later tick, so the caller's reply header is sent before any of b's data.
+  // pipe() does not read from `b` until a later tick. The caller can therefore still write the tunnel's reply header to
+  // `a`, ahead of any data from `b`.
   a.pipe(b);
   b.pipe(a);
 }

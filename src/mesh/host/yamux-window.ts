@@ -35,7 +35,8 @@ function deferWindowUpdates(stream: YamuxStream): YamuxStream {
   const update = stream.sendWindowUpdate.bind(stream);
   stream.sendWindowUpdate = () => {
     const { recvWindow, recvWindowCapacity } = stream as unknown as Window;
-    // Until the stream is established, always send the update, because it also opens or accepts the stream.
+    // Skip the window update while more than half of the receive window is free. Until the stream is established,
+    // always send the update, because yamux uses the same frame to open or accept the stream.
     if (stream.state === StreamState.Established && recvWindowCapacity > recvWindow / 2) return;
     update();
   };

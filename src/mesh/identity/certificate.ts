@@ -44,8 +44,9 @@ export interface MemberCertificate extends SignedByCluster {
    */
   readonly seal?: { readonly key: string; readonly signature: string };
   /**
-   * Set if the journal's records are sealed with the same key as this certificate. When the new member first fetches
-   * the journal, it then requires the fetched records to end with a record that is sealed with that key.
+   * Set if the successor key that sealed this certificate also seals the journal's records. When the new member first
+   * fetches the journal from a non-voter, the last fetched record must then have a seal from that key. This protects
+   * the new member against a journal that a removed voter has forged.
    */
   readonly sealsJournal?: true;
 }
@@ -53,7 +54,10 @@ export interface MemberCertificate extends SignedByCluster {
 /** How long a certificate is valid. A member renews its certificate when half of this time is left. */
 export const certificateLifetimeMs = 7 * 86_400_000;
 
-/** Proof that the cluster removed this peer. It overrides every certificate with a lower (generation, decision). */
+/**
+ * Proof that the cluster removed this peer. A tombstone overrides each certificate of the peer that has a lower
+ * decision number. That number consists of the fields `generation` and `decision`.
+ */
 export interface Tombstone extends SignedByCluster {
   readonly tombstone: true;
 }
@@ -107,8 +111,8 @@ function sealOf(statement: object, successor: KeyPair): { key: string; signature
 }
 
 /**
- * The public key that issued a certificate, which must already be verified. That is the successor key in `seal` if the
- * certificate has a seal, and otherwise the cluster's first key.
+ * Returns the public key that issued a certificate. The caller must already have verified the certificate. The result
+ * is the successor key in `seal` if the certificate has a seal, and otherwise the cluster's first key.
  */
 export function signerOf({ clusterKey, seal }: MemberCertificate): string {
   return seal?.key ?? clusterKey;
@@ -151,7 +155,9 @@ function isSealValid({ seal, signature: _, ...statement }: MemberCertificate): b
   return verifyWithClusterKey(seal.key, sealDomain, canonicalJson(statement), seal.signature);
 }
 
-/** Returns the tombstone, or undefined if it fails the same checks as in `verifyCertificate`. */
+/**
+ * Verifies a tombstone and returns it. Returns undefined if its shape, size, key, cluster ID or signature is invalid.
+ */
 export function verifyTombstone(value: unknown, expected: Expected = {}): Tombstone | undefined {
   const parsed = tombstoneSchema.safeParse(value);
   if (!parsed.success || !isSigned(parsed.data, tombstoneDomain, expected)) return undefined;
@@ -175,7 +181,8 @@ function isSigned(value: Unverified, domain: string, expected: Expected): boolea
     if (Buffer.byteLength(text) > maxCertificateBytes) return false;
     return verifyWithClusterKey(value.clusterKey, domain, text, signature);
   } catch {
-    // An unknown field cannot be serialised as JSON, or is nested too deeply.
+    // The signed value is invalid, because one of its unknown fields is nested too deeply or cannot be serialised as
+    // JSON.
     return false;
   }
 }

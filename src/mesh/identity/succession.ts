@@ -25,9 +25,12 @@ export function signKeyStep(before: KeyPair, key: string): KeyStep {
 }
 
 /**
- * Returns the key that issued a verified certificate, together with all predecessors of that key that `steps` proves.
- * `steps` lists the key replacements, oldest first. If a member finds its own current key in the result, the member has
- * only missed later replacements, and can trust the certificate.
+ * Returns the public key that issued a verified certificate, together with the cluster's earlier keys that lead to it.
+ * `steps` lists the replacements of the cluster's key, oldest first. An earlier key is included only if it has signed
+ * the key that replaced it.
+ *
+ * A member that was offline may not know the issuing key. If the newest key that the member knows is in the result, the
+ * member has merely missed some replacements, and can trust the certificate.
  */
 export function keyChainOf(certificate: MemberCertificate, steps: readonly KeyStep[]): ReadonlySet<string> {
   let last = signerOf(certificate);

@@ -4,7 +4,10 @@ import { keyPairFrom, signWithClusterKey, verifyWithClusterKey } from "./cluster
 
 const domain = "join-token";
 
-/** A proof is valid only for one joining node, one member and one cluster. */
+/**
+ * The parties that a proof of a join token is bound to. The proof is valid only if this joining node presents it to
+ * this member of this cluster.
+ */
 export interface TokenProofScope {
   readonly cluster: ClusterId;
   readonly joiner: PeerId;
@@ -12,9 +15,10 @@ export interface TokenProofScope {
 }
 
 /**
- * Derives an Ed25519 key pair from a join token's secret. Members store only the public key, so they can verify that a
- * node has the token, but cannot forge that proof. If the document held a shared key instead, as for an HMAC, anyone
- * who ever had a copy of the document could join with an unused token.
+ * Derives an Ed25519 key pair from a join token's secret. A joining node proves that it has the token by signing with
+ * the private key. The cluster's document holds only the public key, with which members can verify such a signature but
+ * cannot forge one. A shared key, as for an HMAC, would be unsafe: anyone who ever had a copy of the document could
+ * then join with an unused token.
  */
 function keyOf(secret: string): ReturnType<typeof keyPairFrom> {
   return keyPairFrom(createHash("sha256").update(`microceph\0join-token-key\0${secret}`).digest());

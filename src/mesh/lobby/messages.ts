@@ -8,9 +8,15 @@ import { keyStepSchema, maxSuccession } from "../identity/succession.ts";
 export const lobbyVersion = 1;
 /** The maximum size of a request or reply, in bytes of JSON. */
 export const maxLobbyFrameBytes = 4096;
-/** The maximum number of PeerIds in a message. 24 × 55 bytes leave enough space for the rest of a frame. */
+/**
+ * The maximum number of PeerIds in a lobby message. A PeerId takes 55 bytes, so 24 of them leave enough space for the
+ * message's other fields within `maxLobbyFrameBytes`.
+ */
 export const maxSeenPeers = 24;
-/** The maximum lengths of the other lists in a message. */
+/**
+ * The maximum numbers of clusters, attempts to create a cluster, subnets, member contacts, and addresses per contact
+ * that one lobby message may list.
+ */
 export const maxListedClusters = 4;
 export const maxListedFoundings = 8;
 export const maxListedNetworks = 8;
@@ -75,8 +81,8 @@ const lobbyViewSchema = z.object(lobbyViewFields);
 export type LobbyView = z.infer<typeof lobbyViewSchema>;
 
 /**
- * The reply to `hello`, in which a node describes itself. The connection proves only `id`, and only `certificate`
- * proves membership of a cluster.
+ * The reply to `hello`, in which a node describes itself. Most fields are unverified. The connection's handshake proves
+ * the field `id`. Only the field `certificate` proves that the node is a member of a cluster.
  */
 export const helloReplySchema = z.object({
   v: version,
@@ -153,8 +159,9 @@ const memberClaim = z.object({
 });
 const confirm = z.object({ v: version, kind: z.literal("confirm"), cluster });
 /**
- * Withdraws a claim. The sender is either the founder that made the claim, or a member, which must include its
- * certificate. The node keeps a claim whose decision number is higher than `upTo`.
+ * The request that withdraws a claim from a claimed node. The sender is either the founder that made the claim, or a
+ * member of the cluster. A member must include its certificate. If the node's claim has a higher decision number than
+ * `upTo`, the node ignores the request and keeps the claim.
  */
 const release = z.object({
   v: version,
@@ -170,7 +177,10 @@ const admit = z.object({
   clusterName: label,
   contacts: z.array(contactSchema).max(maxContacts),
 });
-/** The chain of replacements from the cluster's first key to its current key. The previous release does not send it. */
+/**
+ * The list of replacements that lead from the cluster's first key to its current key. Nodes that run the previous
+ * release omit the list.
+ */
 const succession = z.array(keyStepSchema).max(maxSuccession).optional();
 const introduce = z.object({
   v: version,
@@ -198,8 +208,9 @@ const token = z.object({
   secret: z.string().regex(/^[A-Za-z0-9_-]{22,64}$/),
 });
 /**
- * A claimed node asks for the status of its claim. `number` is the decision number that came with the claim. A member
- * that does not have that decision yet answers `behind` instead of denying the claim.
+ * The request with which a claimed node asks for the status of its claim. `number` is the decision number that came
+ * with the claim. If a member's copy of the journal does not contain that decision yet, the member answers `behind`.
+ * The member must not answer `unknown` then, because the node would drop a valid claim.
  */
 const claimStatus = z.object({
   v: version,
@@ -261,8 +272,9 @@ export const refusalCodes = [
 export type RefusalCode = (typeof refusalCodes)[number];
 
 /**
- * Accompanies the refusal `listening`, which means that the node is still discovering other nodes. The value is the
- * time until the node can accept a claim, if known. An invalid value is ignored.
+ * An optional field of the refusal `listening`. With that refusal, a node reports that it is still discovering other
+ * nodes and accepts no claim yet. The field gives the milliseconds until the node can accept a claim. An invalid value
+ * is ignored.
  */
 export const retryInMs = z.number().positive().max(3_000).optional().catch(undefined);
 const refusal = z.object({ v: version, refused: z.enum(refusalCodes), retryInMs });

@@ -40,22 +40,30 @@ export interface Verdict {
   readonly verdict: "approve" | "deny";
   /** When the node was approved or denied, in epoch milliseconds. */
   readonly at: number;
-  /** The ID of the join token. The admission binds the token to this node. */
+  /**
+   * The ID of the join token that approved the node, if any. The decision that admits the node binds the token to that
+   * node.
+   */
   readonly token?: string;
 }
 
 export interface AdmissionFacts {
-  /** The wall-clock time, which is compared with the times of approvals and of the admission mode. */
+  /**
+   * The current wall-clock time in epoch milliseconds. It determines whether an approval or a period of automatic
+   * admission has expired.
+   */
   readonly now: number;
   /**
-   * A monotonic time in milliseconds, which is compared with the times of reports and refusals. Its origin is
-   * arbitrary.
+   * The current time on the leader's monotonic clock, in milliseconds from an arbitrary origin. It determines the age
+   * of the members' lobby reports, and of the nodes' refusals of claims.
    */
   readonly steadyNow: number;
   /** The leader, which runs the planner. */
   readonly self: PeerId;
   readonly cluster: { readonly id: ClusterId; readonly name: string; readonly publicKey: string };
-  /** The reports of the members that are alive, including the leader's own report. */
+  /**
+   * The lobby report of each member that is alive, including the leader. A report lists the nodes that the member sees.
+   */
   readonly reports: ReadonlyMap<PeerId, ReceivedReport>;
   readonly journal: {
     /** `entry` and `openedNumber` identify the journal entry that admitted the member. */
@@ -72,14 +80,20 @@ export interface AdmissionFacts {
      * admission mode.
      */
     readonly founders: ReadonlySet<PeerId>;
-    /** The format that a node must read to join. Default: the format that every version reads. */
+    /**
+     * The cluster format that a node's version must support for the node to join. Default: the base format, which every
+     * version supports.
+     */
     readonly format?: number;
   };
   readonly admission: { readonly mode: AdmissionMode /** Epoch ms. */; readonly until: number | null };
   /** If a node has both an approval and a denial, this map holds the denial. */
   readonly verdicts: ReadonlyMap<PeerId, Verdict>;
   readonly outcomes: ReadonlyMap<EntryId, ClaimOutcome>;
-  /** Each node's last refusal of a claim of this cluster: its code, and its time on the `steadyNow` clock. */
+  /**
+   * For each node that has refused a claim of this cluster: the code of its last refusal, and the time of that refusal
+   * on the leader's monotonic clock (`steadyNow`).
+   */
   readonly refusals: ReadonlyMap<PeerId, { readonly code: string; readonly at: number }>;
 }
 
@@ -109,9 +123,9 @@ export type AdmissionStep =
       readonly peer: PeerId;
       readonly handle: Handle;
       /**
-       * The member that delivers the certificate to the node right after the decision is closed. Set if the latest
-       * report still shows the node as fresh, so that the delivery need not wait for a report that shows the node as
-       * claimed.
+       * The member that delivers the certificate to the node as soon as the admission is recorded as done. Normally the
+       * leader delivers a certificate only when a member's lobby report shows the node as claimed. This field is set if
+       * the latest report still shows the node as fresh, so that the delivery need not wait for the next report.
        */
       readonly admitVia?: PeerId;
     }
@@ -122,7 +136,7 @@ export type AdmissionStep =
       readonly reason: string;
     }
   | { readonly do: "admit"; readonly peer: PeerId; readonly via: PeerId }
-  /** Releases a node from a claim of this cluster that can never succeed. */
+  /** Tells a node to drop its claim from this cluster, because that claim can never lead to an admission. */
   | { readonly do: "release"; readonly peer: PeerId; readonly via: PeerId };
 
 /** A node seen in the lobby that is not a member: a row of `mesh status`. */
@@ -136,14 +150,14 @@ export interface PendingNode {
   /** RFC 3339. */
   readonly firstSeen: string;
   readonly stage: "waiting" | "reserved" | "claimed" | "denied";
-  /** Why the node is in this stage. */
+  /** A message for the operator that explains why the node is in this `stage` of admission. */
   readonly reason: string;
 }
 
 export interface Conflict {
   readonly kind: "other-cluster" | "two-clusters" | "lost-membership" | "removed-node";
   readonly detail: string;
-  /** For `other-cluster`, the ID of that cluster. */
+  /** If the conflict's kind is `other-cluster`, the ID of the other cluster that was seen on the network. */
   readonly cluster?: string;
 }
 

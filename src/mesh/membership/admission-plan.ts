@@ -43,7 +43,10 @@ export function obstacleOf({ stage, reason }: Pick<PendingNode, "stage" | "reaso
   return stage === "waiting" && !Object.values<string>(routineWaits).includes(reason) ? reason : undefined;
 }
 
-/** The admission mode at this time. When a period of `auto` has ended, the mode is `approve`. */
+/**
+ * Returns the admission mode that is in effect at the time `now`. The mode `auto` turns into `approve` once its end
+ * time (`until`) has passed.
+ */
 export function effectiveMode(
   admission: { readonly mode: AdmissionMode; readonly until: number | null },
   now: number,
@@ -128,8 +131,9 @@ function reasonToAbandon(
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }
-  // The report about the node may be older than the reservation, so abandon the admission only for a state that cannot
-  // have changed since. In any other state, the node's reply to the claim decides.
+  // The members' report about the node may predate the reservation of its admission, and so may be outdated. Abandon
+  // the admission only if the report shows a lasting obstacle: the node was removed from a cluster, or is a member of
+  // another cluster. In all other cases, wait for the node's reply to the claim.
   if (node.report.state === "removed") return "the node was removed from a cluster and must be reset";
   const { proven } = node.report;
   return proven !== null && proven.id !== facts.cluster.id
@@ -148,8 +152,9 @@ function planMember(
     draft.steps.push({ do: "admit", peer, via });
     return;
   }
-  // The journal lists the node as a member, but the node is fresh: an operator ran `mesh release` on it just as it was
-  // admitted. Delivering the same claim again lets the node finish joining.
+  // The journal lists the node as a member, but the node reports that it is fresh. That happens if an operator ran
+  // `mesh release` on the node just as the cluster admitted it. Deliver the original claim again, so that the node can
+  // finish joining.
   if (report.state === "fresh" && report.windowOpen && wouldAcceptOurClaim(node, facts)) {
     draft.steps.push({ do: "claim", peer, via, entry: member.entry, number: member.openedNumber });
     return;
@@ -238,7 +243,10 @@ function refusalText(code: string): string {
     : code;
 }
 
-/** Whether a report from after the refusal shows that an operator has since run `mesh join` on the node. */
+/**
+ * Whether a node's refusal of a claim no longer applies. That is the case if a lobby report from after the refusal
+ * shows that an operator has since run `mesh join` on the node.
+ */
 function isRefusalObsolete(
   { report, heardAt }: SeenNode,
   { cluster }: AdmissionFacts,

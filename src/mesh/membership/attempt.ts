@@ -7,7 +7,10 @@ import { protocolTimes } from "./settings.ts";
 export interface Participant {
   readonly peer: PeerId;
   readonly status: "asked" | "accepted" | "confirmed" | "refused";
-  /** The number of requests in the current round that failed or were refused. */
+  /**
+   * The number of requests to this node that failed or were refused in the attempt's current round. The first round
+   * sends claims, and the second round asks for confirmations.
+   */
   readonly failures: number;
   readonly lastAskedAt: number;
   /** A request to the node is in flight. */
@@ -99,8 +102,8 @@ export function nextStep(attempt: Attempt, facts: AttemptFacts): AttemptStep {
     return { step: "commit", acceptors: peersOf(confirmed) };
   }
   if (!isSupported(attempt, holding, facts)) {
-    // Too few nodes still hold this founder's claim, because some have dropped it since the first round. Claim them
-    // again.
+    // Some nodes have dropped this founder's claim since they accepted it, and the remaining nodes are too few to
+    // create the cluster. Send the claim again to the nodes that do not hold it.
     return {
       step: "claim",
       peers: peersDue(attempt, facts.reachable, "accepted", facts),
@@ -149,14 +152,15 @@ function countSupport(
 ): { support: number; total: number } {
   const all = new Set<PeerId>([self, ...lobbyView.sees, ...peersOf(holding)]);
   let largestView = lobbyView.seesCount;
-  // Also count the nodes that former supporters have reported. Such a node may still exist, even if no current
-  // supporter sees it.
+  // The founder needs a majority of all fresh nodes. Include in that total the nodes that any participant has reported,
+  // even a participant that no longer holds the claim. A reported node may still exist although no current supporter
+  // sees it.
   for (const one of attempt.participants.values()) {
     for (const peer of one.lobbyView?.sees ?? []) all.add(peer);
     largestView = Math.max(largestView, one.lobbyView?.seesCount ?? 0);
   }
-  // Each reported list of nodes may be truncated, but its `seesCount` is exact. The total is therefore at least the
-  // largest `seesCount`, plus one for the node that reported that count.
+  // A node may truncate its list of the fresh nodes that it sees, but it reports their exact number in `seesCount`. The
+  // total number of fresh nodes is therefore at least the largest `seesCount`, plus one for the reporting node itself.
   return { support: holding.length + 1, total: Math.max(all.size, largestView + 1) };
 }
 

@@ -30,8 +30,8 @@ export interface InterfaceFact {
    */
   readonly outage?: "no-carrier" | "no-address";
   /**
-   * True if this subnet is new: the host never had it at the same time as an address in Ceph's public network. The LAN
-   * may therefore have been renumbered to this subnet.
+   * True if the LAN may have been renumbered to this address's subnet. The sign of that is that the host has never had
+   * an address in this subnet while it also had an address in Ceph's public network.
    */
   readonly newLan?: boolean;
 }

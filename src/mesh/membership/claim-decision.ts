@@ -12,11 +12,14 @@ export interface ClaimFacts {
   /** When this daemon started, in epoch milliseconds. */
   readonly startedAt: number;
   /**
-   * The time since which this node's discovery has been working, in epoch milliseconds. Null until the first node is
-   * discovered.
+   * The time from which this node's discovery of other nodes is known to have worked, in epoch milliseconds. Null until
+   * the first other node is discovered.
    */
   readonly discoveringSince: number | null;
-  /** The number of discovered lobbies that have neither answered nor failed yet. */
+  /**
+   * The number of discovered nodes whose state is still unknown, because the hellos to their lobbies have neither been
+   * answered nor failed yet.
+   */
   readonly untried: number;
   readonly quietMs: number;
   readonly lifecycle: Lifecycle;
@@ -73,8 +76,8 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
         ? { answer: "repeat" }
         : refuse("not-fresh", "another node is creating the same cluster");
     }
-    // The new claim comes from a member, so the cluster now exists. The new claim replaces the founder's claim, or a
-    // member's claim with a lower decision number.
+    // The new claim comes from a member, which shows that the cluster has been created. The new claim replaces the
+    // stored claim if the stored claim came from the founder, or has a lower decision number.
     if (held.by === "founder" || isLater(claim, held)) return { answer: "hold", claim };
     return { answer: "repeat" };
   }

@@ -31,8 +31,9 @@ export function claimStatus(
   requester: PeerId,
   { cluster, number }: Pick<ClaimStatusRequest, "cluster" | "number">,
 ): ClaimStatus {
-  // This node has nothing to do with that cluster. If it was the cluster's founder, it has given up and deleted the
-  // cluster's key, so the cluster can never be created.
+  // This node does not belong to the cluster that the requester asks about. If this node was that cluster's founder, it
+  // has given up its attempt and deleted the cluster's key. The cluster can then never be created, so the requester
+  // should drop its claim.
   if (clusterOf(lifecycle) !== cluster) return { status: "unknown" };
   switch (lifecycle.state) {
     case "founding":
@@ -56,8 +57,9 @@ function statusFromJournal(known: JournalStatus, number: DecisionNumber | null):
   if (number !== null) {
     return { status: isBefore(known.head, number) ? "behind" : "unknown" };
   }
-  // A claim without a decision number came from the founder. The cluster will reserve the node's admission later,
-  // unless it has already abandoned that admission or an operator has denied the node.
+  // A claim without a decision number came from the founder, before the cluster existed. The leader will open a
+  // decision to admit such a node later, so answer `reserved`. The exceptions are that the leader has already abandoned
+  // the node's admission, or that an operator has denied the node.
   return { status: known.admission === "abandoned" || known.denied ? "unknown" : "reserved" };
 }
 

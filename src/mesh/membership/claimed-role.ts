@@ -122,7 +122,8 @@ export class ClaimedRole implements Role {
 
   #answered(asked: HeldClaim, peer: PeerId, reply: ClaimStatusReply): void {
     const state = this.#context.record.current;
-    // The claim may have been confirmed, completed or replaced while the request was in flight.
+    // Ignore the reply if this node's claim has changed while the request was in flight. The node may have confirmed
+    // the claim, accepted a newer claim, or become a member.
     if (state.state !== "claimed" || state.claim !== asked) return;
     if (asked.by === "member" || peer === asked.founder) this.heard();
     this.#lastAnswer = reply.status;

@@ -25,7 +25,10 @@ export interface LobbyClient {
   ): Promise<{ readonly peer: PeerId; readonly reply: Json }>;
 }
 
-/** A lobby that is announced by mDNS. The announcement is only a hint where to connect. */
+/**
+ * Another node's lobby, as announced by mDNS. The announcement is not authenticated, so it is used only to find an
+ * address to connect to.
+ */
 export interface DiscoveredLobby {
   readonly instance: string;
   readonly port: number;
@@ -62,7 +65,10 @@ export type PresentedToken = { readonly secret: string } | { readonly id: string
 export interface MemberView {
   readonly clusterName: string;
   readonly meshPort: number | null;
-  /** What the journal's copy records about a node, and whether the document has a denial for it. */
+  /**
+   * What this member's copy of the journal records about a node's admission or removal, and whether an operator has
+   * denied the node.
+   */
   journalStatus(peer: PeerId): JournalStatus;
   /** The chain of replacements of the cluster's key, according to this member's copy of the journal. */
   succession(): readonly KeyStep[];
@@ -100,7 +106,10 @@ export interface MembershipHooks {
   /** A claim or an attempt to create a cluster has failed, and the node is fresh again. */
   onReleased(reason: string): void | Promise<void>;
   onRemoved(removed: Removed): void | Promise<void>;
-  /** Another node has answered an introduction with a certificate of this cluster. */
+  /**
+   * Called when this member has presented its certificate in another node's lobby, and that node has replied with its
+   * own certificate of this cluster.
+   */
   onMemberIntroduced(member: IntroducedMember): void;
   /** The state, cluster or name in this node's mDNS announcement may have changed. */
   onAnnouncement(): void;
@@ -123,11 +132,14 @@ export interface Context {
   readonly record: LifecycleRecord;
   neighbours(): readonly Neighbour[];
   neighbour(peer: PeerId): Neighbour | undefined;
-  /** The number of discovered lobbies that have neither answered nor failed yet. */
+  /**
+   * The number of discovered nodes whose state is still unknown, because the hellos to their lobbies have neither been
+   * answered nor failed yet.
+   */
   untried(): number;
   /**
-   * The time since which this node's discovery has been working, in epoch milliseconds. Null until the first node is
-   * discovered.
+   * The time from which this node's discovery of other nodes is known to have worked, in epoch milliseconds. Null until
+   * the first other node is discovered.
    */
   discoveringSince(): number | null;
   interfaces(): readonly InterfaceFact[];

@@ -112,8 +112,8 @@ export class Deliveries {
   }
 }
 
-// These failures are this node's own, so they are reported as `unreachable`. The outcome `refused` would make the
-// leader abandon the other node's admission.
+// These two failures are caused by the delivering member, and not by the node that is being admitted. They are reported
+// as `unreachable`, because the outcome `refused` would make the leader abandon that node's admission.
 const notAMember: ClaimOutcome = { outcome: "unreachable", detail: "this node is not a member yet" };
 const certificateExpired: ClaimOutcome = {
   outcome: "unreachable",

@@ -18,7 +18,10 @@ export interface ElectionFacts {
   readonly neighbours: readonly Neighbour[];
   readonly clusters: readonly ProvenCluster[];
   readonly foundings: readonly SeenFounding[];
-  /** The number of discovered lobbies that have neither answered nor failed yet. */
+  /**
+   * The number of discovered nodes whose state is still unknown, because the hellos to their lobbies have neither been
+   * answered nor failed yet.
+   */
   readonly untried: number;
   readonly interfaces: readonly InterfaceFact[];
   /**

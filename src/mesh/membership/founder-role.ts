@@ -72,8 +72,9 @@ export class FounderRole implements Role {
   }
 
   /**
-   * Stores the state `fresh`, and only then releases the claims. If a release is lost, the claimed node finds out by
-   * polling.
+   * Ends this founder's attempt to create a cluster. The method first stores the lifecycle state `fresh` on disk, and
+   * only then tells the claimed nodes to drop their claims. If such a message is lost, the claimed node learns of the
+   * end when it polls the status of its claim.
    */
   giveUp(reason: string, failed: boolean): void {
     const state = this.#context.record.current;

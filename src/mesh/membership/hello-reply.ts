@@ -40,7 +40,8 @@ export function helloReplyOf(
   if (state.state !== "member" || cluster === null) return hello;
   return {
     ...hello,
-    // Shorten the list of visible nodes to make space in the frame for the certificate. Only founders use that list.
+    // Shorten the list of visible fresh nodes, so that the certificate fits into the reply's size limit. That does no
+    // harm, because only nodes that are creating a cluster use the list.
     sees: hello.sees.slice(0, maxSeenByMember),
     cluster: { id: cluster.id, name: cluster.name },
     certificate: { ...state.certificate },

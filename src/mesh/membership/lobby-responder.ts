@@ -149,7 +149,8 @@ export class LobbyResponder {
   #confirm(from: LobbyCaller, { cluster }: ConfirmRequest): Json {
     const { record, clock, startedAt, settings } = this.#context;
     const state = record.current;
-    // This node has already become a member of that cluster, which implies the confirmation.
+    // The founder asks this node to confirm its claim, but the node has already become a member of the founder's
+    // cluster. Answer as if the node had confirmed.
     if (state.state === "member" && state.certificate.cluster === cluster) return this.#accepted();
     if (state.state !== "claimed" || state.claim.cluster !== cluster) return refused("no-claim");
     const { claim } = state;

@@ -32,8 +32,9 @@ export class MemberRole implements Role {
     for (const one of this.#context.neighbours()) {
       if (one.certificate?.cluster !== state.certificate.cluster || !isSeen(one, now)) continue;
       if (view.connected(one.peer)) {
-        // Forget when this node last presented its certificate to the peer. If the connection ends, this node then
-        // presents the certificate again immediately, and finds out whether it was removed from the cluster.
+        // The mesh is connected to this peer, so forget when this node last presented its certificate in the peer's
+        // lobby. If the connection ends, this node then presents the certificate again without any delay. The peer's
+        // reply tells this node whether it was removed from the cluster.
         this.#introducedAt.delete(one.peer);
         continue;
       }

@@ -209,7 +209,10 @@ export class Membership {
     return joined;
   }
 
-  /** Undoes `join`: no cluster is chosen, and the join window follows the settings again. An accepted claim is kept. */
+  /**
+   * Undoes `join`. The node is no longer restricted to one chosen cluster, and only the settings and the boot time
+   * determine its join window. If the node has already accepted a claim, it keeps the claim.
+   */
   joinAny(): void {
     this.#record.bindTo(null);
     this.#openedAt = null;
@@ -388,8 +391,9 @@ export class Membership {
   }
 
   /**
-   * The interval between hellos to a neighbour. Members of this cluster are polled rarely, because the mesh tracks
-   * them. Any other node is polled often enough that it does not count as gone (`seenMs`) between two hellos.
+   * The interval between hellos to a neighbour. Members of this cluster are polled rarely, because the mesh already
+   * detects their failure. Any other node is polled more often than every `seenMs`, because a node that has not
+   * answered for `seenMs` counts as gone.
    */
   #pollIntervalMs(neighbour: Neighbour, tracked: number): number {
     const own = clusterOf(this.#record.current);

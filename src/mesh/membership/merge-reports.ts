@@ -13,7 +13,7 @@ export interface SeenNode {
    */
   readonly via: PeerId;
   readonly seenBy: readonly PeerId[];
-  /** In milliseconds on the leader's monotonic clock. */
+  /** When a member first saw the node, in milliseconds on the leader's monotonic clock. */
   readonly firstSeen: number;
   readonly heardAt: number;
 }

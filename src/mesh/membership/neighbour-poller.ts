@@ -11,18 +11,21 @@ import { dialOrder } from "./dial-order.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
-/** A lobby to poll. There is one for each mDNS instance, static address, and node that sent a hello. */
+/**
+ * A lobby that this node polls with hellos. The poller has one target for each lobby that mDNS announces, for each
+ * configured static address, and for each otherwise unknown node that has sent a hello to this node.
+ */
 interface Target {
   readonly key: string;
   addresses: readonly string[];
   port: number;
-  /** The PeerId in the announcement, which is not verified. */
+  /** The PeerId that the lobby's mDNS announcement names. This PeerId is not verified. */
   hint: PeerId | null;
   txt: string;
   /** The PeerId that answered at this address. */
   peer: PeerId | null;
   failures: number;
-  /** Selects the address to dial. It advances after each failure. */
+  /** A counter that selects which of `addresses` to dial. It is incremented after each failed hello. */
   turn: number;
   dueAt: number;
   inFlight: boolean;
@@ -53,7 +56,10 @@ export const maxTracked = 256;
 const maxCallers = 64;
 const maxConcurrentHellos = 8;
 const maxInitialDelayMs = 100;
-/** A discovered lobby that does not answer delays the creation of a cluster by at most this time. */
+/**
+ * This node does not create a cluster while a newly discovered lobby has yet to answer its hello. This is the longest
+ * time for which one silent lobby can cause such a delay.
+ */
 const untriedMs = 10_000;
 const forgetMs = 60_000;
 const retryDelaysMs = [500, 1_000, 2_000, 5_000, 15_000, 30_000];
@@ -115,15 +121,18 @@ export class NeighbourPoller {
   }
 
   /**
-   * The time since which this node's discovery is known to work. That is when the first lobby was found by mDNS or sent
-   * a hello. If that happened within `probeMs` of the start, the start time is used instead. Null until a lobby is
-   * found.
+   * The time from which this node's discovery of other nodes is known to have worked. That is normally the time at
+   * which mDNS first found another lobby, or at which the first hello arrived. If that happened within `probeMs` after
+   * this poller started, the poller's start time is used instead. Null until a lobby is found.
    */
   get discoveringSince(): number | null {
     return this.#discoveringSince;
   }
 
-  /** The number of recently discovered lobbies that have neither answered nor failed twice. */
+  /**
+   * The number of recently discovered lobbies that have not answered a hello yet. A lobby is no longer counted once two
+   * hellos to it have failed.
+   */
   untried(): number {
     const now = this.#deps.clock.now();
     return [...this.#targets.values()].filter(
@@ -210,7 +219,10 @@ export class NeighbourPoller {
     });
   }
 
-  /** An mDNS goodbye is only a hint too. Poll the node immediately, and treat it as gone only if it does not answer. */
+  /**
+   * Handles an mDNS goodbye, which announces that a lobby is gone. Like all mDNS messages, a goodbye is not
+   * authenticated. The node is therefore polled immediately, and counts as gone only if it does not answer.
+   */
   #onLost({ instance }: DiscoveredLobby): void {
     const target = this.#targets.get(`mdns:${instance}`);
     if (target === undefined) return;

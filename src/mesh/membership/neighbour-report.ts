@@ -26,7 +26,7 @@ const neighbourReportSchema = z.object({
   founding: cluster.nullable(),
   /** The clusters whose members have presented a certificate to the node. */
   clusters: z.array(cluster).max(8),
-  /** The cluster whose certificate the node has presented. */
+  /** The cluster of which the node has proved to be a member by presenting its certificate, or null. */
   proven: z.object({ id: cluster, name: z.string().max(64) }).nullable(),
   disks: z.object({ count: milliseconds, bytes: milliseconds }),
   firstSeenAgoMs: milliseconds,

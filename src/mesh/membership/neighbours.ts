@@ -51,8 +51,8 @@ export interface ProvenCluster {
   /** The cluster's raw Ed25519 public key in base64. */
   readonly publicKey: string;
   /**
-   * The visible members whose certificates have not expired. If the list is empty, the cluster cannot claim nodes. It
-   * may have been switched off for a long time.
+   * The cluster's visible members whose certificates have not expired. If the list is empty, the cluster cannot claim
+   * nodes. That can happen if the whole cluster was switched off for a long time.
    */
   readonly members: readonly PeerId[];
   readonly lastProof: number;
@@ -112,7 +112,9 @@ export function seenFoundings(
   for (const neighbour of neighbours) {
     const { hello, peer } = neighbour;
     if (hello.state !== "claimed") continue;
-    // A claim by a member means that the cluster exists, even if this node sees none of its members.
+    // An attempt is `firm` if its cluster may already exist: the founder has committed, or a node has confirmed the
+    // founder's claim. A claim whose `founder` is null came from a member. Such a claim shows that the cluster exists,
+    // even if this node sees none of the cluster's members.
     const firm = hello.founded || hello.claim?.founder === null || hello.claim?.confirmed === true;
     // If the attempt may already have created a cluster, remember it for `proofMs` after the neighbour's last answer.
     // The cluster's nodes may only be silent because they all lost power.

@@ -109,7 +109,8 @@ export class Operator {
     const state = record.current;
     if (state.state !== "member") return;
     const certificate = verifyCertificate(value, { peer: self, cluster: state.certificate.cluster });
-    // No hooks need to run: the node simply presents the new certificate from now on.
+    // Store the renewed certificate without calling the lifecycle hooks. The node is still a member, and only presents
+    // the new certificate from now on.
     if (certificate !== undefined) record.become({ ...state, certificate });
   }
 

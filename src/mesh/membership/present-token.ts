@@ -24,9 +24,11 @@ export type TokenOutcome = "honoured" | "refused" | "closed" | "silent";
 
 /**
  * Presents a join token to the members of the token's cluster, trying one lobby after the other. The token is presented
- * only to a peer that has shown its own certificate of that cluster. A removed member still has such a certificate, but
- * cannot use the proof that it receives, because the proof names both nodes. The secret itself is sent only for a token
- * that the previous release created.
+ * only to a peer that has shown its own certificate of that cluster.
+ *
+ * Normally this node sends a proof, which is a signature made with the token. A removed member may still have a valid
+ * certificate, and so may receive a proof. The removed member cannot reuse the proof, because the proof names both the
+ * joining node and the receiver. The token's secret itself is sent only if the previous release created the token.
  *
  * Returns `silent` if no member that understands the request answered. Returns `closed` if no member accepted the token
  * and a member reported that admission is closed.

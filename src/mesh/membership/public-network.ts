@@ -88,15 +88,15 @@ function isOn({ address, networks }: ReachedNode, subnet: Subnet): boolean {
   const enclosing = networks
     .flatMap((text) => subnetOf(text) ?? [])
     .filter((one) => subnetContains(one, address));
-  // The node reports no subnet that contains its address. That is no contradiction if its list is empty, or is so long
-  // that it may have been truncated.
+  // None of the node's reported subnets contains the address at which the node was reached. Still count the node as
+  // being in `subnet` if it reported no subnets at all, or so many that its list may have been truncated.
   if (enclosing.length === 0) return networks.length === 0 || networks.length >= maxListedNetworks;
   return enclosing.some((wider) => subnetCovers(wider, subnet));
 }
 
 /**
- * Returns additional candidates from the subnets that other nodes report. A reported subnet qualifies if it lies inside
- * one of this node's subnets and contains this node's address.
+ * Returns further candidates for Ceph's public network, taken from the subnets that other nodes report. A reported
+ * subnet qualifies if it lies inside one of this node's subnets and contains this node's address.
  */
 function narrowerCandidates(own: readonly Candidate[], nodes: readonly ReachedNode[]): Candidate[] {
   const known = new Set(own.map(({ subnet }) => subnet.text));
@@ -145,10 +145,11 @@ function compareCandidates(a: Candidate, b: Candidate): number {
 }
 
 /**
- * Chooses the public network of a single-node cluster. Throws NO_PUBLIC_NETWORK if there is no usable subnet. Throws
- * USAGE if several interfaces qualify and none of them has the default route. That error normally suggests
- * `--public-network`. If `defersCeph` is true, it suggests another option, because `--defer-ceph` cannot be combined
- * with `--public-network`.
+ * Chooses the public network of a single-node cluster.
+ *
+ * Throws NO_PUBLIC_NETWORK if there is no usable subnet. Throws USAGE if several interfaces qualify and none of them
+ * has the default route. The USAGE error normally suggests the option `--public-network`. Set `defersCeph` if the user
+ * passed `--defer-ceph`, which cannot be combined with that option. The error then suggests `--microceph-ip` instead.
  */
 export function networkAlone(interfaces: readonly InterfaceFact[], defersCeph = false): string {
   const [best, ...others] = candidates(interfaces).sort(compareCandidates);
@@ -229,7 +230,10 @@ export function checkNetworks(list: string, own: readonly string[]): void {
   }
 }
 
-/** The subnets without host bits, so that two spellings can be compared. */
+/**
+ * Clears the host bits of each subnet in a comma-separated list, so that two lists can be compared as text. For
+ * example, 192.0.2.11/24 becomes 192.0.2.0/24.
+ */
 export function canonicalNetworks(list: string | null): string | undefined {
   return list
     ?.split(",")

@@ -49,17 +49,19 @@ export const protocolTimes = {
    */
   fallbackMs: 10_000,
   /**
-   * A fresh node that disappears and returns within this time does not count as new, and so does not restart the wait
-   * of `quietMs`.
+   * A cluster is created only after no new fresh node has appeared for `quietMs`. A fresh node that disappears and
+   * returns within this time does not count as new, and so does not restart that wait.
    */
   flapMs: 60_000,
   /** The interval between the mDNS probes that a node sends at startup (RFC 6762 section 8.1). */
   probeMs: 250,
   /**
-   * A fresh node accepts no claim from an existing cluster until its discovery has run for this long. By then the node
-   * has sent an mDNS query and three probes. Every responder has had time to answer, although it may repeat a record
-   * only once a second (RFC 6762 section 6). Wi-Fi delays multicast by some hundred milliseconds, so with a shorter
-   * time the node could miss a second cluster.
+   * A fresh node accepts no claim from an existing cluster until its discovery has run for this long. The wait lets the
+   * node notice if there is a second cluster on the LAN.
+   *
+   * Within this time, the node sends one mDNS query and three mDNS probes, and every other node has time to answer. A
+   * shorter time is not enough: an mDNS responder may repeat a record only once a second (RFC 6762 section 6), and
+   * Wi-Fi delays multicast by several hundred milliseconds.
    */
   minDiscoveryMs: 1_000,
   /** The timeout of one lobby request. */

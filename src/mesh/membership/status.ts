@@ -5,7 +5,7 @@ import { isSeen, type Neighbour, type ProvenCluster } from "./neighbours.ts";
 
 export type ShownState = "fresh" | "claimed" | "member" | "removed";
 
-/** This node's membership state, as `mesh status` and the announcement report it. */
+/** This node's membership state, as the command `mesh status` and the node's mDNS announcement report it. */
 export interface MembershipStatus {
   readonly state: ShownState;
   /** The exact lifecycle state, for callers that must distinguish `founding` from `claimed`. */

@@ -8,8 +8,8 @@ export interface ClaimWindow {
 const hourMs = 3_600_000;
 
 /**
- * The join window is open for `hours` after boot, and again after each `mesh join`. With `shut`, only `mesh join` opens
- * it.
+ * Computes the join window. The window is open for `facts.hours` hours after boot, and for the same time after each
+ * `mesh join`. If `facts.shut` is true, a boot does not open the window.
  */
 export function claimWindow(facts: {
   readonly now: number;

@@ -5,7 +5,10 @@ import { Ring } from "./ring.ts";
 export interface OverlayOptions {
   /** With up to this many members, including this node, every pair is connected. */
   readonly fullMeshLimit: number;
-  /** The number of rings in a larger cluster. Each member has two neighbours in each ring. */
+  /**
+   * A large cluster sorts its members into several rings, each in a different pseudo-random order. Each member is
+   * linked to its two neighbours in each ring. This is the number of rings.
+   */
   readonly rings: number;
 }
 
@@ -87,9 +90,10 @@ export class Overlay {
   }
 
   /**
-   * The voter that a non-voter is assigned to and keeps a link to (its "home voter"). Each member gets only one such
-   * link, because links to all voters would give each voter hundreds of connections. The member can usually reach the
-   * other voters through its neighbours. While a voter is down, its members are assigned to other voters by hash.
+   * Returns the "home voter" of a non-voter in a large cluster, which is the one voter that the non-voter is assigned a
+   * link to. If every member were linked to every voter, each voter would have hundreds of connections. A member can
+   * usually reach the other voters through its neighbours. The home voter is chosen by hash among the live voters, so
+   * the members of a failed voter are spread over the other voters.
    */
   homeVoterOf(member: PeerId): PeerId | undefined {
     if (this.full || this.voters.has(member) || !this.members.has(member)) return undefined;

@@ -30,7 +30,8 @@ export function routesTo(facts: RouteFacts, limit: number): PeerId[][] {
   const first = facts.connected.filter(usable).sort(byHash);
   const routes = first.filter((peer) => overlay.areLinked(peer, target)).map((peer) => [peer]);
   if (routes.length >= limit) return routes.slice(0, limit);
-  // Prefer routes that share no relay, so that the next route avoids a faulty relay.
+  // Prefer routes that have no relay in common with the routes chosen so far. If one relay is faulty, the next route
+  // that is tried then avoids that relay.
   const used = new Set<PeerId>(routes.flat());
   const last = [...lastRelays(overlay, target)].filter(usable).sort(byHash);
   const second: PeerId[][] = [];

@@ -7,10 +7,10 @@ const calmIntervals = 10;
 const quickComparisons = 30;
 
 /**
- * In a large cluster, each member periodically compares its presence view with a neighbour's view. This class schedules
- * these comparisons. If a comparison changes a member's presence, gossip must have been lost, and comparisons become
- * more frequent. At the normal rate, a false report of a failure could circulate for a minute before its refutation
- * arrived.
+ * In a large cluster, each member periodically compares its view of all members' presence with a neighbour's view. This
+ * class schedules these comparisons. If a comparison reveals news about any member, a gossip message must have been
+ * lost, and the class makes the comparisons more frequent for a while. Without this speed-up, a false rumour of a
+ * failure could circulate for a minute before its refutation arrived.
  */
 export class CompareSchedule {
   readonly #intervalMs: number;

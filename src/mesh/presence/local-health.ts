@@ -8,8 +8,9 @@ export interface HealthRound {
 
 const maxLagScore = 8;
 /**
- * The maximum score for silent members and unanswered witness requests. The limit is low enough that a node still
- * declares a powered-off member failed within 10 s, regardless of packet loss.
+ * This node's local health score rises when other members fall silent or witnesses do not answer, and a higher score
+ * lengthens its timeouts. This is the maximum for that part of the score. The maximum is low enough that a powered-off
+ * member is still declared failed within 10 s, regardless of packet loss.
  */
 const maxMissedScore = 3;
 const factorPerPoint = 0.25;

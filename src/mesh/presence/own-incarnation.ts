@@ -34,10 +34,12 @@ export class OwnIncarnation {
   }
 
   /**
-   * Handles a report that this node is down in the given incarnation. The incarnation 0 means that the reporter knows
-   * nothing about this node. Returns the `alive` rumour to spread, or undefined if no rumour is due. If the report
-   * concerns the current incarnation or a higher one, the rumour has a new incarnation. Otherwise the current rumour is
-   * repeated.
+   * Handles another member's report that this node is down in the given incarnation. The incarnation 0 means that the
+   * other member knows nothing about this node.
+   *
+   * Returns the `alive` rumour that refutes the report. If the report names this node's current incarnation or a higher
+   * one, this node first raises its incarnation above the reported one. For an older report, the current rumour is
+   * repeated, but at most once per `announceMs`. Returns undefined if there is no rumour to spread.
    */
   refute(incarnation: number, awake: number): Rumour | undefined {
     if (this.#leaving) return undefined;
@@ -47,7 +49,10 @@ export class OwnIncarnation {
     return this.record("alive");
   }
 
-  /** Returns the `left` rumour for a shutdown. From then on, accusations are no longer refuted. */
+  /**
+   * Returns the `left` rumour that announces this node's shutdown. From then on, this node no longer refutes rumours
+   * that it is down.
+   */
   leave(): Rumour {
     this.#leaving = true;
     return this.record("left");

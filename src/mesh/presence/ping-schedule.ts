@@ -1,8 +1,9 @@
 import type { PeerId } from "../../ids/ids.ts";
 
 /**
- * These times are multiples of the ping interval. A ping is due slightly before a full interval has passed, because
- * timer ticks are not exact.
+ * The next two times are multiples of the ping interval. `dueAfter` is the time after which the next ping is due. It is
+ * slightly less than one interval, because timer ticks are not exact. A heartbeat counts as late if it comes more than
+ * `heartbeatLateAfter` after the previous heartbeat.
  */
 const dueAfter = 0.875;
 const heartbeatLateAfter = 1.15;
@@ -36,7 +37,10 @@ export class PingSchedule {
     contact.heartbeatAt = now;
   }
 
-  /** Call when a connection opens or closes. The next connection may lead to a restarted daemon. */
+  /**
+   * Call when a connection to the peer opens or closes. The peer is then pinged at every interval again, because its
+   * daemon may have restarted with a new incarnation.
+   */
   connectionChanged(peer: PeerId): void {
     const contact = this.#contacts.get(peer);
     if (contact !== undefined) contact.punctual = 0;

@@ -134,8 +134,9 @@ export class PresenceCore {
     if (latestRumour?.kind === "left" && incarnation <= latestRumour.incarnation) return [];
     member.incarnation = Math.max(member.incarnation, incarnation);
     member.lastPingIncarnation = incarnation;
-    // In a small cluster, a ping counts as an `alive` rumour. In a large cluster, `latestRumour` must reflect only what
-    // was gossiped. The peer gossips that it is alive once it learns that a member has no rumour about it.
+    // In a small cluster, treat the ping as an `alive` rumour about the peer. In a large cluster, do not, because
+    // `latestRumour` must there reflect only what was gossiped. No information is lost: this node's pings tell the peer
+    // if this node has no rumour about it, and the peer then gossips that it is alive.
     if (this.#watch === undefined && (latestRumour === undefined || latestRumour.incarnation < incarnation)) {
       member.latestRumour = { kind: "alive", peer, incarnation, witnesses: [] };
     }
@@ -143,8 +144,8 @@ export class PresenceCore {
   }
 
   /**
-   * Records a heartbeat from the peer. A heartbeat carries no incarnation number, so it is ignored if the peer has
-   * announced its shutdown.
+   * Records a heartbeat from the peer as a sign of life. The heartbeat is ignored if the peer has announced its
+   * shutdown. A heartbeat carries no incarnation number, so it cannot show that the peer has restarted since then.
    */
   heard(peer: PeerId, now: number): PresenceChange[] {
     const member = this.#members.get(peer);
@@ -193,11 +194,13 @@ export class PresenceCore {
   }
 
   /**
-   * Returns the value of the field `accused` in a ping to the peer, which asks the peer to refute a rumour.
-   * - If the peer's pings use a lower incarnation than it once had, the value is its highest known incarnation.
+   * Returns the value for the field `accused` in a ping to the peer. That field names an incarnation that the peer must
+   * refute by announcing a higher one.
+   * - If the peer's last ping had a lower incarnation than its highest known one, the value is the highest known one.
    * - If the peer is rumoured to be down, the value is the incarnation in that rumour.
-   * - In a large cluster, 0 means that this node has no rumour about the peer, and asks the peer to announce itself.
-   * - Undefined means that the peer has nothing to refute.
+   * - In a large cluster, the value is 0 if this node has no rumour about the peer. That asks the peer to announce
+   *   itself.
+   * - The value is undefined if the peer has nothing to refute.
    */
   accusation(peer: PeerId): number | undefined {
     const member = this.#members.get(peer);
@@ -318,7 +321,9 @@ export class PresenceCore {
     if (this.#clock.now - this.#roundAt < intervalMs) return;
     this.#roundAt = this.#clock.now;
     const { reachedMs, aloneMs } = this.#timings;
-    // Members that were never seen, or have been silent for a long time, say nothing about this node's health.
+    // If many members fall silent at once, the fault is probably on this node, which worsens its local health. Do not
+    // count members that this node has never heard from, or that have been silent for a long time. Their silence says
+    // nothing about this node.
     const watched = [...this.#watched.values()].filter(
       (member) =>
         (member.state === "alive" || member.state === "suspect") &&
@@ -364,9 +369,9 @@ export class PresenceCore {
   }
 
   /**
-   * Changes an offline member back to `suspect` if a witness has been reaching the member for longer than `reachedMs`.
-   * A single report is not enough. If a witness was paused and the member died during the pause, the witness wrongly
-   * reports the member as reachable for up to `reachedMs`.
+   * Changes an offline member back to `suspect` if a witness has continuously reported for longer than `reachedMs` that
+   * it reaches the member. A single report is not enough, because a witness can be wrong for up to `reachedMs`. That
+   * happens if the witness's daemon was paused and the member died during the pause.
    */
   #revertIfReached(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];

@@ -20,7 +20,7 @@ interface Vote {
   readonly reached: boolean;
   /** When the witness last answered, on the waking clock. */
   readonly at: number;
-  /** Since when the witness has given the same answer without a gap. */
+  /** The start of the period in which the witness has continuously given this same answer, on the waking clock. */
   readonly since: number;
   /** When the witness last reported that it reaches the member. */
   readonly reachedAt: number;
@@ -49,12 +49,16 @@ export class PresenceMember {
   /** When `latestRumour` last changed from `alive`, or from no rumour, to `suspect`, `failed` or `left`. */
   accusedAt = Number.NEGATIVE_INFINITY;
   /**
-   * When `latestRumour` was last replaced by a rumour that came from comparing views with a neighbour, and not from
-   * gossip. The time is cleared when gossip also reports that the member has failed.
+   * When this node last got a newer rumour about the member by comparing its presence view with a neighbour's, instead
+   * of by gossip. After such a rumour, the member gets more time to refute a failure (`slowRefuteMs`). The field is
+   * reset when a `failed` rumour about the member also arrives by gossip.
    */
   pulledAt = Number.NEGATIVE_INFINITY;
   askedAt = Number.NEGATIVE_INFINITY;
-  /** The position in the rotation of witnesses. */
+  /**
+   * Successive requests about this member go to different witnesses in turn. This counter determines whose turn is
+   * next.
+   */
   round = 0;
   readonly votes = new Map<PeerId, Vote>();
 
@@ -72,8 +76,9 @@ export class PresenceMember {
 
   /**
    * Whether the member is alive and only its link to this node is broken. That is the case if a witness has recently
-   * reached the member, long after this node last heard from the member. A report from soon after that moment proves
-   * nothing, because the witness may just have received a dead member's last heartbeat later than this node did.
+   * reported that it reaches the member, although this node has not heard from the member for a long time. A report
+   * from shortly after the member fell silent does not count. The member may be dead, and its last heartbeat may merely
+   * have reached the witness later than it reached this node.
    */
   isBehindBrokenLink(awake: number, { failedMs, askMs, voteMs }: PresenceTimings): boolean {
     const earliest = Math.max(this.quietSince + failedMs - askMs, awake - voteMs);

@@ -1,14 +1,21 @@
 /**
  * The timings of failure detection, in milliseconds on the waking clock. Poor local health lengthens some of them.
- * `voteMs` must be shorter than `failedMs`, so that a witness's answer from before a member's last sign of life has
- * expired by the time the member can be declared failed.
+ *
+ * `voteMs` (how long a witness's answer counts) must be shorter than `failedMs` (the silence before a member is
+ * declared failed). Otherwise a member could be declared failed on the basis of an answer that predates the member's
+ * last sign of life.
  */
 export interface PresenceTimings {
   /** The interval between pings to a member. */
   readonly intervalMs: number;
-  /** As a witness, this node reports that it reaches a member that has been silent for less than this. */
+  /**
+   * When this node is asked as a witness, it answers that it reaches a member if it has heard from the member within
+   * this time.
+   */
   readonly reachedMs: number;
-  /** The silence after which a member is suspect: a little more than two pings. */
+  /**
+   * A member becomes `suspect` after it has been silent for this long, which is a little more than two ping intervals.
+   */
   readonly suspectMs: number;
   /**
    * How long a member must be silent before it may be declared failed. The time is long enough to ask the witnesses
@@ -26,8 +33,8 @@ export interface PresenceTimings {
   /** The interval between two rounds of requests to witnesses. */
   readonly askMs: number;
   /**
-   * The interval at which witnesses are asked again about an offline member. A witness that has itself just come back
-   * online is asked more often (every `askMs`), until it has been back for this long.
+   * The interval at which this node asks the witnesses again whether they reach an offline member. A witness that has
+   * itself come back online within this time is asked more often, namely every `askMs`.
    */
   readonly recheckMs: number;
   /**
@@ -42,8 +49,9 @@ export interface PresenceTimings {
   /** The time that a member gets to refute a `failed` rumour before this node accepts the rumour. */
   readonly refuteMs: number;
   /**
-   * Replaces `refuteMs` for a rumour that this node learned only by comparing views with a neighbour. Gossip may be
-   * broken in that case, so the refutation may also have to spread by these slower comparisons.
+   * The time that a member gets to refute a `failed` rumour that did not arrive by gossip, but by comparing presence
+   * views with a neighbour. This time is longer than `refuteMs`, because gossip may be broken. The refutation may then
+   * also have to spread by such comparisons, which are slower than gossip.
    */
   readonly slowRefuteMs: number;
   /**

@@ -328,8 +328,8 @@ export class Presence {
   }
 
   /**
-   * Gossips the core's queued rumours. In a full mesh they are dropped, because every member observes all others
-   * itself.
+   * Gossips the rumours that `PresenceCore` has queued. In a small cluster, the rumours are dropped instead, because
+   * every member monitors all other members itself.
    */
   #spread(): void {
     const rumours: Rumour[] = this.#core.takeRumours();

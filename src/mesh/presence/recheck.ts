@@ -13,9 +13,12 @@ export interface RecheckFacts {
 
 /**
  * Picks the witnesses to ask about an offline member, in case the member is alive and only its link to this node is
- * broken. Once per `recheckMs`, all witnesses qualify. In between, a witness qualifies only if it has just come back
- * online or has reached the member. No witness is asked during the member's first `failedMs` of silence, because the
- * answer could still be based on the member's last heartbeats.
+ * broken.
+ * - Until the member has been silent for `failedMs`, no witness is asked. A witness's answer could still be based on
+ *   the member's last heartbeats.
+ * - After that, any witness may be asked once per `recheckMs`.
+ * - A witness may be asked sooner if it has itself just come back online, or if it last answered that it reaches the
+ *   member.
  */
 export function witnessesForOffline(
   member: PresenceMember,

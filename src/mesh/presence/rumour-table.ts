@@ -25,8 +25,8 @@ export class RumourTable {
   }
 
   /**
-   * Stores the latest rumour about a member. If this is the first rumour that the member is not alive, its time is
-   * stored too.
+   * Stores the latest rumour about a member. If the rumour says that the member is suspect or down, and the previous
+   * rumour did not, the current time is stored in `accusedAt`.
    */
   note(member: PresenceMember, latestRumour: Rumour, awake: number): void {
     const isNew = member.latestRumour === undefined || member.latestRumour.kind === "alive";

@@ -33,8 +33,9 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
       };
     }
   }
-  // Do not declare a member failed if a witness has reached it recently. Behind a broken link, this node's own timeout
-  // expired long ago. Without this check, a single late heartbeat at the witness would make the member `failed`.
+  // Do not declare a member failed if a witness has recently reached it. If only this node's link to the member is
+  // broken, this node has long stopped hearing from the member, and the verdict depends on the witnesses alone. Without
+  // this check, one late heartbeat between the member and a witness would be enough to make the member `failed`.
   if (member.isBehindBrokenLink(facts.awake, facts.timings)) return undefined;
   const accusers = member.accusers(facts.awake, voteMs);
   if (accusers === undefined || accusers.length < Math.min(witnessesNeeded, facts.witnesses))

@@ -13,8 +13,9 @@ export function partOf(peer: PeerId): number {
 }
 
 /**
- * Computes one digest for each hash group of members. A digest depends on the group's members and their presence, but
- * not on their order. Incarnations are not included, so a different incarnation alone does not cause a transfer.
+ * Computes the digests with which two nodes compare their presence views. The members are hashed into groups, and each
+ * group gets one digest of its members and their presence states. The order of the members does not affect a digest.
+ * Incarnations do not affect it either, so two nodes exchange no rumours if their views differ only in incarnations.
  */
 export function digestsOf(states: Iterable<readonly [PeerId, RumourKind | undefined]>): number[] {
   const digests = new Array<number>(digestParts).fill(0);

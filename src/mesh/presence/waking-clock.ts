@@ -11,7 +11,7 @@ export class WakingClock {
     this.#tickMs = tickMs;
   }
 
-  /** Milliseconds. */
+  /** The current time on this clock, in milliseconds. */
   get now(): number {
     return this.#awake;
   }
