@@ -10,8 +10,10 @@ export type AdmissionMode = "auto" | "approve" | "closed";
 export interface AdmissionRequest {
   readonly mode: AdmissionMode;
   /**
-   * For the mode `auto`: the time (RFC 3339) at which the mode changes to `approve`, or null for never. For the mode
-   * `approve`, a time means that the leader wrote this request to record when a period of `auto` ended.
+   * An RFC 3339 time whose meaning depends on `mode`.
+   * - With `auto`, this is the time at which the mode changes to `approve`. Null means that the mode never changes.
+   * - With `approve`, this is the time at which an earlier period of `auto` ended. Only the leader sets such a time, in
+   *   a request that it writes to record that end.
    */
   readonly until: string | null;
   /** When the request was made, and on which member. */
@@ -42,9 +44,11 @@ export function foundingAdmission(foundedAt: number): { mode: AdmissionMode; unt
 }
 
 /**
- * Determines the admission policy at the time `now` (epoch milliseconds). A request that only records the end of `auto`
- * is ignored if a later request has reopened `auto`. Of the remaining requests, the strictest wins. If there are no
- * requests, the mode is `approve`.
+ * Determines the admission policy at the time `now` (epoch milliseconds). Of several concurrent requests, the request
+ * with the strictest mode wins. If there are no requests, the mode is `approve`.
+ *
+ * There is one exception. When a period of `auto` ends, the leader records that with a request for `approve`. That
+ * request is ignored if an operator has asked for `auto` again since the period ended.
  */
 export function resolveAdmission(requests: readonly AdmissionRequest[], now: number): Admission {
   const specs = requests.filter((request) => !requests.some((other) => reopens(other, request)));
@@ -58,9 +62,10 @@ export function resolveAdmission(requests: readonly AdmissionRequest[], now: num
 }
 
 /**
- * Corrects the end of automatic admission if the member that requested it had a clock that ran ahead. The corrected
- * period has the requested length, but starts now. Returns the corrected end, or null if no correction is needed. The
- * result is never later than the stored end, so a member whose clock runs behind cannot extend the period.
+ * Corrects the end time of automatic admission if the clock of the member that requested the mode ran ahead. The
+ * corrected period has the requested length, but starts now. Returns the corrected end time, or null if no correction
+ * is needed. The result is never later than the stored end time. The period therefore cannot be extended, even if it is
+ * this node's clock that is wrong.
  */
 export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: number): string | null {
   if (mode !== "auto" || until === null) return null;
@@ -80,8 +85,10 @@ export function storedAdmissionEnd({ specs }: Admission): string | null {
 }
 
 /**
- * Whether `request` switches automatic admission on again. That is the case if `ended` records the end of a period of
- * `auto`, and `request` asked for `auto` after that end. `request` then overrides `ended`.
+ * Whether `request` switches automatic admission on again, and therefore overrides the request `ended`. Both of these
+ * conditions must hold:
+ * - `ended` is a request for `approve` with which the leader recorded that a period of `auto` was over.
+ * - `request` asks for `auto`, and was made after that period was over.
  */
 export function reopens(request: AdmissionRequest, ended: AdmissionRequest): boolean {
   if (request.mode !== "auto" || ended.mode !== "approve" || ended.until === null) return false;

@@ -79,13 +79,15 @@ export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; da
       doc = n === 0 ? Automerge.load<Root>(chunk.bytes) : Automerge.loadIncremental(doc, chunk.bytes);
       if (n === 0) Automerge.free(empty);
     } catch (error) {
-      // An abort of Automerge does not mean that the stored bytes are damaged, so they must not be replaced.
+      // If Automerge's WebAssembly module has crashed, the stored bytes may well be intact. Rethrow the error instead
+      // of listing it as damage, because the caller would replace a damaged document.
       if (hasAborted(error)) throw error;
       damage.push(`${name}: ${messageOf(error).slice(0, 200)}`);
     }
   }
   if (damage.length === 0 && Automerge.getMissingDeps(doc, []).length > 0) damage.push("changes are missing");
-  // Marks everything as saved, so that the next incremental save contains only later changes.
+  // Discard the result. The call only makes Automerge regard the loaded changes as saved, so that the next incremental
+  // save contains only later changes.
   Automerge.saveIncremental(doc);
   return { doc, damage };
 }

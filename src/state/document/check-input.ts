@@ -12,7 +12,10 @@ export function validateInput<T>(schema: z.ZodType<T>, value: unknown, what: str
   return result.data;
 }
 
-/** Returns the JSON text of an entry, or throws USAGE if readers would reject it for its length or depth. */
+/**
+ * Returns the JSON text of an entry unchanged. Throws USAGE if the text is too long or too deeply nested, because
+ * members would ignore such an entry when they read the document.
+ */
 export function validateEntryJson(json: string, what: string): string {
   try {
     parseBoundedJson(json, maxEntryLength);
@@ -22,10 +25,15 @@ export function validateEntryJson(json: string, what: string): string {
   }
 }
 
-/** The characters reserved for a signature and its line feed, with a margin. */
+/**
+ * The number of characters in an entry that are reserved for the signature of a node's facts and the line feed after
+ * it. The number includes a safety margin.
+ */
 const signatureLength = 128;
 
-/** Throws USAGE if readers would reject these facts for their size once they are signed. */
+/**
+ * Throws USAGE if these facts, once signed, would be too large for an entry, so that other members would ignore them.
+ */
 export function checkFacts(cluster: ClusterId, peer: PeerId, facts: NodeFacts): void {
   const body = validateEntryJson(JSON.stringify({ cluster, peer, facts }), "facts");
   if (body.length > maxEntryLength - signatureLength) throw new MicrocephError("USAGE", "facts: too long");

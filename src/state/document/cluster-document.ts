@@ -4,13 +4,13 @@ import type { Admission } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 
 /**
- * A member's address in Ceph's public or cluster network. A member reports only the addresses that have an outage or
- * are on Wi-Fi.
+ * A member's address in Ceph's public or cluster network. A member reports such an address only if the address is on
+ * Wi-Fi, or is currently unavailable because its interface has lost the carrier or the address.
  */
 export interface CephLink {
   readonly interface: string;
   readonly address: string;
-  /** "no-carrier" or "no-address". */
+  /** Why the address is currently unavailable: "no-carrier" or "no-address". Absent if the address is available. */
   readonly outage?: string | undefined;
   readonly wireless?: boolean | undefined;
 }
@@ -24,7 +24,9 @@ export interface HeldVirtualIp {
 /** A physical disk that an OSD uses. */
 export interface OsdDevice {
   readonly role: "data" | "db" | "wal";
-  /** The kernel's name for the disk. If the OSD is not on a disk with such a name, this is the OSD's path. */
+  /**
+   * The kernel's name for the disk, such as `sda`. If the OSD is not on such a disk, this is the OSD's path instead.
+   */
   readonly name: string;
   readonly model: string;
   readonly serial: string;
@@ -68,19 +70,29 @@ export interface NodeFacts {
      */
     readonly state?: string | undefined;
     readonly reason?: string | undefined;
-    /** The `OsdFault` that `reason` describes. Absent from nodes of an earlier version. */
+    /**
+     * The machine-readable code (an `OsdFault`) of the problem that `reason` describes. Nodes that run an earlier
+     * version omit this field.
+     */
     readonly fault?: string | undefined;
-    /** Absent if the OSD's data device is not encrypted, and from nodes of an earlier version. */
+    /**
+     * True if the OSD's data device is encrypted, and otherwise absent. Nodes that run an earlier version omit this
+     * field.
+     */
     readonly encrypted?: boolean | undefined;
     /** The parts of an encrypted OSD that are on an unencrypted device; absent if there are none. */
     readonly unencrypted?: readonly ("wal" | "db")[] | undefined;
     readonly devices?: readonly OsdDevice[] | undefined;
   }[];
   readonly services: readonly string[];
-  /** The services whose daemon has exited and is waiting to be restarted. Absent from nodes of an earlier version. */
+  /**
+   * The services whose daemon has exited and is waiting to be restarted. Nodes that run an earlier version omit this
+   * field.
+   */
   readonly failing?: readonly string[] | undefined;
   /**
-   * The last error of each daemon of the `failing` services. The list may be truncated, and is omitted if it is empty.
+   * The last error of each daemon that has exited and is waiting to be restarted (see `failing`). The list may be
+   * truncated, and is omitted if it is empty.
    */
   readonly exits?:
     | readonly { readonly kind: string; readonly osd?: number | undefined; readonly error: string | null }[]
@@ -99,8 +111,8 @@ export interface NodeFacts {
   /** The connection limit of the node's SMB gateway. Absent unless the gateway has reached that limit recently. */
   readonly reachedShareLimit?: number | undefined;
   /**
-   * Why the node could not start the gateways that must run on the holder of the virtual IP. Absent if the gateways
-   * started, or if the node is not a candidate for the virtual IP.
+   * Some gateways must run on whichever node holds the virtual IP. This field says why this node could not start those
+   * gateways. It is absent if the gateways started, or if this node is not a candidate for the virtual IP.
    */
   readonly gatewayObstacle?: string | undefined;
   /** The services that are deployed on the node and fail their probes. Absent if there are none. */
@@ -111,26 +123,31 @@ export interface NodeFacts {
    */
   readonly unreached?: readonly string[] | undefined;
   /**
-   * True if the node puts the ID of the target's replay cache (mesh/host/replay-cache.ts) into each relayed request. A
-   * request from this node without such an ID must then be a replay from before the node's upgrade. Nodes that run an
-   * earlier version omit this field.
+   * True if the node protects its relayed requests against replay, by putting the ID of the receiver's cache of nonces
+   * into each request (see mesh/host/replay-cache.ts). A receiver then refuses any request from this node that lacks
+   * such an ID, because the request must be a replay from before the node's upgrade. Nodes that run an earlier version
+   * omit this field.
    */
   readonly namesMemory?: boolean | undefined;
   /** The newest format that the node's version supports. Absent from nodes that support only the initial format. */
   readonly format?: number | undefined;
   /**
-   * True if the node's version knows that it must not bootstrap Ceph in a cluster that has adopted an existing Ceph or
-   * was created with `--defer-ceph`. Nodes that run an earlier version omit this field.
+   * True if the node's version knows when it must not bootstrap a new Ceph cluster. Bootstrapping is forbidden if the
+   * cluster has adopted an existing Ceph, or was created with `--defer-ceph`. Nodes that run an earlier version omit
+   * this field.
    */
   readonly knowsOrigin?: boolean | undefined;
-  /** The service types that the node's version supports. Absent from nodes of an earlier version. */
+  /** The service types that the node's version supports. Nodes that run an earlier version omit this field. */
   readonly serviceKinds?: readonly string[] | undefined;
   /**
    * True if the node's version can announce the cluster's name on the LAN. Nodes that run an earlier version omit this
    * field.
    */
   readonly announcesName?: boolean | undefined;
-  /** The node applies a share's client lists for SMB and NFS separately. Absent from nodes of an earlier version. */
+  /**
+   * True if the node's version supports separate lists of allowed clients for a share's SMB access and its NFS access.
+   * Nodes that run an earlier version omit this field.
+   */
   readonly separatesClientLists?: boolean | undefined;
   /**
    * The node's Ceph addresses that have an outage or are on Wi-Fi. Nodes that run an earlier version omit this field,
@@ -141,14 +158,20 @@ export interface NodeFacts {
   readonly slowLinks?: readonly SlowLink[] | undefined;
   /** The virtual IPs that the node currently holds. Absent if there are none. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
-  /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
+  /**
+   * The node's evidence that the data of a monitor, or of the cluster's only voter, was rolled back to an older state.
+   * Absent if there is no such evidence.
+   */
   readonly rollback?: RollbackFacts | undefined;
   /**
    * Damage in the node's etcd that the node cannot repair. Absent if there is no such damage, or if the node is not a
    * voter.
    */
   readonly etcd?: EtcdFacts | undefined;
-  /** Absent from nodes of an earlier version, which do not budget their memory. */
+  /**
+   * The node's memory, and how it is divided among the daemons. Nodes that run an earlier version do not plan their
+   * memory use, and omit this field.
+   */
   readonly memory?: MemoryFacts | undefined;
   /** How many addresses, disks, OSDs and services were omitted to keep the facts within their size limit. */
   readonly leftOut?: Readonly<Record<string, number>> | undefined;
@@ -162,8 +185,9 @@ export interface MemoryFacts {
   /** The memory that Ceph and microcephd may use. */
   readonly budgetBytes: number;
   /**
-   * The memory that the daemons are expected to use with their current memory targets (such as `osd_memory_target`).
-   * The next two fields give the same figure for the smallest and for the recommended memory targets.
+   * The total memory that the node's daemons are expected to use with their current memory targets (such as
+   * `osd_memory_target`). `minimumBytes` is the same total with the smallest memory targets, and `recommendedBytes` is
+   * the total with the recommended targets.
    */
   readonly plannedBytes: number;
   readonly minimumBytes: number;
@@ -192,11 +216,14 @@ export interface EtcdFacts {
 }
 
 export interface RollbackFacts {
-  /** An OSD of the node has a newer map than the monitors. */
+  /**
+   * Set if an OSD on this node has a newer OSD map than the monitors have, which shows that the monitors were rolled
+   * back. `osdEpoch` is the epoch of the OSD's map.
+   */
   readonly osdMaps?: { readonly osdEpoch: number } | undefined;
   /**
-   * Set if the only voter's etcd lacks decisions that a member has in its copy of the journal. The value is the
-   * generation of the journal in which the decisions are missing.
+   * Set if the cluster's only voter was rolled back: its etcd lacks decisions that a member has in its copy of the
+   * journal. The value is the journal generation that the missing decisions belong to.
    */
   readonly journalGeneration?: number | undefined;
 }
@@ -268,8 +295,9 @@ export interface ClusterDocument {
   readonly labels: Readonly<Record<PeerId, NodeLabels>>;
   readonly nodes: Readonly<Record<PeerId, NodeFacts>>;
   /**
-   * The join tokens by ID. A token has several values if two nodes presented it to different members at the same time.
-   * The values are then sorted by the time of use, in the same order on every member.
+   * The join tokens by ID. A token normally has one value. It has several values if two nodes presented the token to
+   * different members at the same time, because each member then recorded a different use. The values are sorted by the
+   * time of use, in the same order on every member.
    */
   readonly tokens: Readonly<Record<string, readonly JoinToken[]>>;
   /** The removal requests by OSD UUID. */

@@ -89,8 +89,9 @@ export class DocumentStorage {
   replace(document: { epoch: number; refetching: boolean; snapshot: Uint8Array }): void {
     const { epoch, refetching, snapshot } = document;
     this.#store.transaction(() => {
-      // Make earlier versions of the daemon refuse this store. They would mistake a compacted document for a damaged
-      // one, and continue with an empty document.
+      // Once the document has been compacted, mark the local store so that earlier versions of the daemon refuse to
+      // open it. Those versions would mistake a compacted document for a damaged one, and continue with an empty
+      // document.
       if (epoch > firstEpoch) this.#store.requireFormat(versionedDocumentFormat);
       this.#store.db
         .prepare(
@@ -132,8 +133,8 @@ export class DocumentStorage {
 }
 
 /**
- * The initial value for the CRC of a snapshot. Deriving it from the document epoch lets the CRC detect a damaged epoch
- * too.
+ * Returns the initial value for the CRC of a stored snapshot. The value is derived from the document epoch, so the CRC
+ * check also fails if the stored epoch number is damaged.
  */
 function seedOf(epoch: number): number {
   return (epoch - firstEpoch) >>> 0;

@@ -42,9 +42,9 @@ export interface DocumentOptions extends Declarations {
   readonly self: PeerId;
   readonly cluster: ClusterId;
   /**
-   * Set this if other members already have the document, for example after this node has joined or has replaced a
-   * damaged store. The new, empty copy is then marked as incomplete. The option is ignored if a document is already
-   * stored.
+   * Set this if other members already have the document, for example after this node has joined a cluster or has
+   * replaced a damaged local store. If this node has no stored document, its new, empty copy is then marked as
+   * incomplete until it has been fetched from another member. The option has no effect if a document is already stored.
    */
   readonly refetch?: boolean;
 }
@@ -58,7 +58,7 @@ export interface DocumentDeps {
   readonly verify: Verify;
   /** Returns whether every member is known to have the same settings as this node. Default: always false. */
   readonly isEverywhere?: () => boolean;
-  /** Automerge's WebAssembly has aborted, so the process must restart. */
+  /** Called if Automerge's WebAssembly module has crashed. The module is then unusable, so the process must restart. */
   readonly onAbort?: (error: unknown) => void;
 }
 
@@ -111,7 +111,10 @@ export class DocumentStore {
     });
   }
 
-  /** Loads the stored document, or creates an empty one. Damaged content is copied aside, and `refetching` is set. */
+  /**
+   * Loads the stored document, or creates an empty one. If the stored document is damaged, it is copied aside for
+   * inspection, and `refetching` is true until the document has been fetched from another member.
+   */
   open(): void {
     const { self, cluster, refetch = false } = this.#options;
     this.#raw = new Replica(
@@ -190,8 +193,9 @@ export class DocumentStore {
   }
 
   /**
-   * The hashes (hex) of the latest changes, followed by a digest of the observations. Two copies of the document are
-   * equal if these lists are equal.
+   * Returns the hashes (hex) of the document's latest Automerge changes. Once the document has been compacted, a digest
+   * of the observations follows the hashes. Two members have the same document if this method returns the same list on
+   * both.
    */
   heads(): string[] {
     return this.replica.heads();
@@ -209,7 +213,10 @@ export class DocumentStore {
     return this.replica.automerge.epoch;
   }
 
-  /** True from the loss of stored content until the first complete sync with a member that has the document. */
+  /**
+   * Whether this node's copy of the document is incomplete, for example because stored content was lost. The flag is
+   * cleared by the first complete sync with a member that has the document.
+   */
   get refetching(): boolean {
     return this.replica.automerge.refetching;
   }
@@ -217,8 +224,9 @@ export class DocumentStore {
   /** Declares the local copy complete, because it has been fetched or there is no member to fetch it from. */
   endRefetch(): void {
     if (!this.refetching) return;
-    // Record each fetched conflict as noticed at the time of its edit, and not now. Otherwise a new member would warn
-    // about old conflicts again.
+    // The fetched document may contain old conflicts between concurrent edits. A member warns the owner about a
+    // conflict for some time after first noticing it. Record these conflicts as noticed when the losing edit was made,
+    // and not now, so that a new member does not warn about old conflicts again.
     noteLosses(this.#deps.store, this.replica.losses(), ({ at }) => at);
     this.replica.automerge.endRefetch();
   }

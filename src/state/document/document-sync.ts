@@ -9,13 +9,14 @@ import { headsSchema, sameHeads } from "./sync-messages.ts";
 import { chooseSyncPeers, retryDelay } from "./sync-peers.ts";
 import { SyncResponder } from "./sync-responder.ts";
 
-/** Times in milliseconds. */
+/** The default timings for synchronising the document, in milliseconds. */
 export const syncDefaults = {
   /** After an edit, this node waits this long for further edits before it notifies other members. */
   gatherMs: 50,
   /**
-   * The maximum random delay before this node reacts to another member's change. The delay keeps the members from all
-   * synchronising at once, and lets most of them receive the change before they ask for it.
+   * The maximum random delay between hearing of another member's change and requesting that change. The delay keeps the
+   * members from all synchronising at once. It also gives other members time to push the change to this node, which
+   * often makes the request unnecessary.
    */
   spreadMs: 200,
   /**
@@ -31,9 +32,10 @@ const laterEpoch = "the member has not followed a compaction";
  */
 const maxHeadsInHint = 200;
 /**
- * A member may hear of a change from a sender that it has no link to. The member then asks its sync peers for the
- * change one by one, after these delays (in multiples of `spreadMs`). Several tries are needed, because the first peer
- * may not have the change yet, and there may be no peer that would push the change to this member.
+ * The delays, in multiples of `spreadMs`, at which this node asks for a change that was announced by a member to which
+ * it has no link. After each delay, this node asks another one of the members that it regularly syncs with. Several
+ * tries are needed, because the first member that is asked may not have the change yet. This node cannot simply wait,
+ * because possibly no member would push the change to it.
  */
 const askSpreads = [2, 4, 5, 7, 14];
 
@@ -61,11 +63,11 @@ interface Peer {
   running: boolean;
   timer: (() => void) | undefined;
   dueAt: number;
-  /** Run another exchange when the current one ends. */
+  /** True if another sync with this peer must start as soon as the running sync ends. */
   again: boolean;
   /**
-   * The document heads that the scheduled exchange is meant to fetch. The exchange is skipped if they arrive before it
-   * starts.
+   * The document heads that the scheduled sync with this peer is meant to fetch. The sync is skipped if this node has
+   * received those changes from elsewhere by the time the sync is due.
    */
   unless: readonly string[] | undefined;
   failures: number;
@@ -76,7 +78,7 @@ interface Peer {
    * failure.
    */
   differs: { readonly since: number; readonly reason: string } | undefined;
-  /** True if the last exchange has succeeded. */
+  /** True if the last sync of the document with this peer succeeded. */
   isCaughtUp: boolean;
 }
 
@@ -163,8 +165,9 @@ export class DocumentSync {
     const connected = this.#deps.connected();
     if (connected.includes(from)) this.#recordHeads(from, heads);
     if (this.#deps.document.hasHeads(heads)) return;
-    // The sender pushes the change to its own sync peers. Any other member first asks one of its own sync peers, so
-    // that the sender is not flooded with requests.
+    // The member that announced the change pushes it to the few peers that it regularly syncs with. If the announcer is
+    // not one of this node's regular sync peers, ask those peers for the change first. Otherwise all members would
+    // flood the announcer with requests.
     const chosen = this.#chosen.filter((peer) => connected.includes(peer));
     if (chosen.includes(from)) this.#scheduleExchange(from, this.#jitter(1), heads);
     else {
@@ -224,8 +227,8 @@ export class DocumentSync {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.heads = heads;
-    // The last exchange failed because the peer was in an earlier document epoch. The peer has caught up now, so retry
-    // without waiting for the backoff.
+    // If the last sync failed because the peer was still in an earlier document epoch, the peer's new heads suggest
+    // that it has caught up. Retry without waiting for the backoff.
     if (peer.differs?.reason === laterEpoch) {
       peer.notBefore = Number.NEGATIVE_INFINITY;
       this.#scheduleExchange(from, this.#jitter(1));

@@ -34,7 +34,7 @@ export interface DurableDeps {
   readonly now: () => number;
   readonly log: Logger;
   readonly onChange: (local: boolean) => void;
-  /** Automerge's WebAssembly has aborted, so no document works in this process any more. */
+  /** Called if Automerge's WebAssembly module has crashed. No document can be used in this process after that. */
   readonly onAbort?: (error: unknown) => void;
 }
 
@@ -54,8 +54,8 @@ interface EpochStart {
  */
 const editsPerCommit = 8;
 /**
- * A new snapshot is written after this many writes, or when the changes exceed both this many bytes and the snapshot's
- * size.
+ * The document is stored as a snapshot followed by a log of changes. A new snapshot replaces the log after
+ * `writesPerSnapshot` writes, or once the log is larger than both `bytesPerSnapshot` and the current snapshot.
  */
 const writesPerSnapshot = 256;
 const bytesPerSnapshot = 1024 * 1024;
@@ -102,7 +102,10 @@ export class DurableDocument {
     return this.#epoch;
   }
 
-  /** True from the loss of stored content until the first complete sync with a member that has the document. */
+  /**
+   * Whether this node's copy of the document is incomplete, for example because stored content was lost. The flag is
+   * cleared by the first complete sync with a member that has the document.
+   */
   get refetching(): boolean {
     return this.#refetching;
   }
@@ -173,9 +176,11 @@ export class DurableDocument {
   }
 
   /**
-   * Starts a new document epoch, which replaces the document and its history. Does not call `onChange`. The callback
-   * `transaction` must run the given `store` function inside a database transaction. If anything throws, the document
-   * is unchanged.
+   * Starts a new document epoch, which replaces the document and its history. The listener `onChange` is not called. If
+   * this method throws, the document is unchanged.
+   *
+   * The caller supplies `transaction`. That callback receives a function that stores the new document, and must run the
+   * function inside a database transaction.
    */
   begin({ epoch, snapshot, edits }: EpochStart, transaction: (store: () => void) => void): void {
     const doc = this.#call(() => {
@@ -219,7 +224,8 @@ export class DurableDocument {
         return message;
       },
       receive: (message) => {
-        // Refuse changes from an earlier epoch, because they would bring that epoch's history back.
+        // Refuse the message if a new document epoch has begun since this sync session started. The message's changes
+        // belong to the earlier epoch, and would bring back the history that the compaction has discarded.
         if (epoch !== this.#epoch) return "refused";
         try {
           this.#call(() => Automerge.decodeSyncMessage(message));
@@ -235,7 +241,8 @@ export class DurableDocument {
               state = after;
               return next;
             } catch (error) {
-              // For example, two different changes have the same actor and sequence number.
+              // Automerge rejects changes that contradict the local history, for example a change that has the same
+              // actor and sequence number as a different local change.
               this.#log.warn(
                 { error: messageOf(error) },
                 "could not merge another node's changes into the cluster's shared configuration",
@@ -298,8 +305,9 @@ export class DurableDocument {
 
   #restore(stored: StoredDocument): Automerge.Doc<Root> {
     const { doc, damage } = this.#call(() => assemble(stored));
-    // The stored epoch can be trusted only if the snapshot's checksum, which covers the epoch, is correct. With a wrong
-    // epoch, the changes could be read in the wrong format.
+    // Trust the stored number of the document epoch only if the snapshot's checksum is correct, because that checksum
+    // also covers the number. The first epoch encodes entries differently from later epochs, so a wrong number could
+    // make this node misread the entries.
     const knowsEpoch = stored.epoch >= firstEpoch && stored.chunks[0]?.isIntact === true;
     this.#epoch = knowsEpoch ? stored.epoch : firstEpoch;
     if (damage.length === 0 && knowsEpoch) return doc;
@@ -317,12 +325,14 @@ export class DurableDocument {
 
   #compactIfDue(): void {
     const { snapshot, writes, changes } = this.#storage.sizes;
-    // The threshold grows with the document, so that a large document is not rewritten every few changes.
+    // The size threshold for a new snapshot grows with the current snapshot, so that a large document is not rewritten
+    // after every few changes.
     if (writes < writesPerSnapshot && changes < Math.max(bytesPerSnapshot, snapshot)) return;
     try {
       this.#saveSnapshot();
     } catch (error) {
-      // The change itself is already stored. Only the snapshot is postponed.
+      // Do not throw, because the change that triggered this snapshot is already on disk. Only the snapshot is
+      // postponed.
       this.#log.warn(
         { error: messageOf(error) },
         "could not save a snapshot of the cluster's shared configuration; retrying after the next change",

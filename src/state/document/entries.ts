@@ -145,7 +145,10 @@ export function readEntries(source: EntrySource, decode: Decode): Entries {
   return { settings, services, labels, admission, approvals, nodes, tokens, removals, problems };
 }
 
-/** The labels that this version reads. `seats` is the stored name of the preference for the voter and monitor roles. */
+/**
+ * The names of the node labels that this version understands. The label `seats` holds the operator's preference for
+ * whether the node takes roles such as voter and monitor.
+ */
 export const labelNames = ["zone", "name", "leaving", "seats"] as const satisfies (keyof NodeLabels)[];
 const isLabel = (label: string): label is keyof NodeLabels => labelNames.some((each) => each === label);
 

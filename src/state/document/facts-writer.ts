@@ -75,7 +75,7 @@ export class FactsWriter<Facts> {
         this.#flush();
       } catch (error) {
         this.#onError(error);
-        // The disk is probably full. The facts are still valid, so retry later.
+        // The write probably failed because the disk is full. Keep the facts pending, and retry the write later.
         this.#pending = true;
         this.#arm(healIntervalMs);
       }

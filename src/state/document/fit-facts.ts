@@ -40,7 +40,10 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
   return Object.keys(leftOut).length === 0 ? fitting : { ...fitting, leftOut };
 }
 
-/** An OSD on a logical volume can span any number of disks. The disks with signs of failure are kept first. */
+/**
+ * Truncates an OSD's list of disks to the limit, because an OSD on a logical volume can span any number of disks. Disks
+ * with signs of failure are the last to be dropped from the list.
+ */
 function withFittingDevices(osd: NodeFacts["osds"][number]): NodeFacts["osds"][number] {
   if (osd.devices === undefined || osd.devices.length <= factLimits.devicesOfOsd) return osd;
   const sorted = osd.devices.toSorted((a, b) => (b.signs?.length ?? 0) - (a.signs?.length ?? 0));

@@ -14,8 +14,8 @@ export interface Content {
 export const actorLength = 12;
 
 /**
- * A vector clock of one Automerge change. It maps each actor to the counter of that actor's last edit of a setting,
- * among the change and its ancestors.
+ * The vector clock of one Automerge change, which describes the edits of settings that the change's author had seen. It
+ * maps each Automerge actor to the counter of that actor's last such edit, in this change or in any of its ancestors.
  */
 type Clock = ReadonlyMap<string, number>;
 
@@ -72,9 +72,11 @@ export class HistoryConversion {
   }
 
   /**
-   * Converts the remaining changes and returns the result. If `keepsMerges` is true, each conflict keeps the winner
-   * that Automerge chose in the first epoch. Pass true only for an up-to-date copy of the document. An outdated copy
-   * may still contain a conflict that other members have since resolved.
+   * Converts the remaining Automerge changes, and returns the converted settings and observations.
+   *
+   * If `keepsMerges` is true, each conflict between concurrent edits is settled in favour of the value that Automerge
+   * chose before the conversion. Pass true only if this node's copy of the document is up to date. An outdated copy may
+   * still contain a conflict that other members have since resolved differently.
    */
   finish(keepsMerges: boolean): Content {
     this.advance(Number.POSITIVE_INFINITY);
@@ -101,8 +103,9 @@ export class HistoryConversion {
         continue;
       }
       const seen = this.#currentEdits(key, clock);
-      // If a writer sets a conflicting key to the value that is already winning, Automerge records only a deletion of
-      // the losing values. So a deletion may leave a value in place, which is `kept`.
+      // An Automerge deletion does not always remove the entry. Suppose that a key has conflicting values, and a writer
+      // sets the key to the value that is already winning. Automerge records that write only as a deletion of the
+      // losing values. `kept` is the edit whose value survives this operation, if there is such an edit.
       const kept = winnerOf(seen.filter(({ textOperation }) => !pred.includes(idOf(textOperation))));
       const isWrite = action === "set" && typeof value === "string";
       const version = nextVersion(
@@ -127,8 +130,9 @@ export class HistoryConversion {
   }
 
   /**
-   * The edits of a key that had not been replaced by later edits as of the vector clock `clock`. A null clock stands
-   * for the end of the history.
+   * Returns the edits of a key that were current at one point in the document's history, because no later edit had
+   * replaced them yet. The vector clock `clock` identifies that point. If `clock` is null, the point is the end of the
+   * history.
    */
   #currentEdits(key: string, clock: Clock | null): ConvertedEdit[] {
     const isPast = ({ counter, actor }: Operation): boolean =>
@@ -141,17 +145,19 @@ export class HistoryConversion {
       const versions = currentVersions(candidates.map(({ version }) => version));
       current = versions.flatMap((version) => candidates.filter((edit) => edit.version === version));
     }
-    // An edit that only repeated an existing value has no Automerge operation of its own. If a concurrent edit has
-    // overwritten the original operation, the repeated value is gone too.
+    // An edit that only repeated the key's existing value has no Automerge operation that writes the value. Its
+    // `textOperation` is the earlier operation that first wrote the value. If a concurrent edit has overwritten that
+    // operation, Automerge no longer shows the value, so mark the repeating edit as having no value too.
     return current.map((edit) =>
       this.#successors.get(idOf(edit.textOperation))?.some(isPast) ? { ...edit, textOperation: null } : edit,
     );
   }
 
   /**
-   * Returns versions that merge to the value that Automerge showed for these edits in the first epoch. Usually these
-   * are the edits' own versions. If the key's merge rule would give another value, the result is one synthetic version
-   * with Automerge's value. Every member derives the same synthetic version.
+   * Returns the versions that represent these concurrent edits after the conversion. The conversion must not change the
+   * entry's value, so the versions must merge to the value that Automerge showed for the edits. Usually the edits' own
+   * versions do. If the key's merge rule would give another value, the result is instead one synthetic version with
+   * Automerge's value. Every member derives the same synthetic version.
    */
   #inEffect(key: string, edits: readonly ConvertedEdit[]): readonly Version[] {
     const current = edits.map(({ version }) => version);
@@ -159,8 +165,9 @@ export class HistoryConversion {
     const rule = this.#rules.of(key);
     const { texts, losses } = resolveVersions(current, rule);
     const text = winnerOf(edits)?.version.text ?? null;
-    // If the key's rule has a `rank`, readers get all concurrent values, as they did in the first epoch. Automerge's
-    // winner then only needs to be among those values.
+    // For some keys (those whose rule has a `rank` method), concurrent values are not merged, and `texts` lists all of
+    // them. Readers also got all of them before the conversion. For such a key, it is enough that the value that
+    // Automerge chose is in the list.
     const isSame =
       texts.length > 1 ? texts.includes(text ?? "") : (texts[0] ?? null) === text && losses.length === 0;
     if (isSame) return current;

@@ -27,9 +27,9 @@ function jsonRule<Value>(schema: z.ZodType<Value>, merge: MergeRule<Value>): Key
 }
 
 /**
- * Builds a rule under which the strictest of several concurrent values wins. Values are compared by their property
- * `choice`, and `order` lists the possible choices with the strictest last. A conflict report mentions only that
- * property.
+ * Builds a merge rule under which the strictest of several concurrent values wins. `choice` is the name of the property
+ * by which values are compared. `order` lists the possible values of that property, with the strictest last. A warning
+ * about a conflict mentions only that property.
  */
 function strictest<Value>(
   schema: z.ZodType<Value>,
@@ -59,11 +59,12 @@ const coreRules: Readonly<Record<string, KeyRule>> = {
     isAutomatic: (request?: AdmissionRequest) => request?.mode === "approve" && request.until !== null,
     recreates: true,
   },
-  // `recreates` lets a denial win if another member concurrently deletes the node's approval.
+  // One member may deny a node while another member deletes the node's approval entry. With `recreates`, a write wins
+  // over a concurrent deletion, so the denial is kept.
   approval: { ...strictest(approvalSchema, "verdict", ["approve", "deny"]), recreates: true },
   removal: strictest(osdRemoval, "mode", ["now", "replace-now", "fewer-copies", "replace", "drain"]),
-  // The constant rank gives readers all concurrent values, so that they see every node that has used the token. If a
-  // token is used and deleted concurrently, the owner is not warned about the conflict.
+  // A rule with a `rank` method keeps all concurrent values instead of merging them, so readers see every node that has
+  // used the token. `isAutomatic` suppresses the warning to the owner if a token is used and deleted concurrently.
   token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0, isAutomatic: () => true },
 };
 

@@ -34,8 +34,9 @@ export function lostEdits(
 }
 
 /**
- * Stores the time at which this member first saw each overruled edit, and returns these times by edit ID. The edit's
- * own time is no substitute, because an edit from a member that was offline may be a year old when it arrives.
+ * Stores the time at which this member first saw each edit that lost a conflict, and returns these times by edit ID.
+ * The warning about a lost edit is shown for a limited period from that time. The period cannot start at the time of
+ * the edit itself, because an edit from a member that was offline may be a year old when it arrives.
  */
 export function noteLosses(
   store: LocalStore,
@@ -49,7 +50,8 @@ export function noteLosses(
   try {
     if (JSON.stringify(noticed) !== JSON.stringify(known)) store.put(noticedKey, noticed);
   } catch {
-    // The disk may be full. The only effect is that the warning about the edit is shown for longer.
+    // Ignore the failed write, which may be due to a full disk. The only effect is that the owner sees the warning
+    // about a lost edit for longer.
   }
   return noticed;
 }

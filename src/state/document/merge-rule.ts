@@ -9,7 +9,10 @@ export type Fields = Readonly<Record<string, Json | undefined>>;
 /** One of several values that were written concurrently. */
 export interface ConcurrentEdit<Value> {
   readonly value: Value;
-  /** The fields that this edit changed, and whose change at least one of the other concurrent writers had not seen. */
+  /**
+   * The names of the fields that this edit changed. A field is listed only if at least one of the other concurrent
+   * writers did not know of the change.
+   */
   readonly changed: readonly string[];
 }
 
@@ -21,8 +24,9 @@ export interface MergeRule<Value> {
   split(value: Value): Fields;
   join(fields: Fields): Value;
   /**
-   * If true, a field that the entry's creator omitted means "no preference" instead of "unset". A value that another
-   * member concurrently writes to that field then wins.
+   * Determines what it means if a member creates the entry without one of its fields. By default, the member wants the
+   * field to be unset. If `isSparse` is true, the member has no preference, so a value that another member concurrently
+   * writes to the field wins.
    */
   readonly isSparse?: boolean;
   /**
@@ -31,8 +35,9 @@ export interface MergeRule<Value> {
    */
   isDerived?(value: Value): boolean;
   /**
-   * Customises the warning about a field whose edit lost a conflict. Returns the words that follow "The result is", or
-   * null to suppress the warning, or undefined for the default text.
+   * Customises the warning that the owner gets when an edit of `field` has lost a conflict. The warning contains a
+   * sentence that begins with "The result is". Return the text about this field for that sentence, or null to suppress
+   * the warning, or undefined to use the default text.
    */
   explain?(field: string, intended: Json | undefined, inEffect: Json | undefined): string | null | undefined;
   /**
@@ -82,8 +87,9 @@ export function byProperty<Value extends object>(
 }
 
 /**
- * Returns the whole value of each concurrent edit that changed `field`. If no edit changed the field, returns only
- * `merged`.
+ * Returns the candidate values from which a merge rule's `restrict` method chooses the safest value of `field`. These
+ * are the entry's complete values in all concurrent edits that changed the field. If no edit changed the field, the
+ * only candidate is the merged value (`merged`).
  */
 export function rivalsFor<Value>(
   field: string,

@@ -1,8 +1,9 @@
 import { bucketOf, type Observation, type Observations } from "./observations.ts";
 
 /**
- * A sync message carries observations in whole hash buckets. No further bucket is added once the message has this many
- * characters.
+ * The size limit, in characters, for the observations in one sync message. Observations are grouped into buckets by a
+ * hash of their keys, and a bucket is always sent whole. No further bucket is added once the message has reached this
+ * size.
  */
 const maxMessageLength = 1024 * 1024;
 

@@ -18,8 +18,8 @@ export const observationSchema = z.object({
 export type Observation = z.output<typeof observationSchema>;
 
 /**
- * The maximum number of removed entries that are remembered as removed. Without such a marker, a member that was
- * offline would bring the removed entry back.
+ * A removed entry leaves a removal marker behind. Without the marker, a member that was offline during the removal
+ * would bring the entry back. This is the maximum number of markers that are kept.
  */
 export const maxRemovals = 4096;
 
@@ -96,7 +96,7 @@ export class Observations {
     return this.#digests;
   }
 
-  /** Equal digests mean equal observations. */
+  /** One digest of all observations. Two members have the same observations if their digests are equal. */
   digest(): string {
     return digestOf(Object.values(this.digests()));
   }

@@ -42,8 +42,8 @@ export class OwnFacts {
       this.#text = current;
       return;
     }
-    // Conflicting values are cleared only by a real write, and Automerge ignores a write of the current value. Changing
-    // `updatedAt` makes the value different.
+    // If the entry has conflicting values, this write must replace them all. Automerge ignores a write that repeats the
+    // current value, so set `updatedAt` to the current time to make the value different.
     const distinct =
       rivals.length === 0 ? facts : { ...facts, updatedAt: new Date(this.#deps.now()).toISOString() };
     const text = encodeFacts(cluster, self, distinct, this.#deps.sign);

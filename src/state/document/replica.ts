@@ -22,8 +22,9 @@ export interface ReplicaOptions {
 
 export interface ReplicaDeps extends DurableDeps {
   /**
-   * Whether every member is known to have the same settings as this node. Only then may a compaction drop the oldest
-   * markers of removed entries.
+   * Whether every member is known to have the same settings as this node. A removed entry leaves a marker behind, which
+   * keeps an outdated member from bringing the entry back. A compaction may drop the oldest markers only if this
+   * function returns true.
    */
   readonly isEverywhere: () => boolean;
 }
@@ -49,15 +50,17 @@ export class Replica implements EntrySource {
   readonly #deps: ReplicaDeps;
   readonly #versions: StoredVersions;
   /**
-   * Identifies this run of the daemon in edit IDs (`COUNTER@ACTOR`). With a permanent actor ID, a node whose disk was
-   * rolled back would use the same edit ID twice.
+   * A random ID for this run of the daemon, which is the `ACTOR` in edit IDs of the form `COUNTER@ACTOR`. The actor ID
+   * must not be permanent. If the node's disk were rolled back, the node would repeat a counter value and give two
+   * edits the same ID.
    */
   readonly #actor = randomBytes(actorLength / 2).toString("hex");
   #counter = 0;
   #conversion: HistoryConversion | undefined;
   /**
-   * The last few digests of this node's observations. If a peer reports one of these digests, the peer has no
-   * observation that this node lacks.
+   * The current and the last few earlier digests of this node's observations. If a peer reports one of these digests,
+   * the peer is in a state that this node has already been in. The peer then has no observation that this node needs to
+   * fetch.
    */
   #digests: string[] = [];
   #discardedChanges = 0;
@@ -82,8 +85,8 @@ export class Replica implements EntrySource {
   }
 
   /**
-   * The number of changes in the longest history that this process has discarded. The process still holds the memory
-   * for that history, because WebAssembly memory never shrinks.
+   * The number of Automerge changes in the longest history that a compaction has discarded since this process started.
+   * The process still occupies the memory that this history needed, because WebAssembly memory never shrinks.
    */
   get discardedChanges(): number {
     return this.#discardedChanges;
@@ -130,8 +133,8 @@ export class Replica implements EntrySource {
       rules.isObserved(key) || this.observations.get(key) !== undefined;
     const settings = edits.flatMap((edit) => (isObserved(edit) ? [] : this.#versioned(edit)));
     if (settings.length > 0) {
-      // Compact before applying the edit. Compaction can drop old removal markers only while all members have the same
-      // document, which is not the case just after a local edit.
+      // Compact the document before applying the edit, and not afterwards. A compaction can drop the old markers of
+      // removed entries only while all members have the same settings. Just after a local edit, they do not.
       this.#compactIfDue();
       this.automerge.change(settings);
     }
@@ -217,8 +220,9 @@ export class Replica implements EntrySource {
   #content(keepsMerges: boolean): Content {
     if (this.hasVersions) return { settings: this.#versions.all(), observations: [] };
     const { settings, observations } = this.#converter().finish(keepsMerges);
-    // Give this node's own facts the current time as their stamp, so that they win over the copies that other members
-    // hold. A stamp from the history could be too low if this node has lost part of its history.
+    // Of two values of an observation, the value with the higher stamp wins. Stamp this node's own facts with the
+    // current time, so that they win over the copies of these facts that other members hold. A stamp that is derived
+    // from Automerge's history could be too low if this node has lost part of that history.
     const own = keyOf.node(this.#options.self);
     const stamp = Math.floor(this.#deps.now());
     return { settings, observations: observations.map((one) => (one.key === own ? { ...one, stamp } : one)) };

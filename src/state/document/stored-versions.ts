@@ -15,8 +15,9 @@ import {
 type Settings = ReadonlyMap<string, readonly Version[]>;
 
 /**
- * The document key that stores a time in epoch milliseconds. Compaction has dropped the markers of all entries that
- * were removed at or before that time.
+ * A removed entry leaves a marker behind, and a compaction drops the oldest markers. This document key stores the
+ * cut-off time, in epoch milliseconds. The markers of all entries that were removed at or before that time have been
+ * dropped.
  */
 const horizonKey = "forgotten";
 
@@ -30,7 +31,10 @@ export class StoredVersions {
   readonly #source: EntrySource;
   readonly #rules: KeyRules;
   readonly #resolved = new Map<string, Resolved>();
-  /** The keys whose cached result in `#resolved` has been checked since the document last changed. */
+  /**
+   * The keys whose cached merge result in `#resolved` is known to be current, because it has been checked against the
+   * stored value since the document last changed.
+   */
   #fresh = new Set<string>();
   #liveKeys: string[] | undefined;
 
@@ -39,7 +43,7 @@ export class StoredVersions {
     this.#rules = rules;
   }
 
-  /** Call when the source has changed. */
+  /** Call when the underlying Automerge document has changed, so that cached results are checked again. */
   invalidate(): void {
     this.#fresh = new Set();
     this.#liveKeys = undefined;
@@ -57,8 +61,9 @@ export class StoredVersions {
   }
 
   /**
-   * The merged values of an entry. If the stored value is not a list of versions, it is returned wrapped in an object.
-   * Readers expect a string, and therefore report the entry as invalid.
+   * Returns the values of an entry after its concurrent versions have been merged. If the stored value is malformed
+   * (not a list of versions), it is returned wrapped in an object. The callers accept only strings, so the wrapper
+   * makes them report the entry as invalid.
    */
   valuesOf(key: string): readonly unknown[] {
     const { stored, versions, texts } = this.#resolve(key);
@@ -108,8 +113,9 @@ export function compacted(settings: Settings, horizon: number, forgets: boolean)
 }
 
 /**
- * Returns the edits that add this node's versions (`settings`) to a peer's document of a later epoch (`theirs`).
- * Versions that the peer already has need no edit.
+ * Used when this node switches to the later document epoch of a peer. Returns the edits that add this node's own
+ * versions of the settings (`settings`) to the peer's document (`theirs`), so that no local edit is lost. No edit is
+ * returned for a version that the peer already has.
  */
 export function carriedOver(settings: Settings, theirs: EntrySource): Edit[] {
   const horizon = horizonIn(theirs) || undefined;

@@ -90,8 +90,9 @@ export class SyncLink {
     const last = hasSameSettings ? await this.#askHeads(signal) : await this.#runSyncProtocol(signal);
     const after = this.#document.heads();
     if (sameHeads(last.heads, after)) return { state: "equal", theirs: last };
-    // Report `moved` only if this node has received all changes that the peer had at the start of the exchange.
-    // Otherwise a steady stream of edits would hide a sync that makes no progress.
+    // The two copies still differ. The outcome `moved` blames that on edits during this sync, and `stuck` means that
+    // the sync has failed. Report `moved` only if this node has at least received all changes that the peer had when
+    // the sync began. Otherwise a steady stream of edits would hide a sync that makes no progress.
     const moved =
       (!sameHeads(before, after) || !sameHeads(first.heads, last.heads)) &&
       (epoch !== this.#document.epoch || this.#document.hasHeads(settingsIn(first.heads)));
@@ -168,8 +169,8 @@ export class SyncLink {
     const parts = message === null ? [null] : split(message);
     const heads = this.#document.heads();
     for (const [part, data] of parts.entries()) {
-      // Send the epoch in which the session began, and not the current epoch, because the document may be compacted
-      // between two parts of the message.
+      // Send the document epoch in which this sync session began, and not the current epoch. A compaction may start a
+      // new epoch between two parts of the message, but the message's changes still belong to the old epoch.
       const body = { kind: "sync", epoch, session, n, part, of: parts.length, data, heads };
       const reply = await this.#send(body, signal);
       if (reply.kind === "sync" && part === parts.length - 1) return reply;

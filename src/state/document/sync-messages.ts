@@ -4,7 +4,10 @@ import { observationSchema } from "./observations.ts";
 
 /** The maximum number of base64 characters in one request or reply, so that a frame stays under 3 MiB. */
 export const partLength = 2 * 1024 * 1024;
-/** The maximum number of parts of one sync message. `boundedSyncMessage` sends further changes in later messages. */
+/**
+ * A long Automerge sync message is split into at most this many parts, with one request or reply for each part. If the
+ * changes do not fit, `boundedSyncMessage` leaves the remaining changes for later messages.
+ */
 export const maxParts = 16;
 export const maxMessageBytes = (maxParts * partLength * 3) / 4;
 

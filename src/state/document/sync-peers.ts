@@ -8,9 +8,12 @@ export const neighbourCount = 4;
 export const syncPeerLimit = 6;
 
 /**
- * Chooses the peers to sync with. If few peers are connected, it chooses all. Otherwise it chooses the two successors
- * and two predecessors in the ring of sorted PeerIds, plus random peers. The caller repeats the choice periodically, so
- * that every link is eventually used and no split of the ring lasts. `random` returns a number in [0, 1).
+ * Chooses the peers with which this node synchronises the document. If only a few peers are connected, all of them are
+ * chosen. Otherwise the PeerIds are sorted into a ring, and this node chooses its two successors, its two predecessors,
+ * and some random peers.
+ *
+ * The caller repeats the choice periodically. Every link is therefore used eventually, so no group of members stays cut
+ * off from the changes of the others. `random` returns a number in [0, 1).
  */
 export function chooseSyncPeers(self: PeerId, connected: readonly PeerId[], random: () => number): PeerId[] {
   const others = [...new Set(connected)].filter((peer) => peer !== self).sort();

@@ -11,8 +11,8 @@ const editId = z.string().regex(/^\d{1,15}@[0-9a-f]{1,32}$/);
 const versionSchema = z.object({
   id: editId,
   /**
-   * The version vector of this entry: for each actor, the counter of the actor's last edit that the writer had seen.
-   * The vector also covers this edit itself.
+   * The version vector, which records the edits of this entry that the writer had seen. It maps each actor (one run of
+   * one daemon) to the counter of the last such edit by that actor. The vector includes this edit itself.
    */
   seen: z.record(z.string(), z.int().min(1)),
   /**
@@ -23,8 +23,8 @@ const versionSchema = z.object({
   /** Maps each field that has changed since the entry was created to the ID of the edit that last changed the field. */
   edited: z.record(z.string(), editId),
   /**
-   * The time of the edit in epoch milliseconds. When versions are merged, it only decides between concurrent edits of
-   * one field.
+   * The time of the edit in epoch milliseconds. A merge uses this time only to choose between concurrent edits of the
+   * same field.
    */
   at: z.int().min(0).max(8e15),
   /** The writer's PeerId. Null for an edit that was made before the document's first compaction. */
@@ -46,7 +46,10 @@ export interface KeyRule {
    * first.
    */
   rank?(value: unknown, all: readonly unknown[]): number;
-  /** True for a value that a daemon wrote automatically. Its loss is not reported to the owner. */
+  /**
+   * True for a value that a daemon wrote automatically. If such a value loses a conflict with a concurrent edit, the
+   * owner is not warned.
+   */
   isAutomatic?(value: unknown): boolean;
   /** If true, every write counts as creating the entry again. A write then wins over a concurrent removal. */
   readonly recreates?: boolean;
@@ -191,7 +194,7 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
     .filter(([, part]) => part !== undefined);
   const joined = rule.merge.join(Object.fromEntries(latest));
   // Combining the fields of two valid edits can give an invalid value. In that case, use the whole value of the latest
-  // edit instead. `restrict` is applied either way.
+  // edit instead. In both cases, the merge rule's `restrict` method may then adjust the value to the safer choice.
   const text =
     [joined, edits[0]?.value]
       .map((value) => rule.format(rule.merge.restrict?.(value, edits) ?? value))
@@ -207,8 +210,9 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
 }
 
 /**
- * Returns the versions that still give the entry a value. That excludes removals. It also excludes an edit if another
- * writer concurrently removed the entry that the edit was based on.
+ * Returns the versions that still give the entry a value. A version that removes the entry is left out. A version that
+ * modifies the entry is also left out if another writer has concurrently removed the entry, even if that writer has
+ * since created the entry again.
  */
 function liveVersions(current: readonly Version[]): Version[] {
   const isUndone = (creation: string): boolean =>
@@ -217,8 +221,8 @@ function liveVersions(current: readonly Version[]): Version[] {
 }
 
 /**
- * Returns the versions that compete for the field `name`. A version drops out if another writer saw its value of the
- * field and then changed the field.
+ * Returns the versions whose value for the field `name` is still a candidate in the merge. A version is left out if the
+ * writer of another version saw that value and then changed the field.
  */
 function lastWriters(name: string, versions: readonly Version[]): Version[] {
   const last = versions.filter(

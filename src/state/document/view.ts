@@ -36,8 +36,9 @@ export function resolveView(
 }
 
 /**
- * A join token has several values if members wrote it concurrently. Keeps the values that name a node that used the
- * token, earliest first. If no node has used the token, keeps only the first value.
+ * Reduces each join token's stored values to the relevant ones. A token has several values if members wrote it
+ * concurrently. The values that record a use of the token are kept, earliest use first. If no value records a use, only
+ * the first value is kept.
  */
 function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToken[]> {
   const resolved = new Map<string, readonly JoinToken[]>();

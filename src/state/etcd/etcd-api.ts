@@ -120,7 +120,10 @@ export interface EtcdApi {
   status(options?: CallOptions): Promise<EtcdStatus>;
 }
 
-/** etcd no longer has the requested revisions. Read the current state, and watch from its revision. */
+/**
+ * A watch has failed, because etcd has compacted away the requested revisions. The caller must read the watched keys
+ * again, and start a new watch from the revision of that read.
+ */
 export class WatchCompacted extends Error {
   readonly compactRevision: number;
 

@@ -14,8 +14,9 @@ export interface EtcdTimers {
 }
 
 /**
- * The heartbeat interval is longer than etcd's default, because heartbeats are most of an idle voter's work. Each
- * heartbeat passes through microcephd, and wakes it twice on the Raft leader and on each follower.
+ * The heartbeat interval is longer than etcd's default, because Raft heartbeats are most of an idle voter's work.
+ * Heartbeats are tunnelled through microcephd. Each heartbeat therefore wakes microcephd twice on the Raft leader and
+ * twice on each follower.
  */
 export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 1000 };
 
@@ -25,13 +26,16 @@ const quotaBytes = 2 * 1024 * 1024 * 1024;
 const socketPathLimit = 107;
 
 /**
- * etcd interprets `unix://client:1` in `--listen-client-urls` as the file `client:1` in its working directory. It
- * refuses an absolute path.
+ * The file name of etcd's client socket. etcd interprets `unix://client:1` in `--listen-client-urls` as the file
+ * `client:1` in its working directory. The name has to be relative, because etcd refuses an absolute path there.
  */
 export const clientSocketName = "client:1";
 export const dataDirectoryName = "data";
 
-/** A voter's peer URL. It never changes, because the handle never does. */
+/**
+ * The URL by which the other etcd members address a voter. The URL never changes, because it depends only on the
+ * handle.
+ */
 export function peerUrlOf(handle: Handle): string {
   return `unix://${handle}:0`;
 }

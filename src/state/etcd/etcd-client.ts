@@ -138,8 +138,9 @@ export class EtcdClient implements EtcdApi {
         );
       } catch (error) {
         if (signal.aborted) return;
-        // Retry only after errors of the connection. The error's type does not identify them, because the listener may
-        // throw a MicrocephError too, such as DISK_FULL.
+        // Reconnect only if the connection to etcd failed, and rethrow any error from the caller's listener. The flag
+        // `isInListener` is needed to tell the two apart, because the listener may throw a MicrocephError too, such as
+        // DISK_FULL.
         if (isInListener || !isMicrocephError(error)) throw error;
       }
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
@@ -179,7 +180,8 @@ export class EtcdClient implements EtcdApi {
     decode: (reply: unknown) => T,
   ): Promise<T> {
     const deadlineMs = options.deadlineMs ?? this.#deadlineMs;
-    // AbortSignal.timeout cannot be cancelled, and would wake the daemon after every call.
+    // Use a timer that can be cleared instead of AbortSignal.timeout. The timer of AbortSignal.timeout cannot be
+    // cancelled, so it would needlessly wake the daemon after every completed call.
     const ended = new AbortController();
     const end = (): void => ended.abort();
     const timer = setTimeout(end, Math.ceil(deadlineMs)).unref();
@@ -187,7 +189,8 @@ export class EtcdClient implements EtcdApi {
     try {
       options.signal?.throwIfAborted();
       const response = await this.#post(path, body, ended.signal);
-      // A keepalive reply is a stream with one line, so it parses as one JSON text like any other reply.
+      // etcd answers a lease keepalive with a stream of JSON lines. That stream has only one line here, so it can be
+      // parsed as one JSON text like any other reply.
       const value = parseReply(await readAll(response, path), path);
       const message = decodeError(value) ?? httpError(response);
       if (message !== undefined) throw gatewayError(message, path);

@@ -48,11 +48,11 @@ export class EtcdDirectory {
   }
 
   /**
-   * Classifies etcd's data directory.
-   * - `unfinished`: etcd's first start never completed. If a single-member etcd is killed between creating its log and
-   *   writing its first entry, it waits for a leader forever at the next start.
-   * - `lost`: etcd had valid data, which has disappeared. An etcd that started empty would have forgotten its Raft
-   *   votes.
+   * Classifies the state of etcd's data directory. Two of the results mean that etcd must not be started as it is:
+   * - `unfinished`: etcd's first start never completed. If a single-member etcd is killed between creating its
+   *   write-ahead log and writing the first entry, it waits forever for a leader at its next start.
+   * - `lost`: etcd had valid data, which has disappeared. Starting etcd without the data would be unsafe, because etcd
+   *   would have forgotten how it voted in Raft elections.
    */
   async data(): Promise<"none" | "unfinished" | "present" | "lost"> {
     const files = await readdir(join(this.#dir, dataDirectoryName, "member", "wal")).catch(() => []);
@@ -81,8 +81,9 @@ export class EtcdDirectory {
   }
 
   /**
-   * Renames the data directory of a first start that never completed. Nothing of value was stored there, so a directory
-   * that was renamed in this way earlier is deleted.
+   * Renames etcd's data directory after a first start of etcd that never completed, so that etcd can start again from
+   * scratch. If an earlier call has left such a renamed directory, that directory is deleted, because it holds nothing
+   * of value.
    */
   async setUnfinishedAside(): Promise<void> {
     const aside = join(this.#dir, `${dataDirectoryName}.unfinished`);

@@ -62,7 +62,7 @@ export interface ExitReport {
 }
 
 const defaultRestartMs = { first: 250, longest: 15_000 };
-/** A run of this length resets the restart delay. */
+/** If etcd ran for at least this long before it crashed, the delay before its restart returns to the initial value. */
 const stableRunMs = 60_000;
 const versionDeadlineMs = 10_000;
 /** How long `start` waits for etcd to be running. */
@@ -121,7 +121,8 @@ export class EtcdProcess {
   }
 
   /**
-   * The socket through which the local etcd reaches a member. For this member, it is the socket on which etcd listens.
+   * The path of the Unix socket through which the local etcd reaches the etcd member `name`. If `name` is this node,
+   * the result is the socket on which the local etcd listens for its peers.
    */
   peerSocketPath(name: Handle): string {
     return join(this.#options.dir, peerSocketName(name));
@@ -181,7 +182,7 @@ export class EtcdProcess {
     this.#stopping = true;
     if (this.#restartTimer) clearTimeout(this.#restartTimer);
     void this.#maintenance.stop();
-    // A process that is being started is not in `#child` yet.
+    // Wait for any start of etcd that is in progress, because the new process is not in `#child` until then.
     await this.#spawning.catch(() => undefined);
     const child = this.#child;
     if (!child) return;
@@ -208,7 +209,8 @@ export class EtcdProcess {
     const version = this.#version;
     if (!version) throw new Error("the version of etcd is not known yet");
     const args = etcdArguments({ ...this.#options, timers: this.#options.timers ?? defaultTimers }, version);
-    // A stale socket file would make the bind fail. The other members' sockets belong to `PeerSockets`.
+    // Delete the two sockets on which etcd listens, because a stale socket file would make etcd's bind fail. Leave the
+    // sockets that lead to other members, which `PeerSockets` manages.
     for (const path of [this.clientSocket, this.peerSocketPath(name)]) {
       await unlink(path).catch(() => undefined);
     }

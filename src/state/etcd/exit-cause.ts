@@ -43,7 +43,8 @@ export function fatalLines(lines: readonly string[]): string {
   return (
     lines
       .filter((line) => /"level":"(fatal|panic|dpanic)"|^(panic|fatal error): /.test(line))
-      // Remove the names of etcd's source files, which could match the patterns for damaged data.
+      // Remove the stack trace and the caller from each line. They contain the names of etcd's source files, which
+      // could falsely match the regular expressions that detect damaged data.
       .map((line) => line.replace(/"stacktrace":".*$/, "").replace(/"caller":"[^"]*",?/, ""))
       .join("\n")
       .slice(-4000)

@@ -57,7 +57,10 @@ const txnReply = z.object({
   succeeded: z.boolean().default(false),
   responses: z.array(z.object({ response_range: z.object({ kvs }).optional() })).default([]),
 });
-/** The ID 0 means "no lease", and a key that was bound to it would never expire. */
+/**
+ * The reply to a request for a new lease. The lease ID 0 is rejected, because it means "no lease" to etcd. A key that
+ * was bound to that ID would never expire.
+ */
 const grantReply = z.object({ header, ID: id.refine((lease) => lease !== "0") });
 const keepAliveReply = z.object({ result: z.object({ TTL: counter }) });
 const member = z
@@ -90,8 +93,9 @@ const watchReply = z.object({
   }),
 });
 /**
- * The error of a call, or an error within a stream. With version 2 of the gateway, as in Debian 13's etcd 3.5, the
- * error of a call has no field `error`.
+ * Extracts the message from an error of etcd's JSON gateway. An error normally has the field `error`, both as the reply
+ * to a call and as a line within a stream. Version 2 of the gateway, which Debian 13's etcd 3.5 uses, answers a failed
+ * call with only the fields `code` and `message`.
  */
 const errorReply = z.union([
   z
@@ -201,7 +205,10 @@ export function decodeStatus(reply: unknown): EtcdStatus {
   return { version, leader, term, learner, databaseBytes, member: raw.header.member_id };
 }
 
-/** One line of a watch: events, the end of the watch with its reason, or neither (`created`, progress). */
+/**
+ * One line in the response stream of an etcd watch. A line carries events, or reports that the watch has ended and why.
+ * A line with neither only confirms that the watch was created, or reports progress.
+ */
 export interface WatchLine {
   readonly events: readonly WatchEvent[];
   readonly canceled: { readonly compactRevision: number; readonly reason: string } | null;
@@ -220,7 +227,8 @@ export function decodeWatchLine(line: unknown): WatchLine {
 
 /** etcd's error message if the reply or stream line is an error, or else undefined. */
 export function decodeError(reply: unknown): string | undefined {
-  // Check cheaply first, because a failed schema parse costs more than the rest of a call.
+  // Check for the error fields before parsing with the schema. Most replies are not errors, and a failed schema parse
+  // costs more CPU time than the rest of a call to etcd.
   const mayBe = typeof reply === "object" && reply !== null && ("error" in reply || "code" in reply);
   return mayBe ? errorReply.safeParse(reply).data : undefined;
 }

@@ -3,8 +3,8 @@ import { z } from "zod";
 import { readBody } from "./read-body.ts";
 
 /**
- * The deadline for triggering the election. Waiting longer is pointless, because etcd elects itself after about a
- * second anyway.
+ * The deadline for making a single-member etcd start its election early. Trying for longer is pointless, because etcd
+ * elects itself after about a second anyway.
  */
 const deadlineMs = 500;
 const replyLimit = 64 * 1024;

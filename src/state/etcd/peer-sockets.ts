@@ -18,8 +18,8 @@ export interface Voter {
 
 export interface PeerSocketsDeps {
   /**
-   * Opens a tunnel to the peer, which connects the tunnel to its etcd with `connectOwn()`. This function may throw,
-   * because the local etcd retries failed connections.
+   * Opens a mesh tunnel to another voter. That voter connects its end of the tunnel to its own etcd with
+   * `connectOwn()`. It is harmless if this function throws, because the local etcd retries failed connections.
    */
   readonly openTunnel: (peer: PeerId, signal: AbortSignal) => Promise<Duplex>;
   /** Whether the member is a voter or is becoming one. The local etcd accepts connections from no other member. */
@@ -154,8 +154,9 @@ export class PeerSockets {
     socket.once("close", () => gone.abort());
     try {
       const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
-      // If another connection to this voter is open and has carried data from the voter's etcd, that etcd is alive:
-      // Raft closes its streams when they fall silent. A health probe would succeed, so answer the probe locally.
+      // If this new connection carries etcd's health probe, answer the probe locally when the other voter's etcd is
+      // known to be alive. That is known if another connection to that voter is open and has delivered data, because
+      // etcd closes its Raft connections when they fall silent.
       const isPeerSending = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
       if (isPeerSending && (await answerProbe(socket, signal))) return;
       const tunnel = await this.#deps.openTunnel(voter.peer, signal);

@@ -1,17 +1,23 @@
 import { Socket } from "node:net";
 
-/** Every request between etcd peers begins like this: they use HTTP/1, and only these two methods. */
+/**
+ * The possible beginnings of a request between etcd peers. Peers use only HTTP/1, and only the methods GET and POST.
+ */
 const allowedPrefixes = ["GET /", "POST /"];
 
 type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncoding };
 
 /**
- * A connection to etcd's peer socket that allows only requests between etcd peers. Up to version 3.5, etcd also serves
- * its whole API there (keys, leases and members) by gRPC, to any connection that begins as HTTP/2 (`servePeers` in
- * `embed/etcd.go`). A connection that begins as HTTP/1 can never reach that API.
+ * A connection to the local etcd's peer socket that lets only Raft traffic through, by requiring that the connection
+ * begins with an HTTP/1 request. Up to version 3.5, etcd also serves its whole gRPC API (keys, leases and members) on
+ * the peer socket, to any connection that begins as HTTP/2 (`servePeers` in `embed/etcd.go`). A connection that begins
+ * as HTTP/1 can never reach that API.
  */
 export class RaftSocket extends Socket {
-  /** The bytes written so far, or null once they are known to begin an allowed request. */
+  /**
+   * The first bytes that were written to this connection, which are collected until they match one of
+   * `allowedPrefixes`. Null once they have matched.
+   */
   #written: string | null = "";
 
   constructor() {

@@ -49,8 +49,9 @@ export async function addLearner(
  * Promotes a learner to a voter once the learner has caught up. Does nothing if the member is already a voter, and
  * throws NOT_FOUND for a non-member.
  *
- * An even number of voters reduces fault tolerance, so the cluster should stay at an even number only briefly. A
- * promotion to an even number is therefore delayed until etcd is ready to accept the next member immediately.
+ * An even number of voters reduces fault tolerance, so the cluster should have an even number only briefly. etcd
+ * accepts a further member only after all voters have been connected for `healthMs`. If this promotion makes the number
+ * even, the function therefore waits for that time first. The next member can then be added right after the promotion.
  */
 export async function promoteLearner(etcd: EtcdApi, handle: Handle, options: ChangeOptions): Promise<void> {
   const what = `promote ${handle}`;

@@ -93,7 +93,7 @@ export class AgentFence {
     });
   }
 
-  /** The highest number that the agent has accepted, or null if it has accepted none. */
+  /** The highest decision number of any task that the agent has accepted, or null if it has accepted no task. */
   highest(): DecisionNumber | null {
     return this.#store.get<{ generation: number; revision: number }>(highestKey) ?? null;
   }

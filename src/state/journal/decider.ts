@@ -56,8 +56,9 @@ export interface CloseOptions {
 }
 
 /**
- * How many times a write is attempted if another record keeps being appended first. While this node holds the lease,
- * only its own earlier calls can append such a record.
+ * The maximum number of attempts to write a journal record. An attempt fails if another record is appended between
+ * reading the journal's head and writing. While this node holds the lease, such a record can come only from one of this
+ * node's own earlier calls.
  */
 const maxWriteAttempts = 5;
 
@@ -91,16 +92,19 @@ export class Decider<Key = unknown> {
   }
 
   /**
-   * Opens a decision. If an earlier call failed but its record was written after all, a call with the same draft
-   * returns the entry of that record. A call with a different draft is refused with STALE_DECISION, because the planner
-   * did not know about that entry.
+   * Opens a decision.
    *
-   * `planned.epoch` is the lease epoch in which the draft was planned. Under any other lease, the draft is refused with
+   * An earlier call may have failed although its record reached etcd, for example after a timeout. If this call
+   * discovers such a record and has the same draft, it returns the decision that the record opened. If the draft is
+   * different, this call throws STALE_DECISION, because the draft was planned without knowledge of that decision.
+   *
+   * `planned.epoch` is the lease epoch in which the draft was planned. Under any other lease, the call throws
    * LEASE_LOST, because another leader may have made decisions in between.
    */
   open(draft: Draft, planned: { readonly epoch?: number } = {}): Promise<Entry> {
-    // Remember which late record was known when the draft was planned. While this call waits in the queue, an earlier
-    // call may discover another late record, which makes the draft stale.
+    // `#openedLate` is the last `open` record that reached etcd although its write had seemed to fail. Remember its
+    // current value, which the planner of this draft could know about. While this call waits in the queue, another such
+    // record may be discovered. The draft was then planned from outdated information.
     const known = this.#openedLate;
     return this.#enqueue(async () => {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
@@ -207,8 +211,9 @@ export class Decider<Key = unknown> {
     };
     const answer = await isOpenInEtcd();
     if (answer === isOpen(copy.entry(id))) return answer;
-    // etcd and this node's copy of the journal disagree. Either the copy is behind, or etcd's value is damaged. In the
-    // second case this method throws, and the caller asks another voter.
+    // etcd and this node's copy of the journal disagree about whether the decision is open. Either the copy is behind,
+    // or the value in etcd is damaged. Update the copy and compare again. If only the copy then shows the decision as
+    // open, etcd is damaged. This method then throws, and the caller asks another voter.
     await catchUp(etcd, copy, options);
     if (!isOpen(copy.entry(id))) return false;
     if (answer || (await isOpenInEtcd())) return true;
@@ -262,8 +267,9 @@ export class Decider<Key = unknown> {
     }
     for (let round = 0; round < maxWriteAttempts; round += 1) {
       const view = await this.#writer.read(lease, id);
-      // An earlier write that timed out may still have been applied. Look for its record after the read above, and not
-      // before. If the record arrives even later, it changes the journal's head, and the write below fails safely.
+      // An earlier write that timed out may still have reached etcd, so look for its record. This check must come after
+      // the read above. A record that arrives after the check then changes the journal's head from what was read, which
+      // makes the write below fail safely.
       const late = await this.#writer.settle();
       if (late?.event === "open") this.#openedLate = late;
       if (late) continue;

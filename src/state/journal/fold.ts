@@ -80,7 +80,10 @@ function closed(before: Entry, record: JournalRecord, state: "done" | "abandoned
   return { ...before, state, result: record.result, reason: record.reason, closedAt: record.at };
 }
 
-/** Whether the agent has promised not to execute the entry, or an operator has declared the agent permanently gone. */
+/**
+ * Whether this `abandoned` record may close a decision whose task an agent may have received. It may if the agent has
+ * promised not to execute the decision, or if the agent's node has been declared permanently gone.
+ */
 function releases({ result }: JournalRecord): boolean {
   return (
     result !== null &&

@@ -83,8 +83,9 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
     repair: () =>
       etcd.txn({
         compare: [{ key: nextKey, target: "create", result: "equal", revision: 0 }],
-        // Combine each delete with a put. A delete alone would increase etcd's revision only on the voters that have
-        // the stray key, and the voters' revisions would diverge.
+        // Combine each delete with a put of the journal's head, so that the transaction is a write on every voter. The
+        // key to delete may exist only in this voter's damaged database. A delete alone would increase etcd's revision
+        // only on the voters that have the key, and the voters' revisions would diverge.
         success: operation.do === "delete" ? [operation, putHead] : [operation],
         failure: [],
       }),
@@ -92,8 +93,9 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
 }
 
 /**
- * Whether the in-memory entries equal the entries that the stored records produce. A bit may have flipped in memory
- * too, and a repair from a damaged entry would spread the damage to every voter.
+ * Whether the journal entries in this process's memory equal the entries that result from replaying the stored records.
+ * A repair of etcd uses the entries in memory, where a bit may have flipped too. Without this check, a repair could
+ * spread such damage to every voter.
  */
 function matchesRecords(entries: readonly Entry[], copy: RecordSink, revision: number): boolean {
   const records = Array.from({ length: revision }, (_, index) => copy.recordAt(index + 1) ?? []).flat();
@@ -133,12 +135,13 @@ async function compareHistory(
 }
 
 /**
- * Examines a record in etcd that this node's copy of the journal has refused.
+ * Examines a record in etcd that this node's copy of the journal has refused, and returns the damage that it indicates.
  *
- * If the journal's head in etcd has the record's hash, the record was not damaged in storage. Instead, a leader that
- * ran an earlier version signed the record with a damaged key. No member has accepted the record, and no record can
- * follow it, but the leader may have acted on it. The repair therefore keeps the record's number and contents, and only
- * replaces the signature. Signatures are deterministic, so every voter makes the same repair.
+ * One case can be repaired. If the journal's head in etcd contains the record's hash, the record is stored exactly as
+ * it was written. Its signature is invalid because a leader that ran an earlier version signed it with a damaged key.
+ * No member has accepted the record, and no record can follow it. The leader may have acted on it, however, so the
+ * repair keeps the record's number and contents, and replaces only the signature. Signatures are deterministic, so
+ * every voter computes the same repair.
  */
 function refusedRecord(deps: JournalAuditDeps, kv: Kv, headKv: Kv | undefined): Damage[] {
   const { cluster, etcd, copy } = deps;

@@ -31,8 +31,9 @@ export interface JournalCopyDeps {
   readonly proofs: MemberProofs;
   /**
    * Returns the successor key that sealed this node's certificate, if the journal's records are sealed with that key
-   * too. While the copy is empty, it accepts records from a non-voter only up to a record that is sealed with this key.
-   * The function is absent, or returns null, if the journal has no seals.
+   * too. A new member uses this key to check the first records that it fetches from a non-voter. It accepts such a
+   * record only if that record or a later one has a seal from this key. The function is absent, or returns null, if the
+   * journal has no seals.
    */
   readonly trustedSealKey?: () => string | null;
   readonly log: Logger;
@@ -80,7 +81,10 @@ export class JournalCopy implements RecordSink {
   #rule: SealRule = noSeals;
   #entries = new Map<EntryId, Entry>();
   #membership: Membership | null = null;
-  /** The generation in which a signed record has contradicted this copy. */
+  /**
+   * The generation in which another member sent a validly signed record that contradicts this copy of the journal. Null
+   * if that has not happened.
+   */
   #contradictedIn: number | null = null;
 
   constructor(options: JournalCopyOptions, deps: JournalCopyDeps) {
@@ -143,7 +147,7 @@ export class JournalCopy implements RecordSink {
   }
 
   /**
-   * Like `take`, for records from the local etcd.
+   * Stores records that come from the local etcd, as far as they continue this copy's hash chain (see `take`).
    * @returns the number of records that were accepted and durably stored
    */
   append(records: readonly unknown[]): number {
@@ -159,8 +163,9 @@ export class JournalCopy implements RecordSink {
   }
 
   /**
-   * Like `take`, but the given records may also replace stored records of the same generation. Only a voter that was
-   * rolled back calls this method, at an operator's request.
+   * Stores another member's records even if they contradict this copy. Unlike in `take`, the given records may replace
+   * stored records of the same generation. Only a voter that was rolled back calls this method, at an operator's
+   * request.
    * @returns whether this copy now contains all the given records
    */
   adopt(records: readonly JournalRecord[]): boolean {
@@ -183,8 +188,9 @@ export class JournalCopy implements RecordSink {
     const taken: JournalRecord[] = [];
     const { verify } = this.#deps;
     const { clusterKey } = this.#options;
-    // Require the newest successor key even for records that replace older records. Otherwise someone with a former key
-    // could rewrite the journal from before that key was replaced.
+    // Check seals against the newest successor key that this copy knows, even for records that would replace stored
+    // records from before that key existed. Otherwise a removed voter, which still knows an older key, could rewrite
+    // that part of the journal.
     let rule = this.#rule;
     let trustedKey = fromVoter ? null : this.#trustedSealKey();
     let proven = 0;

@@ -9,7 +9,10 @@ export interface JournalFeedDeps {
   readonly etcd: EtcdApi;
   readonly copy: RecordSink;
   readonly log: Logger;
-  /** Called at each attempt while the disk is too full to store etcd's new records in the copy. */
+  /**
+   * Called each time that new records from etcd cannot be stored in this node's copy of the journal because the disk is
+   * full.
+   */
   readonly onFull?: () => void;
   /** Resolves after the delay, or earlier if the signal aborts. Default: real timers. */
   readonly sleep?: (ms: number, signal: AbortSignal) => Promise<void>;
@@ -71,8 +74,9 @@ export class JournalFeed {
         const newest = copy.head()?.revision ?? 0;
         copy.append(values.map((text) => JSON.parse(text)));
         const after = copy.head()?.revision ?? 0;
-        // The copy may have accepted nothing because it already had these records, as it does for records that this
-        // node wrote. If the copy still lacks them, throw, so that the feed starts again with `catchUp`.
+        // It is normal that the copy of the journal accepts none of these records if it already has them, for example
+        // because this node wrote them. If the copy neither accepted nor has them, throw. The feed then restarts, and
+        // reads all missing records from etcd with `catchUp`.
         const last = Number(events.at(-1)?.kv.key.slice(recordPrefix.length));
         if (after === newest && last > after)
           throw new Error(

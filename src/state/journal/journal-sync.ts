@@ -24,8 +24,9 @@ export interface JournalSyncDeps {
    */
   readonly isVoter: (peer: PeerId) => boolean;
   /**
-   * Whether this node is a voter. A voter announces even the records that it has pulled, because in a large cluster
-   * some members have a link to no other voter. Default: false.
+   * Whether this node is a voter. Default: false. A voter gossips the number of its newest journal record even if it
+   * pulled that record from another member. In a large cluster, some members are linked to only this one voter, and
+   * rely on its announcements.
    */
   readonly votes?: () => boolean;
   /**
@@ -46,9 +47,10 @@ const defaultEveryMs = 30_000;
 export const maxRecordsPerReply = 200;
 const maxReplyLength = 1_000_000;
 /**
- * Unsealed records are buffered until a later sealed record authenticates them. These are the maximum numbers of
- * buffered replies. `first` applies while this node's copy is empty, because a new member may have to buffer the whole
- * journal.
+ * A record without a seal from a non-voter is accepted only together with a later sealed record, so replies are
+ * buffered until such a record arrives. These are the maximum numbers of buffered replies. `first` applies while this
+ * node's copy of the journal is empty, because a new member may have to buffer the whole journal. `later` applies
+ * otherwise.
  */
 const maxBufferedReplies = { first: 256, later: 32 };
 
@@ -57,7 +59,10 @@ const numberSchema = z.object({ generation: count, revision: count });
 const pullSchema = z.object({ after: count, hash: z.string().max(64), limit: count });
 export const pullReplySchema = z.object({
   head: numberSchema.nullable(),
-  /** The responder has a different record at the revision `after`. */
+  /**
+   * True if the two copies of the journal have diverged: at the revision that the request names in `after`, the
+   * responder has a different record than the requester.
+   */
   diverged: z.boolean(),
   records: z.array(z.unknown()).max(maxRecordsPerReply),
 });
@@ -70,8 +75,9 @@ export class JournalSync {
   readonly #options: JournalSyncOptions;
   readonly #deps: JournalSyncDeps;
   /**
-   * The members to pull records from. Each value is the decision number that the member announced, and the pull is
-   * skipped if that record arrives first. If the value is null, the pull is never skipped.
+   * The members from which this node is about to pull journal records. Each member maps to the number of the record
+   * that it announced. The pull is skipped if this node gets that record from elsewhere first. If a member maps to
+   * null, the pull is never skipped.
    */
   readonly #pullQueue = new Map<PeerId, DecisionNumber | null>();
   readonly #heardFrom = new Set<PeerId>();
@@ -89,9 +95,10 @@ export class JournalSync {
 
   start(): void {
     this.#stop = new AbortController();
-    // Announce new records that came from etcd or that this node wrote. A non-voter does not announce pulled records,
-    // because other members have announced them already. A voter does, because it may pull a record before its own etcd
-    // delivers the record, and the second arrival causes no change event.
+    // Gossip the number of the newest record whenever the copy of the journal grows. A non-voter skips that for records
+    // that it pulled from another member, because other members have already announced them. A voter announces pulled
+    // records too. It may pull a record before its own etcd delivers it, and the delivery by etcd then triggers no
+    // further announcement.
     this.#unsubscribe = this.#deps.copy.on("change", (head) => {
       if (!this.#pulling || this.#deps.votes?.()) this.#deps.publishHead(head);
     });
@@ -135,7 +142,7 @@ export class JournalSync {
     if (!this.#has(parsed.data)) this.#enqueue(from, parsed.data);
   }
 
-  /** The highest revision that any member has announced. */
+  /** The highest journal revision that any member has announced by gossip. */
   get heard(): number {
     return this.#heard;
   }

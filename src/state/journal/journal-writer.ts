@@ -110,9 +110,10 @@ export class JournalWriter {
   }
 
   /**
-   * @returns the updated entry, or "overtaken" if the head has moved since `view` was read, in which case the caller
-   *   must read again
-   * @throws LEASE_LOST, or the last attempt's error if the outcome is unknown
+   * Signs the draft and appends it to the journal in etcd.
+   * @returns the updated entry, or "overtaken" if another record has been appended since `view` was read. In that case,
+   *   the caller must read the journal again.
+   * @throws LEASE_LOST, or the last attempt's error if it is unknown whether the record was written
    */
   async write(lease: Lease, view: View, draft: RecordDraft): Promise<Entry | "overtaken"> {
     const record = await this.#record(lease, view, draft);
@@ -264,8 +265,9 @@ export class JournalWriter {
   async #try(lease: Lease, view: View, record: JournalRecord, entry: Entry): Promise<boolean> {
     const { revision, epoch } = record;
     const head = headOf(this.#options.cluster, record);
-    // Each entry is stored with the lease epoch in which it got its decision number. A `handed` record does not
-    // renumber the entry, so the stored lease epoch is kept.
+    // etcd stores each journal entry together with the lease epoch in which the entry got its decision number. A
+    // `handed` record only notes that the task may have been sent to the agent, and does not renumber the entry. For
+    // such a record, keep the stored lease epoch.
     const stampedUnder = record.event === "handed" ? (view.stampedUnder ?? epoch) : epoch;
     const value = encodeEntry({ epoch: stampedUnder, entry });
     const put: Operation[] =
@@ -326,7 +328,10 @@ export class JournalWriter {
   }
 }
 
-/** The transaction condition that exactly this lease is still held. A recreated key has a different create revision. */
+/**
+ * Builds the condition for an etcd transaction that this same leader lease still exists. The condition compares the
+ * create revision of the lease key, which is different if the key was deleted and created again.
+ */
 export function leaseIsHeld(lease: Lease): Compare[] {
   return [{ key: leaseKey, target: "create", result: "equal", revision: lease.epoch }];
 }

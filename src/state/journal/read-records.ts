@@ -14,8 +14,9 @@ export interface RecordSink {
   /** Whether the record has a valid signature by the cluster's key. */
   isSigned(record: JournalRecord): boolean;
   /**
-   * Appends the records that continue the copy, in order, and ignores the others.
-   * @returns how many were appended
+   * Appends the given records to this node's copy of the journal, in order, as far as they continue its hash chain. Any
+   * other records are ignored.
+   * @returns how many records were appended
    */
   append(records: readonly unknown[]): number;
 }
@@ -42,7 +43,8 @@ export async function catchUp(
     });
     if (kvs.length === 0) return revision;
     copy.append(kvs.map((kv) => parsed(kv.value)));
-    // A watch may have appended the same records first, so check only that the head has advanced.
+    // Do not rely on the count that `append` returns, because an etcd watch may have appended the same records first.
+    // Check only that the copy's newest revision has advanced.
     if ((copy.head()?.revision ?? 0) <= after) {
       throw new MicrocephError(
         "STATE_CORRUPT",

@@ -6,7 +6,10 @@ import { decodeHead, encodeEntry, encodeHead, headOf, noEpoch } from "./stored.t
 import type { JournalRecord } from "./types.ts";
 
 const keysPerRead = 200;
-/** etcd accepts 1.5 MiB per request, and a record or an entry has at most a few hundred KiB. */
+/**
+ * The number of operations per etcd transaction. etcd accepts 1.5 MiB per request, and one journal record or entry has
+ * at most a few hundred KiB.
+ */
 const operationsPerWrite = 4;
 
 /**

@@ -54,8 +54,9 @@ export async function readOtherHistory(
 }
 
 /**
- * Picks the member's history that contains all records of all the `others`. Returns null if this node's own copy
- * already contains all those records. Returns "conflict" if two members have contradicting records.
+ * Of the other members' copies of the journal (`others`), returns the copy that contains the records of all of them.
+ * Returns null if this node's own copy already contains all those records. Returns "conflict" if two of the other
+ * members have records that contradict each other.
  */
 export function completeHistory(
   own: OwnHistory,

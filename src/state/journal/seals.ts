@@ -4,9 +4,15 @@ import type { JournalRecord } from "./types.ts";
 
 /** The kind of decision that replaces the cluster's key, after a member that knew the key was removed. */
 export const replaceKeyKind = "cluster.key";
-/** The signature domain of seals. */
+/**
+ * A label that is signed together with the record in each seal, so that a signature made for any other purpose is not a
+ * valid seal.
+ */
 export const sealDomain = "journal-record-seal";
-/** The domain in which a key signs its successor. It must match `mesh/identity/succession.ts`. */
+/**
+ * A label that is included in the signature with which a key of the cluster endorses its successor key. It must match
+ * the label in `mesh/identity/succession.ts`.
+ */
 const successionDomain = "cluster-key-succession";
 
 const replaced = z.object({

@@ -4,7 +4,10 @@ import type { Json } from "../../ids/json.ts";
 
 export interface StoredSecret {
   readonly value: Json;
-  /** False for a value that is not an object, and for a secret that an earlier version wrote. */
+  /**
+   * Whether the stored secret has a checksum. It has none if the secret is not a JSON object, or if an earlier version
+   * of the daemon wrote it.
+   */
   readonly hasChecksum: boolean;
 }
 
@@ -37,8 +40,9 @@ export function* oneBitAway(text: string): Generator<string> {
   const singleBits = [1, 2, 4, 8, 16, 32, 64];
   for (let index = 0; index < text.length; index += 1) {
     const code = text.charCodeAt(index);
-    // A non-ASCII character means that the top bit of this byte flipped, and that UTF-8 decoding then replaced the
-    // byte. The original value is unknown, so try every ASCII character.
+    // Secrets are stored as ASCII. A non-ASCII character therefore means that the top bit of this byte has flipped.
+    // UTF-8 decoding has replaced the invalid byte with a placeholder, so its other bits are unknown. Try every ASCII
+    // character.
     const codes = code < 128 ? singleBits.map((bit) => code ^ bit) : Array(128).keys();
     for (const other of codes)
       yield text.slice(0, index) + String.fromCharCode(other) + text.slice(index + 1);

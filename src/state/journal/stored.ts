@@ -29,7 +29,8 @@ export interface StoredEntry {
 }
 
 /**
- * A lease epoch that no real lease has. An open entry that is stored with this epoch is renumbered by the next leader.
+ * A placeholder for the lease epoch of a journal entry that a repair or restore writes to etcd. No real lease has this
+ * epoch, so the next leader gives such an entry a new decision number if the entry is still open.
  */
 export const noEpoch = 1;
 

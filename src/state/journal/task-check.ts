@@ -19,7 +19,7 @@ export interface TaskFacts {
   readonly from: PeerId;
   /** The task's entry in this node's copy of the journal. */
   readonly entry: Entry | undefined;
-  /** The record with the task's revision. */
+  /** The record in this node's copy of the journal whose revision equals the revision in the task's decision number. */
   readonly record: JournalRecord | undefined;
 }
 

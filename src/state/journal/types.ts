@@ -37,7 +37,10 @@ export interface JournalRecord {
   readonly body: Json;
   /** The node that executes the entry, or null if the leader itself does. */
   readonly agent: PeerId | null;
-  /** The result in a `done` record, and `{cancelAcknowledged, agentGone?}` in an `abandoned` record. */
+  /**
+   * In a `done` record, this is the result of the decision. In an `abandoned` record, it is `{cancelAcknowledged,
+   * agentGone?}`, which says whether the agent promised not to execute the decision, or is permanently gone.
+   */
   readonly result: Json;
   readonly reason: string;
   /** The SHA-256 (hex) of the previous record's canonical JSON, or "" in the first record. */

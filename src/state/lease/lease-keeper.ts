@@ -18,7 +18,10 @@ export interface LeaseKeeperDeps {
   /** Monotonic milliseconds. */
   readonly now: () => number;
   readonly log: Logger;
-  /** This node does not take a free lease while this returns false. Default: true. */
+  /**
+   * Whether this node may become the leader. While the function returns false, this node does not take the lease even
+   * if no other voter holds it. Default: always true.
+   */
   readonly mayLead?: () => boolean;
   /**
    * The wall clock in milliseconds. It is used only to detect a jump in time, by comparing it with the monotonic clock
@@ -54,14 +57,17 @@ const renewRetryMs = 100;
  */
 const revokeReadMs = 1000;
 const revokeRetryMs = 50;
-/** After resigning, this node does not campaign for this long, which lets another voter take the lease. */
+/**
+ * After giving up the lease voluntarily, this node does not try to take it again for this long, so that another voter
+ * can take it.
+ */
 const yieldMs = 3_000;
 const resignDeadlineMs = 1000;
 
 /**
- * Continuously tries to acquire the leader lease, and renews the lease while this node holds it. This class only tells
- * the leader when to stop working, and may learn late that the lease is lost. That is safe, because every journal
- * transaction checks the lease in etcd again.
+ * Continuously tries to acquire the leader lease, and renews the lease while this node holds it. The events of this
+ * class only tell the leader when to stop working, and may come some time after the lease was lost. That delay is safe,
+ * because every write to the journal checks the lease again within its etcd transaction.
  */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
@@ -179,7 +185,10 @@ export class LeaseKeeper {
     }
   }
 
-  /** One round of the campaign: either waits until the lease is free, or takes it and renews it until it is lost. */
+  /**
+   * Runs one round of competing for the leader lease. If another voter holds the lease, the method waits until the
+   * lease is free. Otherwise it takes the lease, and renews it until it is lost.
+   */
   async #round(signal: AbortSignal): Promise<void> {
     const { etcd } = this.#deps;
     const { kvs, revision } = await etcd.range(leaseKey, { signal });
@@ -221,8 +230,9 @@ export class LeaseKeeper {
       taken = true;
       await this.#keep({ holder: self, epoch: revision, leaseId: id }, renewal, signal);
     } finally {
-      // If the transaction timed out, etcd may have created the lease key, or may still create it. Revoking the TTL
-      // lease deletes the key in the first case, and makes the transaction fail in the second.
+      // If the transaction timed out, etcd may have created the leader's key, or may still create it. Revoke the etcd
+      // lease that was granted for that key. That deletes the key if it already exists, and otherwise makes the pending
+      // transaction fail.
       if (!taken) await this.#revoke(id).catch(() => undefined);
     }
   }
@@ -237,7 +247,7 @@ export class LeaseKeeper {
     const watching = untilDeleted(this.#deps.etcd, leaseKey, lease.epoch + 1, either).then(
       () => ended.abort(),
       (error: unknown) => {
-        // Without the watch, the next renewal still detects a lost lease.
+        // A failed watch is not fatal. If this node loses the lease, the next renewal still detects that.
         this.#deps.log.warn(
           { error: messageOf(error) },
           "could not watch the leader lease in etcd for changes",
@@ -285,8 +295,9 @@ export class LeaseKeeper {
     const own = this.#own;
     if (!own) return "gone";
     const sending = this.#sendingNow(this.#options.ttlSeconds);
-    // Give the call a deadline, so that a hanging call cannot delay the events `shaky` (at half of the TTL) and `lost`
-    // (at the end of the TTL).
+    // Give the renewal a deadline, so that a hanging call cannot delay the warnings to the leader. The event `shaky`
+    // must be emitted when half of the lease's TTL has passed without a renewal, and `lost` when the whole TTL has
+    // passed.
     const until = own.shakyEmitted ? own.renewal.sentAt + own.renewal.ttlMs : shakyAt(own.renewal);
     const deadlineMs = Math.max(1, Math.ceil(until - sending.sentAt));
     try {

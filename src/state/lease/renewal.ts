@@ -11,7 +11,10 @@ export interface Renewal {
  */
 export const clockGapMs = 1000;
 
-/** The milliseconds until the lease's TTL may expire. etcd never expires it earlier. */
+/**
+ * The milliseconds for which the leader lease is certain not to expire. The TTL is counted from when the last
+ * successful renewal was sent, and etcd can only have started counting later.
+ */
 export function remainingMs(renewal: Renewal, now: number): number {
   return Math.max(0, renewal.sentAt + renewal.ttlMs - now);
 }

@@ -1,8 +1,9 @@
 import { type EtcdApi, WatchCompacted } from "../etcd/etcd-api.ts";
 
 /**
- * Resolves when the key is deleted at or after a revision, or when the signal aborts. It also resolves if etcd has
- * compacted that history, so the caller must read the key again.
+ * Resolves when the etcd key is deleted at or after the revision `fromRevision`, or when the signal aborts. It also
+ * resolves if etcd has compacted that revision away, because a deletion could then be missed. The caller must therefore
+ * read the key again to find out whether it still exists.
  */
 export async function untilDeleted(
   etcd: EtcdApi,

@@ -33,11 +33,14 @@ export interface SecretCollection<State> extends SecretFields<State> {
   /** A hash of the collection's contents. Members compare digests to find out whether their copies differ. */
   digest(state: State): string;
   /**
-   * True if these secrets let somebody sign in. A joining node contributes such secrets to the cluster only if the
-   * cluster's own secrets let nobody sign in.
+   * Whether these secrets include a credential with which somebody can sign in. A node may have such credentials from
+   * before it joined a cluster. The node shares them with the cluster only if the cluster has no such credentials yet.
    */
   grantsAccess(state: State): boolean;
-  /** Returns `empty` itself if nothing is stored. */
+  /**
+   * Reads the collection from the local store. If nothing is stored, the returned `state` is the object `empty` itself,
+   * and not a copy of it.
+   */
   read(file: SecretFile): StoredSecrets<State>;
   write(file: SecretFile, stored: StoredSecrets<State>): void;
 }

@@ -1,10 +1,11 @@
 import { canonicalJson } from "../../ids/canonical-json.ts";
 
-// The building blocks of a collection's `merge`.
+// Helper functions with which a collection of secrets implements its `merge` method.
 
 /**
- * Returns a version number that is higher than that of `previous`. It is the current time, unless this node's clock is
- * behind.
+ * Returns the version number for a changed secret, which is always higher than `previous.version`. The number is
+ * normally the current time (`now`). If this node's clock is behind the previous version, the number is the previous
+ * version plus one.
  */
 export function nextVersion(previous: { readonly version: number } | null | undefined, now: number): number {
   return Math.max(Math.floor(now), (previous?.version ?? 0) + 1);
@@ -22,7 +23,9 @@ export function newer<T extends { readonly version: number }>(a: T, b: T): T {
   return a.version > b.version ? a : b;
 }
 
-/** Breaks a tie in the same way on every member. */
+/**
+ * Returns the value whose canonical JSON sorts last. Merges use this to break a tie in the same way on every member.
+ */
 export function greater<T>(a: T, b: T): T {
   return canonicalJson(a) >= canonicalJson(b) ? a : b;
 }

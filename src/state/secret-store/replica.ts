@@ -19,12 +19,15 @@ export interface ReplicaDeps<State> {
   readonly log: Pick<Logger, "debug" | "warn">;
 }
 
-/** This node's copy of one collection. It synchronises directly with the other members, so it needs no quorum. */
+/**
+ * This node's copy of one collection of secrets. The copy is synchronised directly with the other members, and not
+ * through etcd, so it works without a quorum.
+ */
 export class Replica<State> {
   readonly collection: SecretCollection<State>;
   readonly #deps: ReplicaDeps<State>;
   readonly #listeners: (() => void)[] = [];
-  /** The last exchange with each member since that member became reachable. */
+  /** For each member, this node's last attempt to synchronise the secrets with it since the member became reachable. */
   readonly #exchanges = new Map<string, { at: number; hasFailed: boolean; first: Promise<boolean> }>();
   /**
    * How each member answered the last exchange: `state` for a normal reply, or `unsupported` if the member's version
@@ -122,8 +125,9 @@ export class Replica<State> {
   }
 
   /**
-   * Like `change`, but does not throw if the disk is full. The change then stays in memory, so that people can still
-   * sign in and work on a host with a full disk.
+   * Applies a change to the secrets and sends it to the other members. Unlike `change`, this method does not throw if
+   * the disk is full. The change then stays in memory only, so that people can still sign in and work on a host with a
+   * full disk.
    */
   async note(delta: Partial<State>): Promise<void> {
     this.#adopt(this.collection.merge(this.#state, delta));
@@ -184,8 +188,9 @@ export class Replica<State> {
     await Promise.all(waits);
     const membership = this.#deps.membership();
     if (this.#cluster !== null || membership === null) return;
-    // This node still has secrets from before it joined that let somebody sign in. Share them with the cluster only
-    // after every member has answered, and none of the members had such secrets.
+    // This node still has sign-in credentials from before it joined the cluster. It may share them only if the cluster
+    // has no credentials of its own, so wait until every member has answered. If any answer had contained credentials,
+    // this node would already have discarded its own.
     if (!membership.peers.every(({ id }) => this.#answers.has(id))) return;
     this.#join(membership.cluster, this.#state);
     await this.spread(this.#state);
@@ -217,8 +222,9 @@ export class Replica<State> {
   }
 
   /**
-   * Builds a message for another member. A joining node reports an empty collection until it knows whether its own
-   * secrets or the cluster's secrets apply.
+   * Builds a sync message for another member. A node that has just joined may have sign-in credentials of its own,
+   * which it must discard if the cluster already has credentials. Until that is decided, the node reports an empty
+   * collection.
    */
   #message(state: State | null): SecretMessage<State> {
     if (this.#cluster === null) return { digest: this.collection.digest(this.collection.empty), state: null };
@@ -244,8 +250,10 @@ export class Replica<State> {
   }
 
   /**
-   * Assigns the stored secrets to this node's current cluster. Secrets of another cluster are discarded. Secrets from
-   * before the node joined are assigned here only if they let nobody sign in.
+   * Makes the stored secrets belong to this node's current cluster. Secrets that belong to another cluster are
+   * discarded. Secrets from before the node joined any cluster are kept. If they include sign-in credentials, this
+   * method does not assign them to the cluster yet, because the other members must first report whether the cluster has
+   * credentials of its own.
    */
   #followMembership(): void {
     const membership = this.#deps.membership();

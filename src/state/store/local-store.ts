@@ -8,8 +8,8 @@ import { initialFormat, newestFormat } from "../../version/formats.ts";
 import { corrupt, withStoreErrors } from "./store-errors.ts";
 
 /**
- * The schema version of a new database file. `requireFormat` later raises the schema version to the number of a cluster
- * format.
+ * The schema version of a new database file. `requireFormat` may later raise the file's schema version to the number of
+ * a cluster format, so that daemons that do not support that format refuse to open the file.
  */
 const firstSchemaVersion = 1;
 
@@ -126,7 +126,7 @@ export class LocalStore {
     withStoreErrors(this.path, () => this.db.prepare("INSERT INTO schema (version) VALUES (?)").run(format));
   }
 
-  /** Idempotent. */
+  /** Closes the database. Calling this method again does nothing. */
   close(): void {
     if (this.db.isOpen) this.db.close();
   }

@@ -28,7 +28,8 @@ export function storeError(error: unknown, path: string): unknown {
       cause: error,
     });
   }
-  // SQLite reports a file system that has become read-only as one of several general I/O errors.
+  // SQLite has no specific error for a file system that has become read-only, and reports one of several general I/O
+  // errors instead. So check the file system directly.
   return isOnReadOnlyFileSystem(dirname(path)) ? readOnly(dirname(path), error) : error;
 }
 
