@@ -32,6 +32,11 @@ export const accountEntry = new EntryKind<Account>({
   idOf: ({ name }) => name,
 });
 
+/** Where the hash of a new user's password waits until a job adds the user (`pending-user.ts`). */
+export function pendingPasswordKey(name: string): string {
+  return `microceph/users/${name}/pending-nt-hash`;
+}
+
 /** Where the monitors' key store holds the hash of an account's password. */
 export function passwordKey(name: string): string {
   return `microceph/users/${name}/nt-hash`;

@@ -1,6 +1,6 @@
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { accountsOf, passwordKey, uidFor } from "./accounts.ts";
+import { accountsOf, passwordKey, pendingPasswordKey, uidFor } from "./accounts.ts";
 import { ntHash } from "./nt-hash.ts";
 import {
   type Credentials,
@@ -20,8 +20,6 @@ export interface PendingUserDeps extends UserDeps {
   readonly ceph: Pick<CephCommands, "secret" | "setSecret" | "removeSecret">;
 }
 
-const pendingKey = (name: string): string => `microceph/users/${name}/pending-nt-hash`;
-
 /**
  * Stores the hash for `addPendingUser`. If the user exists with this password, nothing changes, so that an interrupted
  * request can be repeated. Throws NAME_TAKEN, or USAGE if the cluster has too many users.
@@ -35,7 +33,18 @@ export async function prepareUser(
   if (hasAccount(cluster, name) && (await ceph.secret(passwordKey(name), call)) === hash) return;
   refuseExistingUser(cluster, name);
   uidFor(name, accountsOf(cluster.document.view().services));
-  await ceph.setSecret(pendingKey(name), hash, call);
+  const pending = await ceph.secret(pendingPasswordKey(name), call);
+  if (pending !== undefined && pending !== hash) {
+    throw new MicrocephError(
+      "NAME_TAKEN",
+      `another request is adding the user ${name} with a different password`,
+      {
+        hint: `Wait until that request has ended. If it was abandoned, run \`microceph user add ${name}\`.`,
+        data: { name },
+      },
+    );
+  }
+  await ceph.setSecret(pendingPasswordKey(name), hash, call);
 }
 
 /**
@@ -47,15 +56,15 @@ export async function addPendingUser(
   { cluster, ceph, signal }: PendingUserDeps,
 ): Promise<void> {
   const call = { deadlineMs: callTimeoutMs, signal };
-  const hash = await ceph.secret(pendingKey(name), call);
+  const hash = await ceph.secret(pendingPasswordKey(name), call);
   if (hash !== undefined) {
     refuseExistingUser(cluster, name);
     await ceph.setSecret(passwordKey(name), hash, call);
-    await ceph.removeSecret(pendingKey(name), call);
+    await ceph.removeSecret(pendingPasswordKey(name), call);
   } else if ((await ceph.secret(passwordKey(name), call)) === undefined) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `the new user ${name} was removed before the request was complete`,
+      `the new user ${name} was removed, or another request to add this user has failed`,
       {
         hint: "To add the user again, repeat the request.",
         data: { name },
@@ -69,5 +78,5 @@ export async function addPendingUser(
 
 /** Deletes the hash of a user who will not be added. */
 export function discardPendingUser(name: string, { ceph, signal }: PendingUserDeps): Promise<void> {
-  return ceph.removeSecret(pendingKey(name), { deadlineMs: callTimeoutMs, signal });
+  return ceph.removeSecret(pendingPasswordKey(name), { deadlineMs: callTimeoutMs, signal });
 }

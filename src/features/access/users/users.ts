@@ -2,7 +2,14 @@ import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
 import { shareEntry, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
-import { type Account, accountEntry, accountsOf, passwordKey, uidFor } from "./accounts.ts";
+import {
+  type Account,
+  accountEntry,
+  accountsOf,
+  passwordKey,
+  pendingPasswordKey,
+  uidFor,
+} from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
 import { ntHash } from "./nt-hash.ts";
 
@@ -74,7 +81,9 @@ export function putAccount(cluster: UserDeps["cluster"], name: string): UserRow 
 /** The hash is deleted first, so that an interrupted removal still lists the user and can be repeated. Throws NOT_FOUND. */
 export async function removeUser(name: string, { cluster, ceph, signal }: UserDeps): Promise<UserRow> {
   const removed = accountNamed(cluster, name);
-  await ceph.removeSecret(passwordKey(name), { deadlineMs: callTimeoutMs, signal });
+  // With a pending hash, an interrupted job would add the user again when it resumes.
+  for (const key of [pendingPasswordKey(name), passwordKey(name)])
+    await ceph.removeSecret(key, { deadlineMs: callTimeoutMs, signal });
   // A later user with this name must not inherit the access. On a share that admits all users, dropping the name lifts a
   // restriction, so that happens only when the account is gone.
   const shares = sharesWithout(name, cluster.document.view().services);

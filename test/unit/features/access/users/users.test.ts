@@ -104,6 +104,24 @@ describe("a user whom a job adds", () => {
     expect(listUsers(deps.cluster)).toEqual([]);
   });
 
+  it("is not revived by a job that resumes after somebody else has added and removed the user", async () => {
+    const { deps } = cluster();
+    await prepareUser(carol, deps);
+    await addUser({ name: "carol", password: "second password" }, deps);
+    await removeUser("carol", deps);
+    await expect(addPendingUser("carol", deps)).rejects.toMatchObject({ code: "NOT_FOUND" });
+    expect(listUsers(deps.cluster)).toEqual([]);
+  });
+
+  it("keeps the password of the first of two overlapping requests", async () => {
+    const { secrets, deps } = cluster();
+    await prepareUser(carol, deps);
+    const second = prepareUser({ name: "carol", password: "second password" }, deps);
+    await expect(second).rejects.toMatchObject({ code: "NAME_TAKEN" });
+    await addPendingUser("carol", deps);
+    expect([...secrets.values()]).toEqual([ntHash(carol.password)]);
+  });
+
   it("never replaces the password of a user whom somebody else has added", async () => {
     const { secrets, deps } = cluster();
     await prepareUser(carol, deps);
