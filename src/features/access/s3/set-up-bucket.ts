@@ -7,6 +7,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
 import { waitForService } from "../../../node/services/service-wait.ts";
+import { retryWhile } from "../../../process/wait-until.ts";
 import { configureGateways } from "./configure-gateways.ts";
 import { enableGatewayRequest, type S3Bucket } from "./contract.ts";
 import { bucketTaken, createBucket } from "./create-bucket.ts";
@@ -17,9 +18,11 @@ import { type S3Users, s3UsersOf } from "./s3-users.ts";
 
 /** A second gateway keeps the buckets available when a host fails. */
 const defaultGatewayCount = 2;
+const gatewayStartTimeoutMs = 120_000;
 
 const bucketSetup = z.object({ name: z.string(), owner: z.string() });
 type BucketSetup = Shape<typeof bucketSetup>;
+const setupMemory = z.object({ isNewOwner: z.boolean() });
 
 /** Refuses a request before its job changes anything. Throws NAME_TAKEN, OSD_NEEDED, MISSING_PROGRAM. */
 export async function checkBucketSetup(
@@ -50,7 +53,7 @@ export const setUpBucketJob = defineJob({
       await refuseForeignBucket(request, work);
     }
     work.report(70, `creating the bucket ${request.name}`);
-    return createWithOwner(s3UsersOf(work), request, work.signal);
+    return createWithOwner(s3UsersOf(work), request, work);
   },
 });
 
@@ -58,19 +61,27 @@ export const setUpBucketJob = defineJob({
 export async function createWithOwner(
   users: Pick<S3Users, "list" | "create" | "remove" | "get" | "buckets">,
   request: BucketSetup,
-  signal: AbortSignal,
+  { memory, remember, signal }: Pick<MemberWork, "memory" | "remember" | "signal">,
 ): Promise<S3Bucket> {
   const { owner } = request;
-  let isNewOwner = !(await users.list()).some(({ name }) => name === owner);
+  const interrupted = setupMemory.safeParse(memory).data;
+  const isMissing = !(await users.list()).some(({ name }) => name === owner);
+  let isNewOwner = interrupted?.isNewOwner ?? isMissing;
+  remember({ isNewOwner });
   try {
-    if (isNewOwner) await users.create(owner, owner, false);
+    if (isMissing) await users.create(owner, owner, false);
   } catch (error) {
     // Another request has created the owner meanwhile.
     if (!isMicrocephError(error, "NAME_TAKEN")) throw error;
     isNewOwner = false;
   }
   try {
-    return await createBucket(users, request, signal);
+    // A job that resumes after a reboot can run before the gateway listens.
+    return await retryWhile(
+      (error) => interrupted !== undefined && isMicrocephError(error, "SERVICE_REFUSED"),
+      () => createBucket(users, request, signal),
+      { deadlineMs: gatewayStartTimeoutMs, intervalMs: 2_000, signal },
+    );
   } catch (error) {
     // Ceph refuses to remove an owner who has a bucket after all.
     if (isNewOwner && !signal.aborted)

@@ -1,14 +1,14 @@
 import { expect, it } from "vitest";
 import { createWithOwner } from "../../../../../src/features/access/s3/set-up-bucket.ts";
 
-it.each([
-  { before: [], after: [] },
-  { before: ["alice"], after: ["alice"] },
-])("leaves the owners $before as they were if no gateway creates the bucket", async ({ before, after }) => {
-  const owners = new Set<string>(before);
+const request = { name: "photos", owner: "alice" };
+const firstRun = { memory: null, remember: () => undefined, signal: new AbortController().signal };
+
+/** No gateway listens, so a bucket exists only if `buckets` lists it. */
+function usersOf(owners: Set<string>, buckets = async () => []): Parameters<typeof createWithOwner>[0] {
   const keys = [{ access_key: "access", secret_key: "secret" }];
   const get = async (name: string) => ({ name, display_name: name, keys, swift_keys: [], endpoints: [] });
-  const users: Parameters<typeof createWithOwner>[0] = {
+  return {
     list: async () => [...owners].map((name) => ({ name })),
     create: (name) => {
       owners.add(name);
@@ -19,9 +19,28 @@ it.each([
       return { name };
     },
     get,
-    buckets: async () => [],
+    buckets,
   };
-  const creation = createWithOwner(users, { name: "photos", owner: "alice" }, new AbortController().signal);
+}
+
+it.each([
+  { before: [], after: [] },
+  { before: ["alice"], after: ["alice"] },
+])("leaves the owners $before as they were if no gateway creates the bucket", async ({ before, after }) => {
+  const owners = new Set<string>(before);
+  const creation = createWithOwner(usersOf(owners), request, firstRun);
   await expect(creation).rejects.toMatchObject({ code: "SERVICE_REFUSED" });
   expect([...owners]).toEqual(after);
+});
+
+it("tries again after a restart, and removes the owner of the interrupted run if the bucket is refused", async () => {
+  const owners = new Set(["alice"]);
+  let attempts = 0;
+  const users = usersOf(owners, async () => {
+    if (++attempts === 2) throw new Error("refused at the second attempt");
+    return [];
+  });
+  const creation = createWithOwner(users, request, { ...firstRun, memory: { isNewOwner: true } });
+  await expect(creation).rejects.toThrow("second attempt");
+  expect([...owners]).toEqual([]);
 });
