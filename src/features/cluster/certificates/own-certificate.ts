@@ -52,6 +52,9 @@ export async function certificateOf(
   if (substitute !== undefined && isUsable(substitute, hostNames.required, now)) return substitute;
   const hosts = new Set(["localhost", ...hostNames.all, ...hostNames.required, ...addresses()]);
   const created = await issueServerCertificate([...hosts], null, now);
+  // The operator may have installed a certificate while this one was being issued.
+  if (certificatePair.safeParse(store.get(storeKey)).data?.certificate !== stored?.certificate)
+    return certificateOf(store, addresses, now, hostNames);
   store.put(key, created);
   return created;
 }

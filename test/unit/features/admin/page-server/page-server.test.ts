@@ -15,7 +15,10 @@ import {
   servePage,
 } from "../../../../../src/features/admin/page-server/page-server.ts";
 import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
-import { certificateOf } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
+import {
+  certificateOf,
+  keepCertificate,
+} from "../../../../../src/features/cluster/certificates/own-certificate.ts";
 import { MemoryStore } from "../../../../support/memory-store.ts";
 import { TestCluster } from "../accounts/test-members.ts";
 
@@ -67,6 +70,18 @@ afterAll(async () => {
 
 it("keeps its certificate", async () => {
   expect(await certificateOf(store, () => [], Date.now())).toEqual(pair);
+});
+
+it("does not overwrite a certificate that is stored while it issues one", async () => {
+  const values = new Map<string, unknown>();
+  const empty = {
+    get: (key: string) => values.get(key),
+    put: (key: string, value: unknown) => void values.set(key, value),
+  };
+  const issuing = certificateOf(empty, () => [], Date.now());
+  keepCertificate(empty, pair);
+  expect(await issuing).toEqual(pair);
+  expect([...values.values()]).toEqual([pair]);
 });
 
 it("serves its three files, which may load nothing from elsewhere", async () => {
