@@ -58,7 +58,7 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await web.go("Upgrade and power");
     await web.button("Upgrade Ceph").click();
     await web.sees(/The cluster restarts \d+ services/, web.dialog);
-    await web.sees("All access pauses for a few seconds.", web.dialog);
+    await web.sees(/all access pauses for a few seconds/i, web.dialog);
     await web.inspect("upgrade");
     await web.confirm("upgrade");
     await web.sees("All nodes run the version that is installed");

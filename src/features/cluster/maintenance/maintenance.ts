@@ -44,9 +44,16 @@ interface Step {
 const check = (name: string, run: Step["run"]): Step => ({ name, check: true, run });
 const change = (name: string, run: Step["run"]): Step => ({ name, check: false, run });
 
+/** If a host was reinstalled during its maintenance, two members have its name, and `exit` means the earlier one. */
+function requestedMember({ node, status }: MaintenanceRequest, cluster: MemberWork["cluster"]): NamedMember {
+  const members = namedMembers(cluster);
+  const inMaintenance = members.filter(({ name, handle }) => name === node && isMaintained(cluster, handle));
+  return resolveNode(node, status !== "maintenance" && inMaintenance.length > 0 ? inMaintenance : members);
+}
+
 /** Throws NOT_FOUND, USAGE. */
 export const maintenance: Handler<"maintenance"> = (request, { cluster, start }) => {
-  resolveNode(request.node, namedMembers(cluster));
+  requestedMember(request, cluster);
   if (request.check_only && request.ignore_check) {
     throw new MicrocephError("USAGE", "--check-only and --ignore-check cannot be used together");
   }
@@ -62,7 +69,7 @@ export const maintenanceJob = defineJob({
   request: maintenanceParams.extend(maintenanceRequest.shape),
   needs: "member",
   run: async (request, tools): Promise<MaintenanceReport> => {
-    const member = resolveNode(request.node, namedMembers(tools.cluster));
+    const member = requestedMember(request, tools.cluster);
     const work = maintenanceOf(member, tools);
     const enter = request.status === "maintenance";
     const steps = (enter ? work.entering(request) : work.leaving()).filter(({ check }) =>

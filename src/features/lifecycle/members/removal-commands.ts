@@ -29,7 +29,10 @@ const scaledownOption = [
 export const removalCommands = [
   command("cluster remove", "Move a member's data and roles to other members, then remove the member")
     .argument("<node>", nodeHelp)
-    .option("--dead", "the member has failed permanently; remove it without its cooperation")
+    .option(
+      "--dead",
+      "the member has failed permanently; remove it, and give up any data that only its disks hold",
+    )
     .option(
       "-f, --force",
       "remove the member even if it has failed; for a failed member, this is the same as --dead",

@@ -157,7 +157,8 @@ function cephFindings(
   const isRepeated = ({ code }: Condition): boolean =>
     code.endsWith("FULL") &&
     (hasCode(ours, code) ||
-      (code.startsWith("POOL_") && checks.some(({ causes }) => causes?.includes(code))));
+      (code.startsWith("POOL_") &&
+        checks.some((other) => other.code.startsWith("OSD_") && other.causes?.includes(code))));
   return checks
     .filter((check) => !isRepeated(check))
     .map((check) =>

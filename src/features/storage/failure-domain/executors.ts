@@ -98,7 +98,8 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
       }
       return done(`${only.join(", ")}: ${size} copies`);
     }
-    // Single copies are allowed with the profile that needs them; what a user allows under another one stays.
+    // Ceph's permission for pools with one replica is granted for the profile that needs it, and is withdrawn when
+    // the cluster leaves that profile. A permission that the operator set under another profile is kept.
     if (Math.min(size, most) === 1) await ceph().configSet("global", "mon_allow_pool_size_one", "true", call);
     else if ((await ceph().configGet("global", "osd_pool_default_size", call)) === "1")
       await ceph().configRemove("global", "mon_allow_pool_size_one", call);

@@ -161,3 +161,19 @@ it("names the pool that would block, even where Ceph's own check agrees", async 
   ]);
   expect(outlook?.pools).toMatchObject([{ pool: "strict", below_min_size: 32 }]);
 });
+
+it("ends the maintenance of a failed member whose name a reinstalled host has", async () => {
+  await set("n3", "maintenance");
+  const reinstalled = {
+    ...cluster,
+    presence: { stateOf: (id: string) => (id === "n3" ? "failed" : "alive") },
+    document: {
+      ...cluster.document,
+      view: () => ({ ...cluster.document.view(), labels: { n2: { name: "n3" } } }),
+    },
+  };
+  expect(settings).not.toEqual({});
+  const request = { node: "n3", status: "non-maintenance", check_only: false, ignore_check: false };
+  await maintenanceJob.run({ ...daemon, cluster: reinstalled } as unknown as Daemon, request, tools);
+  expect(settings).toEqual({});
+});
