@@ -76,9 +76,9 @@ function removeSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
 
 /**
  * The option changes that switch a cluster to an encryption mode. Any `rbd map` options that the operator has set are
- * kept. When the cluster enters strict mode, the `rbd map` option `ms_mode=secure` is added last. When the cluster
- * leaves strict mode, that option is removed first. Because of this order, an `ms_mode=secure` that exists outside
- * strict mode must have been set by the operator.
+ * kept. The `rbd map` option `ms_mode=secure` is added after the changes that enter strict mode, and is removed before
+ * the changes that leave it. Even an interrupted switch therefore never leaves our option set outside strict mode. If
+ * the option is found there, the operator has set it.
  */
 export function encryptionChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
   const changes = modeChanges(present, mode);

@@ -26,9 +26,9 @@ const consentSchema = z.object({ bytes: z.number().nonnegative(), until: z.iso.d
 const automatic: DomainSpec = { level: "auto", downgrade: false };
 
 /**
- * Parses the setting `crush.failure-domain`. An unreadable value counts as the level `auto`. A value that has
- * `giveWayTo` also counts as `auto`. `narrowingForRemoval` writes such a value with the level `osd`, but that level is
- * meant only for members that run an earlier version of microcephd.
+ * Parses the setting `crush.failure-domain`. An unreadable value counts as the level `auto`. While a confirmed removal
+ * may narrow the failure domain, the value lists the leaving OSDs in `giveWayTo`, and also counts as `auto`. Its stored
+ * level, `osd`, is meant only for earlier versions of microcephd, which do not know that field.
  */
 export function parseDomainSpec(text: string | undefined): DomainSpec {
   const spec = parsed(specSchema, text) ?? automatic;

@@ -100,8 +100,8 @@ export function nextKeyStep(facts: KeyFacts): KeyStep {
   const client = clients.find((entity) => !kept.includes(entity));
   if (client !== undefined && shutOut) return { act: "entity", entity: client };
   if (hasOlderShared || clients.length > 0) return { act: "stop", away, clients };
-  // The keys that encrypt tickets are replaced only after all other keys. Once those keys are replaced, running clients
-  // of older Ceph releases hang, because they do not fetch new tickets.
+  // The keys that encrypt tickets are replaced last. Replacing the ticket keys makes running clients of older Ceph
+  // releases hang, because those clients do not fetch new tickets.
   if (olderTickets) return keepTickets ? nothing : { act: "tickets" };
   if (ciphers.allowed.includes(olderKind)) {
     return { act: "set", name: "auth_allowed_ciphers", value: newerKind };

@@ -126,9 +126,9 @@ export class AdmissionControl {
         await writer.close(entry, "done", { result, reason: `${handle} is a member` });
         this.#outcomes.delete(entry);
         if (step.admitVia !== undefined) {
-          // Delay the next claim to this node, which is being admitted right now. Until a new lobby report arrives, the
-          // leader sees a node that the journal lists as a member but that holds no claim. The plan would claim such a
-          // node again.
+          // The journal now lists the joining node as a member, but the latest lobby report still shows that node as
+          // unclaimed. The planner would take it for a member that must be claimed again, so delay the next claim
+          // until a newer report can have arrived.
           this.#notBefore.set(entry, this.#deps.steadyNow() + laterMs);
           await this.#deps.admit(step.admitVia, peer);
         }

@@ -145,9 +145,9 @@ export class HistoryConversion {
       const versions = currentVersions(candidates.map(({ version }) => version));
       current = versions.flatMap((version) => candidates.filter((edit) => edit.version === version));
     }
-    // An edit that only repeated the key's existing value has no Automerge operation that writes the value. Its
-    // `textOperation` is the earlier operation that first wrote the value. If a concurrent edit has overwritten that
-    // operation, Automerge no longer shows the value, so mark the repeating edit as having no value too.
+    // If an edit set a key to the value that the key already had, Automerge recorded no new operation. The edit's
+    // `textOperation` then refers to the operation that first wrote the value. A concurrent edit may have overwritten
+    // that operation, so that Automerge no longer shows the value. A null `textOperation` records this case.
     return current.map((edit) =>
       this.#successors.get(idOf(edit.textOperation))?.some(isPast) ? { ...edit, textOperation: null } : edit,
     );
