@@ -248,7 +248,9 @@ function answerFaults(app: FastifyInstance, log: Logger): void {
   });
   app.setNotFoundHandler(async (request, answer) => {
     const path = request.url.split("?")[0] ?? "";
-    const error = new MicrocephError("NOT_FOUND", `no such path: ${request.method} ${path.slice(0, 200)}`);
+    const error = new MicrocephError("NOT_FOUND", `no such path: ${request.method} ${path.slice(0, 200)}`, {
+      data: { cause: "route" },
+    });
     return sendRaw(answer, error.httpStatus, errorReply(error));
   });
 }

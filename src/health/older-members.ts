@@ -1,4 +1,4 @@
-// Older versions describe the fault of an OSD only in a sentence: in the facts that they publish, and in the OSD's notice
+// Older versions describe some facts only in a sentence: in what they publish, in their replies, and in an OSD's notice
 // file. They draw conclusions from our sentences too, so the sentences here are a wire format and must not be reworded.
 // This is the only file that may match a sentence of ours.
 import { type OsdFault, type OsdNotice, osdFailureLimit } from "./osd-faults.ts";
@@ -47,8 +47,9 @@ export function publishedFault({ path, reason, fault }: PublishedOsd): {
   if (reason === stoppedReason) return { fault: "stopped", reason };
   const missing = /(\S+) is missing/.exec(reason)?.[1];
   const ofDevice = missing === path ? "data-missing" : "part-missing";
+  const ofProcess = /^killed by signal 9\b/.test(reason) ? "killed" : "other";
   return {
-    fault: noticeOfReason(reason) ?? (missing === undefined ? "other" : ofDevice),
+    fault: noticeOfReason(reason) ?? (missing === undefined ? ofProcess : ofDevice),
     reason: reason.replace(/; starts again in [\d.]+ s/, ""),
   };
 }
@@ -56,4 +57,47 @@ export function publishedFault({ path, reason, fault }: PublishedOsd): {
 /** Whether a disk in a member's inventory is the data disk of an OSD. The inventory has only the reasons to show that. */
 export function isOsdDisk(reasons: readonly string[]): boolean {
   return reasons.some((reason) => /^is osd\.\d+ already$/.test(reason));
+}
+
+interface CodedMessage {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** The code and the message of a failed disk in the report of `disk add`. Undefined if its error has no code. */
+export function diskFailureCause(line: {
+  readonly error: string;
+  readonly cause?: CodedMessage | undefined;
+}): CodedMessage | undefined {
+  if (line.cause !== undefined) return line.cause;
+  const [, message = "", code] = /^(.*) \[([A-Z_]+)\]$/s.exec(line.error) ?? [];
+  return code === undefined ? undefined : { code, message };
+}
+
+/** Whether a restore has skipped a source because the source would have overwritten something. */
+export function wasSkippedAsExisting(skipped: {
+  readonly reason: string;
+  readonly exists?: boolean | undefined;
+}): boolean {
+  return skipped.exists ?? / already (?:exists|has files)$/.test(skipped.reason);
+}
+
+interface ReportedError {
+  readonly message: string;
+  readonly data: Readonly<Record<string, unknown>>;
+}
+
+/** Whether a NOT_FOUND means that the daemon does not have the route. */
+export function isUnknownRoute({ message, data }: ReportedError): boolean {
+  return data.cause === "route" || message.startsWith("no such path");
+}
+
+/** Whether a BACKUP_REFUSED means that the passphrase does not open the file. */
+export function isWrongPassphrase({ message, data }: ReportedError): boolean {
+  return data.cause === "passphrase" || message.startsWith("the passphrase is wrong");
+}
+
+/** The node and the direction of maintenance in the page's history. Members of all versions share only this text. */
+export function recordedMaintenance(subject: string): { readonly node: string; readonly isEnd: boolean } {
+  return { node: subject.replace(/ (?:non-)?maintenance$/, ""), isEnd: subject.endsWith(" non-maintenance") };
 }

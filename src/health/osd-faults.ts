@@ -13,9 +13,10 @@ export type OsdNotice =
 
 /**
  * Why an OSD does not run or is not healthy. Members publish these values, so they never change. `stopped` means that an
- * operator has stopped the OSD, and `part-missing` that its WAL or DB device has disappeared.
+ * operator has stopped the OSD, `part-missing` that its WAL or DB device has disappeared, and `killed` that SIGKILL
+ * has ended its last run.
  */
-export type OsdFault = OsdNotice | "stopped" | "data-missing" | "part-missing" | "other";
+export type OsdFault = OsdNotice | "stopped" | "data-missing" | "part-missing" | "killed" | "other";
 
 /** An OSD that crashes or stalls this often within an hour counts as failing. */
 export const osdFailureLimit = 4;

@@ -47,6 +47,12 @@ export function durationInWords(ms: number, unit: Unit = exactUnit(ms)): string 
   return counted(Math.ceil(ms / unitMs[unit]), unit);
 }
 
+/** The unit that lasts exactly this long, if there is one. */
+export function unitLasting(ms: number): Unit | undefined {
+  const unit = exactUnit(ms);
+  return unitMs[unit] === ms ? unit : undefined;
+}
+
 function exactUnit(ms: number): Unit {
   return (Object.keys(unitMs) as Unit[]).find((unit) => ms % unitMs[unit] === 0) ?? "second";
 }

@@ -40,9 +40,7 @@ export async function untilFirstMonitor(
 ): Promise<Fsid> {
   const isLate = after(cluster, cephWaitTimeoutMs);
   const onWait = (): void => {
-    const why = (cluster.voter.reasons().get("seats") ?? []).findLast((one) =>
-      one.startsWith("not done yet"),
-    );
+    const why = cluster.voter.quorumTroubles().at(-1);
     if (why !== undefined && isLate()) {
       throw new MicrocephError(
         "CEPH_UNREACHABLE",

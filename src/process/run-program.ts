@@ -95,7 +95,12 @@ export async function runProgram(
   if (refusal !== undefined) throw notStarted(program, refusal.toLowerCase());
   if (exitCode === undefined || !(options.okCodes ?? [0]).includes(exitCode)) {
     const ending = exitCode === undefined ? `was killed by ${result.signal}` : `ended with ${exitCode}`;
-    throw failure(program, ending, { exitCode, stderr }, options.cause?.exec(stderr)?.[0]);
+    throw failure(
+      program,
+      ending,
+      { exitCode, signal: result.signal, stderr },
+      options.cause?.exec(stderr)?.[0],
+    );
   }
   return { exitCode, stdout: String(result.stdout ?? ""), stderr };
 }
@@ -106,13 +111,19 @@ function notStarted(program: string, reason: string): MicrocephError {
     : failure(program, "cannot be executed", { exitCode: undefined, stderr: reason });
 }
 
+interface Ending {
+  readonly exitCode: number | undefined;
+  readonly signal?: string | undefined;
+  readonly stderr: string;
+}
+
 function failure(
   program: string,
   ending: string,
-  { exitCode, stderr }: { readonly exitCode: number | undefined; readonly stderr: string },
+  { exitCode, signal, stderr }: Ending,
   why = stderr.split("\n").slice(-6).join("\n"),
 ): MicrocephError {
   return new MicrocephError("PROGRAM_FAILED", `${program} ${ending}${why ? `: ${why}` : ""}`, {
-    data: { program, exitCode: exitCode ?? null, stderr: stderr.slice(-4000) },
+    data: { program, exitCode: exitCode ?? null, ...(signal && { signal }), stderr: stderr.slice(-4000) },
   });
 }

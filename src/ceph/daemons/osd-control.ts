@@ -8,6 +8,7 @@ import { missingReason, noticeOfReason, stoppedReason } from "../../health/older
 import type { OsdFault } from "../../health/osd-faults.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { makeLuksKey } from "../disks/luks.ts";
+import { killedExit } from "../runner/last-exit.ts";
 import type { UnitStatus } from "../runner/runner.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
 import { lastLoggedError } from "./last-error.ts";
@@ -55,6 +56,7 @@ export type OsdAction = "restart" | "stop" | "start";
 
 /** The state of a unit's process. If `lastError` is absent, the last error is read from the unit's log. */
 export interface ProcessReport extends Pick<UnitStatus, "state" | "reason"> {
+  readonly lastExit?: UnitStatus["lastExit"];
   readonly lastError?: string | null;
 }
 
@@ -93,11 +95,12 @@ async function reportOsd(
   }
   const lastError = status?.lastError === undefined ? await lastLoggedError(deps, unit) : status.lastError;
   const parts = [status?.reason ?? "was not started", missing, lastError];
+  const ofProcess = state === "waiting" && status?.lastExit === killedExit ? "killed" : "other";
   return {
     ...osd,
     state,
     reason: parts.filter((part) => part !== null && part !== "").join("; "),
-    fault: gone === null ? "other" : ofDevice,
+    fault: gone === null ? ofProcess : ofDevice,
   };
 }
 

@@ -1,4 +1,5 @@
 import type { BlockDevice } from "./inventory.ts";
+import type { Content } from "./signature.ts";
 
 /** What is known about a device in addition to the kernel's listing. */
 export interface DeviceFindings {
@@ -9,8 +10,9 @@ export interface DeviceFindings {
   readonly osds: readonly string[];
   /** Whether the device is open exclusively, in any namespace. */
   readonly claimed: boolean;
-  /** The device's content, such as `ext4` or `data at byte 512`; null if it is empty. */
-  readonly content: string | null;
+  /** The device's content; null if it is empty. */
+  readonly content: Content | null;
+  readonly isOnRbd: boolean;
   /** Why the device could not be read, or not in time; null if it was read. */
   readonly unreadable: string | null;
 }
@@ -23,14 +25,18 @@ export function unavailability(
   device: BlockDevice,
   found: DeviceFindings,
   leastBytes: number,
-): { readonly reasons: readonly string[]; readonly wipeable: boolean } {
+): { readonly reasons: readonly string[]; readonly wipeable: boolean; readonly isTemporary: boolean } {
   const reasons: string[] = [...found.osds, ...device.usedBy];
   if (device.readOnly) reasons.push("is read-only");
   if (device.bytes < leastBytes) reasons.push("is smaller than 512 MiB");
+  if (found.isOnRbd)
+    reasons.push("is a mapped RBD image or part of one, and an OSD cannot be stored inside Ceph");
   if (found.unreadable !== null) reasons.push(found.unreadable);
-  if (reasons.length === 0 && found.claimed) reasons.push("is in use by the kernel or another program");
+  const isBusy = reasons.length === 0 && found.claimed;
+  if (isBusy) reasons.push("is in use by the kernel or another program");
   const hard = reasons.length > 0;
   if (device.partitions.length > 0) reasons.push(`has the partitions ${device.partitions.join(", ")}`);
-  if (found.content !== null && (!hard || found.osds.length === 0)) reasons.push(`holds ${found.content}`);
-  return { reasons, wipeable: !hard && reasons.length > 0 };
+  if (found.content !== null && (!hard || found.osds.length === 0))
+    reasons.push(`holds ${found.content.text}`);
+  return { reasons, wipeable: !hard && reasons.length > 0, isTemporary: isBusy || found.unreadable !== null };
 }

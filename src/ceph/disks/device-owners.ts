@@ -2,6 +2,7 @@ import { stat } from "node:fs/promises";
 import { describeLabel } from "./bluestore-label.ts";
 import { type BlockDevice, deviceNumber } from "./inventory.ts";
 import { markOf } from "./luks.ts";
+import type { Content } from "./signature.ts";
 import type { OwnStore, StoreIdentity } from "./store-identity.ts";
 
 /**
@@ -71,14 +72,12 @@ export interface LocatedOwner extends DeviceOwner {
 
 /** Matches the paths of LVM, RAID and other volumes, which exist only after they have been activated. */
 const volume = /^\/dev\/(?:mapper\/|dm-|md|disk\/by-id\/(?:dm|md)-|(?!disk\/|mapper\/)[^/]+\/[^/]+$)/;
-/** Matches the content descriptions (from `contentOf`) of a device that may contain an LVM or RAID volume. */
-const container = /LVM|RAID/;
 
 /** A device together with the identity and content that were read from it. */
 export interface ReadDevice {
   readonly device: BlockDevice;
   readonly store: StoreIdentity;
-  readonly content: string | null;
+  readonly content: Content | null;
 }
 
 /**
@@ -118,7 +117,7 @@ export function osdsOn(
       reasons.push(`${part.device.name} holds ${describeLabel(part.store.label)}`);
   }
   const holders = [content, ...partitions.map((part) => part.content)];
-  if (reasons.length === 0 && holders.some((text) => text !== null && container.test(text))) {
+  if (reasons.length === 0 && holders.some((one) => one?.kind === "volume-member")) {
     for (const { path, device: there, who } of owners) {
       if (path !== null && there === null && volume.test(path)) {
         reasons.push(`may hold ${who}, because the volume ${path} of that OSD is missing`);

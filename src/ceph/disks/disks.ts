@@ -48,6 +48,7 @@ export async function surveyDisks(
         device,
         reasons: [...device.usedBy, reason],
         wipeable: false,
+        isTemporary: false,
         partitioned: device.partitions.length > 0,
       };
     }),

@@ -6,6 +6,7 @@ import { type LocatedOwner, osdsOn, type ReadDevice, relativesOf } from "./devic
 import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
 import { type BlockDevice, type DiskRoots, isClaimed } from "./inventory.ts";
 import { contentOf, hasEmptyEnds } from "./pristine.ts";
+import type { Content } from "./signature.ts";
 import { isOwn, type OwnStore, readIdentity, unidentified } from "./store-identity.ts";
 
 /** The system access that disk checks need. `systemDeps` is the real system. */
@@ -30,6 +31,8 @@ export interface Judgement {
   readonly reasons: readonly string[];
   /** True if only the device's content is in the way, so that a wipe would make it usable. */
   readonly wipeable: boolean;
+  /** True if the device is busy or cannot be read, so that a later check may have another result. */
+  readonly isTemporary: boolean;
   /** True if the device has a partition table. The caller must read that table to learn who owns the partitions. */
   readonly partitioned: boolean;
 }
@@ -48,17 +51,12 @@ export async function judge(
   const { partitions, beneath } = relativesOf(device, devices);
   const judged = (found: Parameters<typeof unavailability>[1]): Judgement => ({
     ...unavailability(device, found, leastBytes),
-    partitioned: device.partitions.length > 0 || /partition table/.test(found.content ?? ""),
+    partitioned: device.partitions.length > 0 || found.content?.kind === "partition-table",
   });
   const unread = (one: BlockDevice): ReadDevice => ({ device: one, store: unidentified, content: null });
   const onRecord = osdsOn(unread(device), { partitions: partitions.map(unread), beneath }, others);
-  const found = { osds: onRecord, claimed: false, content: null, unreadable: null };
-  if (isOnRbd(device, devices)) {
-    return judged({
-      ...found,
-      unreadable: "is a mapped RBD image or part of one, and an OSD cannot be stored inside Ceph",
-    });
-  }
+  const found = { osds: onRecord, claimed: false, content: null, isOnRbd: false, unreadable: null };
+  if (isOnRbd(device, devices)) return judged({ ...found, isOnRbd: true });
   // A device that is unusable anyway is not read, which avoids another request to a disk that may hang.
   if (onRecord.length > 0 || device.usedBy.length > 0 || device.bytes < leastBytes) return judged(found);
   const read = async (): Promise<{ claimed: boolean; self: ReadDevice; parts: ReadDevice[] }> => {
@@ -77,10 +75,10 @@ export async function judge(
   if (typeof result === "string") return judged({ ...found, unreadable: result });
   const { claimed, self, parts } = result;
   return judged({
+    ...found,
     osds: osdsOn(self, { partitions: parts, beneath }, others),
     claimed,
     content: own !== undefined && isOwn(self.store, own) ? null : self.content,
-    unreadable: null,
   });
 }
 
@@ -88,17 +86,17 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   const { path, bytes } = device;
   const store = await readIdentity(path);
   const found = await contentOf(path, bytes);
+  const isKnown = found !== undefined && found.kind !== "unknown";
   // A disk that has only a backup copy of its label still counts as holding its OSD, because
   // `ceph-bluestore-tool repair` can restore the label at the start of the disk.
-  if (store.label !== null && store.isCopy && (found === undefined || /^data at/.test(found))) {
-    const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
-    return { device, store, content };
+  if (store.label !== null && store.isCopy && !isKnown) {
+    const text = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
+    return { device, store, content: { kind: "other", text } };
   }
   // blkid is skipped if both ends of the disk contain only zeros. Reading the two ends is faster than starting a blkid
   // process for each disk.
   const isEmpty = found === undefined && (await hasEmptyEnds(path, bytes));
-  const known = found !== undefined && !/^data at/.test(found);
-  const content = isEmpty || known ? found : ((await signatureOf(path, deps)) ?? found);
+  const content = isEmpty || isKnown ? found : ((await signatureOf(path, deps)) ?? found);
   return { device, store, content: content ?? null };
 }
 
@@ -106,20 +104,22 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
  * The signature that blkid finds. blkid exits with 2 if it finds none, and with 8 if it finds several
  * conflicting signatures.
  */
-async function signatureOf(path: string, deps: DiskDeps): Promise<string | undefined> {
+async function signatureOf(path: string, deps: DiskDeps): Promise<Content | undefined> {
   const { exitCode, stdout } = await deps.run("blkid", ["--probe", "--output", "export", path], {
     deadlineMs: diskTimeoutMs,
     okCodes: [0, 2, 8],
   });
   if (exitCode === 2) return undefined;
-  if (exitCode === 8) return "several signatures";
+  if (exitCode === 8) return { kind: "other", text: "several signatures" };
   // For a partition, blkid also prints its entry in the partition table, which does not count as content.
   const found = stdout
     .split("\n")
     .filter((line) => line !== "" && !/^(?:DEVNAME|PART_ENTRY_[A-Z]+)=/.test(line));
   if (found.length === 0) return undefined;
   const type = /^(?:TYPE|PTTYPE)=([A-Za-z0-9_-]{1,40})$/m.exec(stdout)?.[1];
-  return type === undefined ? "a signature" : (descriptions[type] ?? type);
+  if (type === undefined) return { kind: "other", text: "a signature" };
+  const isVolumeMember = type === "linux_raid_member" || type.startsWith("LVM");
+  return { kind: isVolumeMember ? "volume-member" : "other", text: descriptions[type] ?? type };
 }
 
 /** Readable descriptions for the obscure type names of `blkid`. */

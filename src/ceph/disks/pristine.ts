@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { describeLabel, labelBytes, parseBluestoreLabel } from "./bluestore-label.ts";
-import { signatureIn, signatureOffsets } from "./signature.ts";
+import { type Content, signatureIn, signatureOffsets } from "./signature.ts";
 
 const sampleBytes = 512;
 
@@ -16,7 +16,7 @@ const sampleOffsets = [0, 512, 1024, 2048, 4096, 64 * 1024, 1024 * 1024];
  * Describes a device's content from samples at its start and end; undefined if all samples are zero. The device
  * is opened read-only.
  */
-export async function contentOf(path: string, bytes: number): Promise<string | undefined> {
+export async function contentOf(path: string, bytes: number): Promise<Content | undefined> {
   const device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const inside = (offset: number): boolean => offset + sampleBytes <= bytes;
@@ -33,8 +33,8 @@ export async function contentOf(path: string, bytes: number): Promise<string | u
       if (!samples.has(offset)) samples.set(offset, await readAt(device, offset));
     }
     const label = parseBluestoreLabel(await readAt(device, 0, labelBytes));
-    if (label !== undefined) return `an OSD (BlueStore): ${describeLabel(label)}`;
-    return signatureIn(samples) ?? `data at byte ${first}`;
+    if (label !== undefined) return { kind: "other", text: `an OSD (BlueStore): ${describeLabel(label)}` };
+    return signatureIn(samples) ?? { kind: "unknown", text: `data at byte ${first}` };
   } finally {
     await device.close();
   }

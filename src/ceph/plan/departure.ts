@@ -16,7 +16,7 @@ export interface DeparturePlan {
   /** The leaving members that have no roles or OSDs left, and can be removed now. */
   readonly ready: readonly { readonly peer: PeerId; readonly handle: Handle; readonly reason: string }[];
   /** What each of the other leaving members waits for. */
-  readonly reasons: readonly string[];
+  readonly reasons: ReadonlyMap<PeerId, string>;
 }
 
 /**
@@ -25,7 +25,7 @@ export interface DeparturePlan {
  */
 export function planDepartures(facts: DepartureFacts): DeparturePlan {
   const ready: DeparturePlan["ready"][number][] = [];
-  const reasons: string[] = [];
+  const reasons = new Map<PeerId, string>();
   const stays = facts.members.some(({ leaving, alive }) => leaving === null && alive);
   for (const { peer, handle, leaving, alive } of facts.members) {
     if (leaving === null) continue;
@@ -50,7 +50,7 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
         handle,
         reason: leaving === "dead" ? "the node was declared dead" : "its removal was requested",
       });
-    else reasons.push(`${handle} ${why}`);
+    else reasons.set(peer, `${handle} ${why}`);
   }
   return { ready, reasons };
 }

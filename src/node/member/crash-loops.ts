@@ -2,6 +2,7 @@ import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
 import type { ProcessReport } from "../../ceph/daemons/osd-control.ts";
 import { failureLimit } from "../../ceph/plan/osd-failures.ts";
+import { exitText } from "../../ceph/runner/last-exit.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import { StableCause, withoutNumbers } from "../../process/stable-cause.ts";
@@ -103,10 +104,11 @@ export class CrashLoops {
     if (series.hasServed) series.relapses += 1;
     if (!wasSettled) series.longestRunMs = Math.max(series.longestRunMs, lastRunMs);
     series.hasServed = false;
-    const reason = unit.reason.replace(/; starts again in .*|, then started again$/, "");
+    const { lastExit } = unit;
+    const reason = exitText(lastExit);
     const lastError = await this.#deps.lastError(unit.unit);
     const key = `${reason} ${withoutNumbers(lastError ?? "")}`;
-    series.failure = series.causes.note(key, { state: "waiting", reason, lastError });
+    series.failure = series.causes.note(key, { state: "waiting", reason, lastExit, lastError });
     return series;
   }
 }

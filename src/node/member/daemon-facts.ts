@@ -1,4 +1,5 @@
 import { type DeviceRecord, readDeviceRecords } from "../../ceph/daemons/osd-device-records.ts";
+import { killedExit } from "../../ceph/runner/last-exit.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { NodeFacts, OsdDevice } from "../../state/document/cluster-document.ts";
@@ -11,8 +12,6 @@ export interface DaemonFacts {
   readonly isWell: boolean;
   readonly units: readonly UnitStatus[];
 }
-
-export const killedExit = 128 + 9;
 
 /**
  * The facts that a member publishes about its Ceph daemons. This reads about twenty files per OSD. `now` is a Unix time
@@ -31,12 +30,14 @@ export async function readDaemonFacts(
   const services = typesOf(units.map(({ unit }) => unit));
   const failingUnits = [...processes].filter(([, { state }]) => state === "waiting");
   const failing = typesOf(failingUnits.map(([unit]) => unit));
-  const exits = failingUnits.slice(0, factLimits.exits).map(([unit, { reason, lastError = null }]) => {
-    const kind = cephNode.kinds.typeOfUnit(unit);
-    // A killed daemon logs nothing, so the last error in its log would be an old one.
-    const error = reason === "killed by signal 9" ? reason : lastError;
-    return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
-  });
+  const exits = failingUnits
+    .slice(0, factLimits.exits)
+    .map(([unit, { reason, lastExit, lastError = null }]) => {
+      const kind = cephNode.kinds.typeOfUnit(unit);
+      // A killed daemon logs nothing, so the last error in its log would be an old one.
+      const error = lastExit === killedExit ? reason : lastError;
+      return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
+    });
   const devices = await Promise.all(osds.map(({ osd }) => readDeviceRecords(cephNode.deps.paths, osd)));
   const faults: Partial<NodeFacts> = {};
   for (const { kind, daemon } of cephNode.daemons.all()) {

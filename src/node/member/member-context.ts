@@ -165,6 +165,8 @@ export interface VoterContext {
   reasons(): ReadonlyMap<string, readonly string[]>;
   /** The error of the last attempt of each open decision. */
   troubles(): ReadonlyMap<EntryId, string>;
+  /** Describes each open decision about a voter or a monitor whose last attempt has failed. */
+  quorumTroubles(): readonly string[];
   /** Whether etcd lacks the newest decision in this member's copy of the journal, as it does after a rollback. */
   lacksDecisions(signal: AbortSignal): Promise<boolean>;
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */

@@ -204,14 +204,16 @@ export class Voter {
    */
   reasons(): ReadonlyMap<string, readonly string[]> {
     if (!this.#parts) return new Map();
-    const { control, controller } = this.#parts;
-    const reasons = new Map(control.reasons());
-    const tried = controller
-      .troubles()
-      .filter(({ entry }) => laneOf(entry).startsWith(lanes.quorum))
-      .map(({ entry, error }) => `not done yet: ${entry.reason} (${error})`);
+    const reasons = new Map(this.#parts.control.reasons());
+    const tried = this.quorumTroubles();
     if (tried.length > 0) reasons.set("seats", [...(reasons.get("seats") ?? []), ...tried]);
     return reasons;
+  }
+
+  quorumTroubles(): string[] {
+    return (this.#parts?.controller.troubles() ?? [])
+      .filter(({ entry }) => laneOf(entry).startsWith(lanes.quorum))
+      .map(({ entry, error }) => `not done yet: ${entry.reason} (${error})`);
   }
 
   troubles(): ReadonlyMap<EntryId, string> {

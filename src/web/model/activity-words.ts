@@ -1,4 +1,5 @@
 import type { ActivityRow } from "../../features/admin/accounts/contract.ts";
+import { recordedMaintenance } from "../../health/older-members.ts";
 
 /** The history names an action after its API route. These names differ too much from the page's buttons. */
 const buttonNames: Readonly<Record<string, string>> = {
@@ -22,8 +23,8 @@ type Described = Pick<ActivityRow, "action" | "subject">;
 
 export function activityWords({ action, subject }: Described): Described {
   if (action === "maintenance") {
-    const verb = subject.endsWith(" non-maintenance") ? "End" : "Start";
-    return { action: `${verb} maintenance of`, subject: subject.replace(/ (?:non-)?maintenance$/, "") };
+    const { node, isEnd } = recordedMaintenance(subject);
+    return { action: `${isEnd ? "End" : "Start"} maintenance of`, subject: node };
   }
   const name = buttonNames[action] ?? action;
   return { action: name.charAt(0).toUpperCase() + name.slice(1), subject };

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import type { BackupPlan, BackupTarget } from "../../features/protection/backup/contract.ts";
-import { durationInWords } from "../../ids/duration.ts";
+import { durationInWords, unitLasting } from "../../ids/duration.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
 import { shortRate } from "../charts/format.ts";
 import { useStatus } from "../context.ts";
@@ -20,7 +20,7 @@ const mebibyte = 1024 ** 2;
 
 function intervalText(seconds: number | null): string {
   if (seconds === null) return "Only on request";
-  return `Every ${durationInWords(seconds * 1000).replace(/^1 /, "")}`;
+  return `Every ${unitLasting(seconds * 1000) ?? durationInWords(seconds * 1000)}`;
 }
 
 export function planText({ every_seconds: every, at, limit_bytes: limit }: BackupPlan): string {

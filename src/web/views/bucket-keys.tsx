@@ -102,10 +102,10 @@ function ProgramSettings({ user: { name, keys, authority }, bucket, endpoint }: 
   if (key === undefined || endpoint === undefined) return null;
   return (
     <Details summary="Settings for restic, rclone, s3cmd and the AWS CLI">
-      {clientSettings(name, key, endpoint.url, { authority, bucket }).map(({ title, text }) => (
+      {clientSettings(name, key, endpoint.url, { authority, bucket }).map(({ client, title, text }) => (
         <div key={title} class="stack">
           <b>{title}</b>
-          <Copy label={`the lines for ${title.split(":")[0]}`} text={text} block secret />
+          <Copy label={`the lines for ${client}`} text={text} block secret />
         </div>
       ))}
     </Details>

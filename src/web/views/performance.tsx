@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { TrafficRange, TrafficTrend } from "../../features/monitoring/trends/contract.ts";
-import { durationInWords } from "../../ids/duration.ts";
+import { durationInWords, unitLasting } from "../../ids/duration.ts";
 import { call } from "../api.ts";
 import { shortLatency, shortRate, timeText } from "../charts/format.ts";
 import type { Line, Values } from "../charts/plot.ts";
@@ -145,5 +145,6 @@ function medianText(latencies: Values): string {
 }
 
 function stepText(seconds: number): string {
-  return durationInWords(seconds * 1000).replace(/^1 /, "one ");
+  const unit = unitLasting(seconds * 1000);
+  return unit === undefined ? durationInWords(seconds * 1000) : `one ${unit}`;
 }

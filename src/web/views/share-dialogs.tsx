@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ShareEndpoint, ShareRow } from "../../features/access/shares/contract.ts";
-import { connectionFields } from "../../features/access/shares/share-text.ts";
+import { connectionsTo } from "../../features/access/shares/share-text.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
@@ -34,12 +34,12 @@ export function ConnectShare({ name }: { readonly name: string }): VNode {
                 ),
             )}
             {share.endpoints
-              .flatMap((endpoint) => connectionFields(share, endpoint))
-              .map(([system = "", text = ""]) => (
+              .flatMap((endpoint) => connectionsTo(share, endpoint))
+              .map(({ system, text, isCommand }) => (
                 <div key={system} class="field">
                   <b>{system}</b>
                   <Copy block label={`the address for ${system}`} text={text} />
-                  <small>{/^(?:mount|net) /.test(text) ? "Run this command." : instructions[system]}</small>
+                  <small>{isCommand ? "Run this command." : instructions[system]}</small>
                 </div>
               ))}
             {[...new Set(share.endpoints.flatMap(fallbackHint))].map((hint) => (

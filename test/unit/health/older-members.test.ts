@@ -1,5 +1,12 @@
 import { expect, it } from "vitest";
-import { noticeReason, publishedFault } from "../../../src/health/older-members.ts";
+import {
+  diskFailureCause,
+  isUnknownRoute,
+  isWrongPassphrase,
+  noticeReason,
+  publishedFault,
+  wasSkippedAsExisting,
+} from "../../../src/health/older-members.ts";
 
 const failing = "it crashed or stalled 4 times within an hour";
 const unmapped = "it is not in Ceph's OSD map, probably because of `ceph osd purge`";
@@ -30,6 +37,8 @@ it.each<readonly [string, string]>([
   ["stopped", "stopped by an operator"],
   ["data-missing", "ended with status 1; /dev/sdb is missing"],
   ["part-missing", "/dev/nvme0n1p1 is missing"],
+  ["killed", "killed by signal 9; No valid bdev label found"],
+  ["other", "killed by signal 6"],
   ["other", "ended with status 1"],
 ])("reads the fault %s from an older member", (fault, reason) => {
   expect(publishedFault({ path: "/dev/sdb", reason })).toEqual({ fault, reason });
@@ -39,4 +48,29 @@ it("draws no conclusion from the sentence of a member that publishes the fault",
   expect(publishedFault({ path: "/dev/sdb", reason: "a key is missing", fault: "other" }).fault).toBe(
     "other",
   );
+});
+
+it("reads the code of a failed disk from its field, or else from an older member's sentence", () => {
+  const cause = { code: "DISK_IN_USE", message: "/dev/sdb is mounted" };
+  expect(diskFailureCause({ error: "reworded", cause })).toEqual(cause);
+  expect(diskFailureCause({ error: "/dev/sdb is mounted [DISK_IN_USE]" })).toEqual(cause);
+  expect(diskFailureCause({ error: "/dev/sdb is mounted" })).toBeUndefined();
+});
+
+it.each([
+  [{ reason: "reworded", exists: true }, true],
+  [{ reason: "the share photos already has files" }, true],
+  [{ reason: "the user already exists" }, true],
+  [{ reason: "to restore its last copy, add share:already-sorted to the command" }, false],
+])("decides whether a restore skipped %j as existing: %s", (skipped, exists) => {
+  expect(wasSkippedAsExisting(skipped)).toBe(exists);
+});
+
+it.each([
+  ["route", isUnknownRoute, "no such path: PUT /1.0/memory"],
+  ["passphrase", isWrongPassphrase, "the passphrase is wrong, or the backup was modified"],
+])("recognises the cause %s by its field, or by an older daemon's sentence", (cause, matches, message) => {
+  expect(matches({ message: "reworded", data: { cause } })).toBe(true);
+  expect(matches({ message, data: {} })).toBe(true);
+  expect(matches({ message: "something else", data: {} })).toBe(false);
 });

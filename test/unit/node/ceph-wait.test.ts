@@ -19,7 +19,7 @@ function clusterWithout(): MemberContext {
   let now = 0;
   return partialMember({
     deps: { steadyNow: () => now },
-    voter: { reasons: () => new Map([["seats", troubles]]) },
+    voter: { quorumTroubles: () => troubles },
     whenCephAnswers: async (onWait: () => void) => {
       for (; now < awayMs; now += 1_000) onWait();
       return "fsid";
@@ -48,7 +48,7 @@ it("a job that was begun before is completed, however long Ceph stays away", asy
 });
 
 it("a founding says why the first monitor does not start, and ends", async () => {
-  troubles = ["one of one", "not done yet: Ceph's first monitor (port 3300 is in use)"];
+  troubles = ["not done yet: Ceph's first monitor (port 3300 is in use)"];
   await expect(untilFirstMonitor(clusterWithout(), tools())).rejects.toMatchObject({
     code: "CEPH_UNREACHABLE",
     message: expect.stringContaining("port 3300 is in use"),

@@ -4,6 +4,7 @@ import type { S3User } from "./contract.ts";
 // The CLI and the web page both show these settings.
 
 export interface Snippet {
+  readonly client: string;
   /** The client's name, a colon, and where the text belongs. */
   readonly title: string;
   readonly text: string;
@@ -20,8 +21,8 @@ type S3Key = S3User["keys"][number];
 
 const directory = "$HOME/.config/microceph";
 
-function snippet(title: string, lines: readonly string[]): Snippet {
-  return { title, text: `${lines.join("\n")}\n` };
+function snippet(client: string, place: string, lines: readonly string[]): Snippet {
+  return { client, title: `${client}: ${place}`, text: `${lines.join("\n")}\n` };
 }
 
 /** Each file is named after its endpoint, so that the settings for two clusters do not collide. */
@@ -44,7 +45,7 @@ export function clientSettings(
   const trusted = authorityFile(endpoint, options);
   // rclone permits only these characters in the name of a remote.
   const remote = user.replace(/[^\p{L}\p{N}_.+@ -]/gu, "_");
-  const certificate = snippet("certificate: paste these lines into a shell first", [
+  const certificate = snippet("certificate", "paste these lines into a shell first", [
     `mkdir -p "${directory}"`,
     `cat >${trusted} <<'EOF'`,
     ...(options.authority ?? []),
@@ -52,14 +53,14 @@ export function clientSettings(
   ]);
   return [
     ...(trusted === null ? [] : [certificate]),
-    snippet("awscli: paste these lines into a shell", [
+    snippet("awscli", "paste these lines into a shell", [
       `export AWS_ACCESS_KEY_ID=${key.access_key}`,
       `export AWS_SECRET_ACCESS_KEY=${key.secret_key}`,
       "export AWS_DEFAULT_REGION=default",
       // The variable AWS_CA_BUNDLE would also affect rclone, and older versions of rclone fail with it.
       `aws --endpoint-url ${endpoint}${trusted === null ? "" : ` --ca-bundle ${trusted}`} s3 ls`,
     ]),
-    snippet("s3cmd: ~/.s3cfg", [
+    snippet("s3cmd", "~/.s3cfg", [
       ...(trusted === null ? [] : [`# Run: s3cmd --ca-certs ${trusted} ls`]),
       "[default]",
       `access_key = ${key.access_key}`,
@@ -68,7 +69,7 @@ export function clientSettings(
       `host_bucket = ${host}`,
       `use_https = ${protocol === "https:" ? "True" : "False"}`,
     ]),
-    snippet("rclone: ~/.config/rclone/rclone.conf", [
+    snippet("rclone", "~/.config/rclone/rclone.conf", [
       ...(trusted === null ? [] : [`# Run: rclone --ca-cert ${trusted} lsd '${remote}:'`]),
       `[${remote}]`,
       "type = s3",
@@ -77,7 +78,7 @@ export function clientSettings(
       `secret_access_key = ${key.secret_key}`,
       `endpoint = ${endpoint}`,
     ]),
-    snippet("restic: paste these lines into a shell", [
+    snippet("restic", "paste these lines into a shell", [
       ...(protocol === "https:"
         ? [`export AWS_ACCESS_KEY_ID=${key.access_key}`, `export AWS_SECRET_ACCESS_KEY=${key.secret_key}`]
         : resticOverHttp(key, endpoint)),
@@ -123,7 +124,7 @@ export function swiftSettings(
   options: SettingsOptions,
 ): Snippet {
   const trusted = authorityFile(endpoint, options);
-  return snippet("swift: paste these lines into a shell", [
+  return snippet("swift", "paste these lines into a shell", [
     `export ST_AUTH=${endpoint}/auth/v1.0`,
     `export ST_USER=${shellWord(user)}`,
     `export ST_KEY=${secret_key}`,

@@ -57,7 +57,7 @@ export async function runRadosgwAdmin(
     } catch (error) {
       if (
         !isMicrocephError(error, "PROGRAM_FAILED") ||
-        !/ was killed by SIG(?:ABRT|SEGV)/.test(error.message)
+        (error.data.signal !== "SIGABRT" && error.data.signal !== "SIGSEGV")
       )
         throw error;
       if (isReading && attempt === 1) continue;

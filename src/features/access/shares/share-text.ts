@@ -34,7 +34,9 @@ export function shareText(share: ShareRow): string {
     ...(share.time_machine ? [["Time Machine", "yes"]] : []),
     ["Directory", `${share.path} in the file system ${share.fs}`],
   ];
-  const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
+  const connections = share.endpoints
+    .flatMap((endpoint) => connectionsTo(share, endpoint))
+    .map(({ system, text }) => [system, text]);
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
   return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
 }
@@ -81,14 +83,27 @@ function aligned(fields: readonly (readonly string[])[], indent: string): string
   return fields.map(([label, value]) => `${indent}${`${label}:`.padEnd(14)}${value}\n`).join("");
 }
 
+interface Connection {
+  readonly system: string;
+  /** An address to paste, or a command to run. */
+  readonly text: string;
+  readonly isCommand: boolean;
+}
+
 /** Pairs of a client system and what to enter there. */
-export function connectionFields(share: ShareRow, endpoint: ShareEndpoint): string[][] {
+export function connectionsTo(share: ShareRow, endpoint: ShareEndpoint): Connection[] {
   const { protocol, port } = endpoint;
   const address = endpoint.host_name ?? endpoint.address;
   if (address === null || port === null) return [];
   const { name } = share;
   if (protocol === "nfs")
-    return [["Linux (NFS)", mountCommand(`nfs://${hostPort(address, port)}`, `/${name}`)]];
+    return [
+      {
+        system: "Linux (NFS)",
+        text: mountCommand(`nfs://${hostPort(address, port)}`, `/${name}`),
+        isCommand: true,
+      },
+    ];
   const isDefault = port === smbPort;
   const urlHost = isDefault ? hostPort(address, port).replace(/:\d+$/, "") : hostPort(address, port);
   // A UNC path cannot contain colons.
@@ -98,9 +113,17 @@ export function connectionFields(share: ShareRow, endpoint: ShareEndpoint): stri
   // Without `hard`, Linux reports an error once the server has been unreachable for ten seconds, as in a failover.
   const options = `username=${user},hard${isDefault ? "" : `,port=${port}`}`;
   return [
-    ["Windows", isDefault ? unc : `net use * "${unc}" /TCPPORT:${port}`],
-    ["macOS", `smb://${urlHost}/${encodeURIComponent(name)}`],
-    ["Linux", `mount -t cifs -o ${options} ${shellWord(`//${address}/${name}`)} /mnt`],
+    {
+      system: "Windows",
+      text: isDefault ? unc : `net use * "${unc}" /TCPPORT:${port}`,
+      isCommand: !isDefault,
+    },
+    { system: "macOS", text: `smb://${urlHost}/${encodeURIComponent(name)}`, isCommand: false },
+    {
+      system: "Linux",
+      text: `mount -t cifs -o ${options} ${shellWord(`//${address}/${name}`)} /mnt`,
+      isCommand: true,
+    },
   ];
 }
 

@@ -1,5 +1,6 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isUnknownRoute } from "../../../health/older-members.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { memoryText } from "./memory-text.ts";
 
@@ -34,7 +35,7 @@ export const commands: CliCommand[] = [
 
 /** A node of an earlier version does not know the route, and would advise checking the node's name. */
 function explainOlderNode(error: unknown): never {
-  if (!isMicrocephError(error, "NOT_FOUND") || !error.message.startsWith("no such path")) throw error;
+  if (!isMicrocephError(error, "NOT_FOUND") || !isUnknownRoute(error)) throw error;
   throw new MicrocephError(
     "UNSUPPORTED_BY_PEER",
     "the selected node runs an earlier version, which has no memory budget",

@@ -54,7 +54,7 @@ export function departuresOf(
     // The leader checks for returned members too, because the member that declared them dead may have stopped watching.
     for (const peer of returnedMembers(member)) cancelMemberRemoval(member, peer);
     const { ready, reasons, osds } = await plan(signal);
-    deps.explain("departures", reasons);
+    deps.explain("departures", [...reasons.values()]);
     // In an adopted Ceph, the OSDs below a member's host bucket may not belong to that member.
     for (const { uuid, osd, mode } of isGuest(journal.entries()) ? [] : osds) {
       if (view.removals[uuid] === undefined) document.setRemoval(uuid, { osd, mode });
@@ -73,7 +73,7 @@ export function departuresOf(
     // Since the plan, the removal may have been cancelled, or the member may have become a voter or got a disk.
     const { ready, reasons } = await plan(signal);
     if (!ready.some((one) => one.peer === peer)) {
-      const why = reasons.find((text) => text.startsWith(`${handle} `)) ?? `${handle} remains a member`;
+      const why = reasons.get(peer) ?? `${handle} remains a member`;
       return { state: "abandoned", reason: why, cancelAcknowledged: false };
     }
     await removeDaemonKeys(handle, signal);

@@ -1,5 +1,12 @@
 import type { DiskResult, LinkResult, Measurements } from "./contract.ts";
-import { median, megabitsPerSecond, megabytesPerSecond, milliseconds, perSecond } from "./figures.ts";
+import {
+  median,
+  megabitsPerSecond,
+  megabytesPerSecond,
+  milliseconds,
+  perSecond,
+  rounded,
+} from "./figures.ts";
 
 /** A disk or a link stands out if it is this many times slower than the fastest. */
 const outlierFactor = 4;
@@ -66,6 +73,7 @@ function slowDisks(disks: readonly DiskResult[]): string | null {
     slow: readonly DiskResult[],
     verb: string,
     figure: (some: DiskResult[]) => string,
+    unit: string,
   ): string => {
     const others = disks.filter((disk) => !slow.includes(disk));
     const names = listed(slow.map(({ osd, node }) => `osd.${osd} on ${node}`));
@@ -73,18 +81,16 @@ function slowDisks(disks: readonly DiskResult[]): string | null {
       slow.length === 1
         ? [`${verb}s`, "the slow disk limits every pool that uses it"]
         : [verb, "the slow disks limit every pool that uses them"];
-    return `${names} ${does} ${figure([...slow])}, compared with ${figure(others).split(" ")[0]} for the other disks; ${limits}.`;
+    return `${names} ${does} ${figure([...slow])} ${unit}, compared with ${figure(others)} for the other disks; ${limits}.`;
   };
   const lagging = slowest(laggingDisks(disks), ({ latencyMs }) => 1 / latencyMs);
   if (lagging.length > 0) {
-    return describe(
-      lagging,
-      "complete",
-      (some) => `${perSecond(latencyOf(some))} synchronous writes a second`,
-    );
+    return describe(lagging, "complete", (some) => perSecond(latencyOf(some)), "synchronous writes a second");
   }
   const narrow = slowest(narrowDisks(disks), ({ bytesPerSecond }) => bytesPerSecond);
-  return narrow.length === 0 ? null : describe(narrow, "write", (some) => megabytesPerSecond(rateOf(some)));
+  return narrow.length === 0
+    ? null
+    : describe(narrow, "write", (some) => rounded(rateOf(some) / 1e6), "MB/s");
 }
 
 /** `links` are those of one network, and `network` is what the sentence calls it. */

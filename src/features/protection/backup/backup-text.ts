@@ -1,5 +1,6 @@
 import type { Table } from "../../../cli/render/table.ts";
 import { ago, bytes, counted, moment } from "../../../cli/render/words.ts";
+import { wasSkippedAsExisting } from "../../../health/older-members.ts";
 import { formatDuration } from "../../../ids/duration.ts";
 import type {
   BackupContents,
@@ -153,7 +154,7 @@ export function restoredText({
       "The restore has granted this access. If you revoked any of it after the backup, revoke it again:",
       ...access.map(({ source, text }) => `  ${source}: ${text}`),
     );
-  if (skipped.some(({ reason }) => reason.includes("already")))
+  if (skipped.some(wasSkippedAsExisting))
     lines.push(
       "Existing data is never overwritten. To restore a copy next to the existing data, run `microceph backup restore SOURCE` without --as.",
     );

@@ -180,5 +180,5 @@ export async function restoreBucket(
     await ceph.removeSecret(key, call);
     return { to: `bucket:${fullName}` };
   }
-  return { skipped: `the bucket ${names.at(-1)} already exists` };
+  return { skipped: `the bucket ${names.at(-1)} already exists`, exists: true };
 }

@@ -151,7 +151,12 @@ export interface RestoreResult {
   /** Sentences that say what the restored sources lack. Earlier versions do not report them. */
   readonly omissions?: readonly string[];
   readonly restored: readonly { readonly source: string; readonly to: string }[];
-  readonly skipped: readonly { readonly source: string; readonly reason: string }[];
+  readonly skipped: readonly {
+    readonly source: string;
+    readonly reason: string;
+    /** True if the source would have overwritten something. Earlier versions omit this. */
+    readonly exists?: boolean | undefined;
+  }[];
   /** Who has got access through the restored users, shares and directories. Earlier versions omit this. */
   readonly access?: readonly { readonly source: string; readonly text: string }[];
 }

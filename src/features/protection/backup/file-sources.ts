@@ -138,7 +138,7 @@ export async function restoreFileSystem(
   const confinedFolders = [...(definition.confinedFolders ?? []), ...connected];
   const directory = await restoreInto(fileSystemSource(name), restoring, true, confinedFolders);
   return directory === null
-    ? { skipped: `the file system ${name} already has files` }
+    ? { skipped: `the file system ${name} already has files`, exists: true }
     : { to: inside(`fs:${name}`, directory) };
 }
 
@@ -159,7 +159,7 @@ export async function restoreShare(
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
   const directory = await restoreInto(shareSource(location), restoring, isServed);
   if (directory === null && (isServed || newName !== undefined))
-    return { skipped: `the share ${name} already has files` };
+    return { skipped: `the share ${name} already has files`, exists: true };
   if (!isServed) {
     refuseOtherShare(work.cluster, settings);
     await checkServable(settings, settings, work).catch((error: unknown) => {

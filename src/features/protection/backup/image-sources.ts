@@ -182,5 +182,5 @@ export async function restoreImage(image: Image, restoring: Restoring): Promise<
     await rbd.text("rbd", ["rename", partial, spec], call);
     return { to: `image:${spec}` };
   }
-  return { skipped: `the image ${specs.at(-1)} already exists` };
+  return { skipped: `the image ${specs.at(-1)} already exists`, exists: true };
 }

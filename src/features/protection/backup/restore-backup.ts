@@ -26,7 +26,7 @@ import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./res
 const restoreProgress = z.object({
   id: z.string(),
   restored: z.array(z.object({ source: z.string(), to: z.string() })),
-  skipped: z.array(z.object({ source: z.string(), reason: z.string() })),
+  skipped: z.array(z.object({ source: z.string(), reason: z.string(), exists: z.boolean().optional() })),
   access: z.array(z.object({ source: z.string(), text: z.string() })).default([]),
   checkpoints: z.record(z.string(), checkpoint).default({}),
 });
@@ -90,7 +90,7 @@ export async function restoreBackup(
       };
       const outcome = await run(show, { resumed: progress.checkpoints[source] ?? {}, remember, announce });
       if ("to" in outcome) progress.restored.push({ source, to: outcome.to });
-      else progress.skipped.push({ source, reason: outcome.skipped });
+      else progress.skipped.push({ source, reason: outcome.skipped, exists: outcome.exists ?? false });
       delete progress.checkpoints[source];
       store();
     } catch (error) {

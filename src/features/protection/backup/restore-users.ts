@@ -10,7 +10,7 @@ import type { S3UserRecord, UserRecord } from "./catalog.ts";
 import { newOwnerText, s3KeysText, userAccessText } from "./restored-access.ts";
 import type { Announce, Outcome } from "./restoring.ts";
 
-const existing: Outcome = { skipped: "the user already exists" };
+const existing: Outcome = { skipped: "the user already exists", exists: true };
 
 /**
  * Creates an SMB user with its former password. A user that exists keeps its password.

@@ -42,8 +42,8 @@ export interface Restoring {
   readonly onMessage: (message: Message) => void;
 }
 
-/** Where a source was restored to, or why it was not. */
-export type Outcome = { readonly to: string } | { readonly skipped: string };
+/** Where a source was restored to, or why it was not. `exists` means that the source would have overwritten something. */
+export type Outcome = { readonly to: string } | { readonly skipped: string; readonly exists?: true };
 
 /** The names under which an image or bucket may be restored, in order of preference. */
 export function candidateNames(original: string, { isNamed, newName, copyName }: Restoring): string[] {

@@ -4,6 +4,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { savedText } from "../../../files/saved-text.ts";
+import { isWrongPassphrase } from "../../../health/older-members.ts";
 import type { BackupReply, RestoreReply } from "./contract.ts";
 
 const variable = "MICROCEPH_PASSPHRASE";
@@ -81,7 +82,7 @@ function blankOf(passphrase: string): string | null {
 }
 
 function withBlankNamed(error: unknown, passphrase: string): unknown {
-  if (!isMicrocephError(error, "BACKUP_REFUSED") || error.data.cause !== "passphrase") return error;
+  if (!isMicrocephError(error, "BACKUP_REFUSED") || !isWrongPassphrase(error)) return error;
   const blank = blankOf(passphrase);
   const hint =
     blank === null

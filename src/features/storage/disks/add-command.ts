@@ -5,11 +5,13 @@ import { command } from "../../../cli/command.ts";
 import { line } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isErrorCode } from "../../../errors/codes.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { diskFailureCause } from "../../../health/older-members.ts";
 import { deviceClasses } from "../pools/storage-values.ts";
 import type { DiskReport } from "./contract.ts";
 import { diskReportTable, dryRunData, dryRunText } from "./disk-lists.ts";
 import { checkDiskRequest, type DiskRequest } from "./disk-request.ts";
+import { failedDisk } from "./failed-disk.ts";
 
 const matchHelp = `
 Expressions: and(…) or(…) not(x) in(@v, a, b…) re('pattern', @v) eq ne gt ge lt le
@@ -94,8 +96,7 @@ async function addOnAll(session: Session, request: DiskRequest): Promise<DiskRep
         return prefixed(name, reportOf(job));
       } catch (error) {
         if (isMicrocephError(error, "USAGE")) throw error;
-        const code = isMicrocephError(error) ? ` [${error.code}]` : "";
-        return { report: [{ path: name, report: "Failure", error: `${messageOf(error)}${code}` }] };
+        return { report: [failedDisk(name, error)] };
       }
     }),
   );
@@ -133,13 +134,13 @@ function reportOf(job: Job): DiskReport {
   return { report, ...(dryRun ? { dryRun } : {}), ...(warnings ? { warnings } : {}) };
 }
 
-/** When all failed for one reason, its code and so its exit code and remedy: each error ends with its code. */
+/** If all disks failed with the same code, the error has that code, and therefore its exit code and remedy. */
 function failure(failed: DiskReport["report"], all: number): MicrocephError {
-  const codes = new Set(failed.map((line) => / \[([A-Z_]+)\]$/.exec(line.error)?.[1]));
+  const codes = new Set(failed.map((line) => diskFailureCause(line)?.code));
   const [only] = codes;
   const shared = codes.size === 1 && isErrorCode(only) ? only : undefined;
   const texts = failed.map((line) => {
-    const text = shared === undefined ? line.error : line.error.slice(0, -` [${shared}]`.length);
+    const text = (shared && diskFailureCause(line)?.message) ?? line.error;
     // Most messages name the disk themselves.
     return text.includes(line.path) ? text : `${line.path}: ${text}`;
   });

@@ -16,9 +16,10 @@ import {
   prepareCarrier,
   removeAuxPartitions,
 } from "./carriers.ts";
-import { type Choice, type ChooseDeps, chooseDisks, type DiskResult, failure } from "./choose-disks.ts";
+import { type Choice, type ChooseDeps, chooseDisks, type DiskResult } from "./choose-disks.ts";
 import type { DiskReport } from "./contract.ts";
 import { dryRunFields } from "./dry-run-fields.ts";
+import { failedDisk } from "./failed-disk.ts";
 import { presetClass } from "./new-disk-class.ts";
 import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts";
 
@@ -288,7 +289,7 @@ async function createOsd(
       await deps.exclusive(carrierKeys(osd), () => removeAuxPartitions(osd, deps)).catch(() => undefined);
       if (registeredId !== null) await unregister(registeredId, deps, tools).catch(() => undefined);
     }
-    return failure(osd.spec, error);
+    return failedDisk(osd.spec, error);
   }
 }
 

@@ -8,9 +8,10 @@ import {
   planPartitions,
 } from "../../../ceph/disks/match/plan.ts";
 import { allOurs, type PartitionTable } from "../../../ceph/disks/partitions.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { AddRequest, AuxRequest } from "./add-request.ts";
 import type { DiskReport } from "./contract.ts";
+import { type FailedDisk, failedDisk } from "./failed-disk.ts";
 import type { WantedAux, WantedCarrier, WantedDisks, WantedOsd } from "./wanted-disks.ts";
 
 export type DiskResult = DiskReport["report"][number];
@@ -47,7 +48,7 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
     return { wanted, refused: [], carriers: [], devices: [] };
   }
   const wanted: WantedOsd[] = [];
-  const refused: (DiskResult & { report: "Failure" })[] = [];
+  const refused: FailedDisk[] = [];
   const { carriers, ...partitions } = await inheritedPartitions(request, deps);
   const wal = partitions.wal ?? (await namedAux(request.wal, deps));
   const db = partitions.db ?? (await namedAux(request.db, deps));
@@ -67,7 +68,7 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
         wanted.push({ uuid: deps.newUuid(), osd: request.replaces, spec: spec.spec, source, wal, db });
       }
     } catch (error) {
-      refused.push(failure(spec.spec, error));
+      refused.push(failedDisk(spec.spec, error));
     }
   }
   return { wanted, refused, carriers, devices: [] };
@@ -108,11 +109,6 @@ function wantedPartition(
   const { carrier, action, number, start, bytes } = part;
   if (!carriers.has(carrier)) carriers.set(carrier, { path: carrier, action, table: deps.newUuid() });
   return { kind: "partition", carrier, number, start, bytes, uuid: deps.newUuid() };
-}
-
-export function failure(path: string, error: unknown): DiskResult & { report: "Failure" } {
-  const code = isMicrocephError(error) ? ` [${error.code}]` : "";
-  return { path, report: "Failure", error: `${messageOf(error)}${code}` };
 }
 
 function fromSurvey({ device }: SurveyedDisk, uuid: string): WantedOsd {
@@ -221,8 +217,7 @@ async function auxSource(
   }
   if (carriers.length > 0) return { source: { carriers, bytes: request.from.bytes }, warnings: [] };
   // An OSD never gets its WAL or DB later, so a fault that may be temporary must not decide this.
-  const isTemporary = (reason: string): boolean => /^cannot be read|^is in use by the kernel/.test(reason);
-  if (osds.length > 0 && found.some(({ reasons }) => reasons.some(isTemporary))) {
+  if (osds.length > 0 && found.some(({ isTemporary }) => isTemporary)) {
     throw new MicrocephError(
       "DISK_IN_USE",
       `--${kind}-match matches no disk that can be partitioned now: ${why.join("; ")}`,

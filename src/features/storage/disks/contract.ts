@@ -72,7 +72,13 @@ export type PlannedPartition = Readonly<{
 
 /** What became of each disk; `error` is empty on success. */
 export type DiskReport = DeepReadonly<{
-  report: { path: string; report: "Success" | "Failure"; error: string }[];
+  report: {
+    path: string;
+    report: "Success" | "Failure";
+    error: string;
+    /** The parts of `error`, if it has a code. Earlier versions omit this. */
+    cause?: { code: string; message: string } | undefined;
+  }[];
   /** What is made otherwise than it was asked for. */
   warnings?: string[];
   /** Of a dry run: what would be made. */

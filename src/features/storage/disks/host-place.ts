@@ -40,11 +40,11 @@ export async function planHostPlace(
   const defaultRule = await defaultRuleName(commandsOf(cluster), call);
   const [domain] = hostGroupTypes(snapshot, defaultRule);
   const name = shellWord(namedMembers(cluster).find(({ id }) => id === cluster.self)?.name ?? host);
-  const command =
-    domain === undefined || domain === "rack"
-      ? `microceph cluster zone set ${name} ${zone ?? "ZONE"} --yes`
-      : `ceph osd crush move ${host} ${domain}=NAME`;
-  const choose = command.includes(" ZONE ") ? "replace ZONE with the name of its zone and " : "";
+  const usesZones = domain === undefined || domain === "rack";
+  const command = usesZones
+    ? `microceph cluster zone set ${name} ${zone ?? "ZONE"} --yes`
+    : `ceph osd crush move ${host} ${domain}=NAME`;
+  const choose = usesZones && zone === null ? "replace ZONE with the name of its zone and " : "";
   const waits = `${name} is in no ${domain ?? "zone"}, so its disks store no data yet; to use them, ${choose}run: ${command}`;
   const location = locationFor(snapshot, { host, zone, defaultRule });
   if (location !== null) return { location, warnings: location === awaitingZone ? [waits] : [] };

@@ -52,7 +52,12 @@ const wantedCarrier = z.object({
 });
 export type WantedCarrier = Readonly<z.infer<typeof wantedCarrier>>;
 
-const refusedDisk = z.object({ path: z.string(), report: z.literal("Failure"), error: z.string() });
+const refusedDisk = z.object({
+  path: z.string(),
+  report: z.literal("Failure"),
+  error: z.string(),
+  cause: z.object({ code: z.string(), message: z.string() }).optional(),
+});
 
 /** What a `disk add` job stores: everything that it is going to create, with the IDs. */
 export const wantedDisks = z.object({

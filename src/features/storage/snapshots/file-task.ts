@@ -80,22 +80,25 @@ const errorCode = z.enum([
 ]);
 const messageSchema = z.object({
   progress: z.object({ files: z.number(), bytes: z.number() }).optional(),
-  error: z.object({ code: errorCode, message: z.string() }).optional(),
+  error: z
+    .object({ code: errorCode, message: z.string(), cause: z.literal("no-snapshot").nullish() })
+    .optional(),
   result: z.unknown().optional(),
 });
 type Message = z.output<typeof messageSchema>;
 
 /** The error that a task has reported. For a missing file, the hint shows how to find the right name. */
 export function taskError(
-  { code, message }: NonNullable<Message["error"]>,
+  { code, message, cause }: NonNullable<Message["error"]>,
   target: Target,
   task: FileTask,
 ): MicrocephError {
   if (code !== "NOT_FOUND" || !("path" in task)) return new MicrocephError(code, message);
   const name = shellWord(targetText(target));
-  const hint = message.startsWith("there is no snapshot")
-    ? `Run \`microceph snapshot list ${name}\` to see the snapshots.`
-    : `Run \`microceph snapshot files ${name} ${shellWord(task.snapshot)}\` to see what the snapshot contains.`;
+  const hint =
+    cause === "no-snapshot"
+      ? `Run \`microceph snapshot list ${name}\` to see the snapshots.`
+      : `Run \`microceph snapshot files ${name} ${shellWord(task.snapshot)}\` to see what the snapshot contains.`;
   return new MicrocephError(code, message, { hint });
 }
 

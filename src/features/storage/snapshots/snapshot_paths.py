@@ -10,11 +10,12 @@ from contextlib import contextmanager
 
 
 class Refusal(Exception):
-    """An expected failure, with one of the product's error codes."""
+    """An expected failure, with one of the product's error codes. `cause` distinguishes failures with one code."""
 
-    def __init__(self, code: str, message: str) -> None:
+    def __init__(self, code: str, message: str, cause: str | None = None) -> None:
         super().__init__(message)
         self.code = code
+        self.cause = cause
 
 
 def split(path: str) -> list[str]:
@@ -60,11 +61,11 @@ def walked(start: int | None, names: Sequence[str]) -> Iterator[int | None]:
 
 
 @contextmanager
-def required(start: int, names: Sequence[str], missing: str) -> Iterator[int]:
-    """Like `walked`, but raises NOT_FOUND with the given message."""
+def required(start: int, names: Sequence[str], missing: str, cause: str | None = None) -> Iterator[int]:
+    """Like `walked`, but raises NOT_FOUND with the given message and cause."""
     with walked(start, names) as found:
         if found is None:
-            raise Refusal("NOT_FOUND", missing)
+            raise Refusal("NOT_FOUND", missing, cause)
         yield found
 
 

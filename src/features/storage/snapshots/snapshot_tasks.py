@@ -255,7 +255,7 @@ class Tasks:
     def _files_in(self, snapshot: str | None) -> Iterator[int]:
         names = self._live if snapshot is None else [".snap", snapshot, *self._live]
         missing = "the share's directory does not exist" if snapshot is None else f"there is no snapshot {snapshot}"
-        with required(self._root, names, missing) as directory:
+        with required(self._root, names, missing, None if snapshot is None else "no-snapshot") as directory:
             yield directory
 
     @contextmanager
@@ -346,7 +346,7 @@ def main() -> NoReturn:
         try:
             send(result=action())
         except Refusal as refusal:
-            send(error={"code": refusal.code, "message": str(refusal)})
+            send(error={"code": refusal.code, "message": str(refusal), "cause": refusal.cause})
         except OSError as error:
             send(error={"code": "PROGRAM_FAILED", "message": f"the file system reported an error: {error}"})
         code = 0

@@ -76,12 +76,29 @@ describe("what is on a device", () => {
     [1024 ** 2 + 64, 1024 ** 2],
     [bytes - 1, bytes - 512],
   ])("data at byte %i is found by the sample at %i", async (offset, sample) => {
-    expect(await contentOf(await device(offset), bytes)).toBe(`data at byte ${sample}`);
+    expect(await contentOf(await device(offset), bytes)).toEqual({
+      kind: "unknown",
+      text: `data at byte ${sample}`,
+    });
   });
 
   it("knows an OSD", async () => {
     const label = Buffer.from("bluestore block device\n71e344ef-0f99-476e-8dc4-98d6add72b2a\n");
-    expect(await contentOf(await device(0, label), bytes)).toBe("an OSD (BlueStore)");
+    expect(await contentOf(await device(0, label), bytes)).toEqual({
+      kind: "other",
+      text: "an OSD (BlueStore)",
+    });
+  });
+
+  it.each([
+    ["partition-table", 512, "EFI PART"],
+    ["partition-table", 510, "\x55\xaa"],
+    ["volume-member", 512, "LABELONE"],
+    ["volume-member", 4096, "\xfc\x4e\x2b\xa9"],
+  ])("recognises a %s by its magic number at byte %i", async (kind, offset, magic) => {
+    expect(await contentOf(await device(offset, Buffer.from(magic, "latin1")), bytes)).toMatchObject({
+      kind,
+    });
   });
 });
 

@@ -28,7 +28,7 @@ function facts(leaver: Partial<QuorumMember>, change: Partial<DepartureFacts> = 
 describe("members that leave", () => {
   it("are forgotten once they carry nothing", () => {
     const { ready, reasons } = planDepartures(facts({ leaving: "moving" }));
-    expect([ready.map(({ handle }) => handle), reasons]).toEqual([["n3"], []]);
+    expect([ready.map(({ handle }) => handle), reasons]).toEqual([["n3"], new Map()]);
   });
 
   it("are forgotten when they are dead, and nobody waits for them", () => {
@@ -44,7 +44,7 @@ describe("members that leave", () => {
   ])("wait: %s", (why, leaver, change) => {
     const { ready, reasons } = planDepartures(facts(leaver, change));
     expect(ready).toEqual([]);
-    expect(reasons.join()).toMatch(why);
+    expect(reasons.get("peer-n3" as PeerId)).toMatch(why);
   });
 
   it("never leave nobody behind", () => {
@@ -52,7 +52,7 @@ describe("members that leave", () => {
     const { ready, reasons } = planDepartures(facts({}, { members }));
     expect([ready, reasons]).toEqual([
       [],
-      ["n1 cannot be removed because none of the remaining members is online"],
+      new Map([["peer-n1", "n1 cannot be removed because none of the remaining members is online"]]),
     ]);
   });
 });

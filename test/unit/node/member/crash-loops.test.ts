@@ -75,3 +75,22 @@ it("reports a new cause at once, and an earlier cause once it has returned for g
     { text: "ended with status 1: denied", attempt: 6 },
   ]);
 });
+
+it.each([
+  [137, "killed by signal 9"],
+  [128, "ended with status 128"],
+  [null, "ended; its exit status is not known"],
+])("describes the exit status %s without reading the supervisor's sentence", async (lastExit, reason) => {
+  const loops = new CrashLoops({ lastError: async () => null, serves: async () => false });
+  const unit = {
+    unit: "osd.1",
+    reason: "reworded",
+    restarts: 2,
+    since: 0,
+    pid: null,
+    supervisorPid: 1,
+    lastExit,
+  };
+  const reports = await loops.note([{ ...unit, state: "waiting" }], 0);
+  expect(reports.get("osd.1")).toMatchObject({ reason, lastExit });
+});

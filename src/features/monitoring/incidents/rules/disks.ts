@@ -23,8 +23,8 @@ import { type Cause, hostOfDisk, type Rule, type Situation, wordingOf } from "..
 /** What an OSD logs when its device fails or has lost its contents (BlueStore.cc, KernelDevice.cc, RocksDB). */
 const deviceFault =
   /bdev.label|(?:read|decode) label|Input\/output error|Unexpected IO error|unexpected aio|Corruption|bad crc/i;
-/** After these errors, such a message says nothing about the disk. Signal 9 usually means a lack of memory. */
-const hostFault = /signal 9\b|denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
+/** After these errors, such a message says nothing about the disk. */
+const hostFault = /denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
 /** Ceph's checks that accuse the device of one OSD. */
 const deviceChecks = [
   "DEVICE_HEALTH",
@@ -135,7 +135,9 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
     };
   }
   const keepsFailing = fault === "failing-stopped" || fault === "failing-needed";
-  if (keepsFailing || (deviceFault.test(reason) && !hostFault.test(reason))) {
+  // A killed OSD usually lacked memory. It logs nothing, so the error in its log is an old one.
+  const blamesDevice = fault !== "killed" && deviceFault.test(reason) && !hostFault.test(reason);
+  if (keepsFailing || blamesDevice) {
     const device = suspectOf(disk);
     return {
       code: "DISK_FAILED",

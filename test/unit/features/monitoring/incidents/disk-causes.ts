@@ -85,6 +85,11 @@ export const diskCauses: Case[] = [
     "Check the disk's cables.",
   ],
   [
+    "a killed OSD with an old error in its log",
+    all(osdExited(3, noLabel), disk(3, { fault: "killed" })),
+    "warning osd:3 OSD_DOWN",
+  ],
+  [
     "an intact disk that the OSD may not open",
     osdExited(3, "unable to read label: (13) Permission denied"),
     "warning osd:3 OSD_DOWN",

@@ -189,7 +189,12 @@ describe("adding disks", () => {
     const inspect = async () => ({ path: "/stable/a", bytes: gib, disk: "a", backingFile: null });
     const { report } = await add([device("/dev/a"), device("/dev/disk/a")], true, { inspect });
     expect(report).toEqual([
-      { path: "/dev/disk/a", report: "Failure", error: "/dev/disk/a is specified twice [DISK_IN_USE]" },
+      {
+        path: "/dev/disk/a",
+        report: "Failure",
+        error: "/dev/disk/a is specified twice [DISK_IN_USE]",
+        cause: { code: "DISK_IN_USE", message: "/dev/disk/a is specified twice" },
+      },
       success("/dev/a"),
     ]);
     expect(asked.filter((what) => what.startsWith("wipe"))).toEqual(["wipe /stable/a"]);
@@ -335,7 +340,12 @@ describe("adding disks after a crash", () => {
     // The devices are chosen already: they are not looked for again, and what was refused is still told.
     expect(await add([device("/dev/a"), device("/dev/b"), device("/dev/none")])).toEqual({
       report: [
-        { path: "/dev/none", report: "Failure", error: "there is no /dev/none [NOT_FOUND]" },
+        {
+          path: "/dev/none",
+          report: "Failure",
+          error: "there is no /dev/none [NOT_FOUND]",
+          cause: { code: "NOT_FOUND", message: "there is no /dev/none" },
+        },
         success("/dev/a"),
         success("/dev/b"),
       ],

@@ -60,7 +60,7 @@ it("says why it creates nothing on a matching disk with content", async () => {
 });
 
 it("refuses to omit the WAL because of a disk that cannot be read now", async () => {
-  const unreadable = { ...disk("sdb"), reasons: ["cannot be read"] };
+  const unreadable = { ...disk("sdb"), reasons: ["did not answer"], isTemporary: true };
   await expect(choose([disk("sda"), unreadable], "sdb")).rejects.toMatchObject({ code: "DISK_IN_USE" });
 });
 

@@ -141,7 +141,7 @@ describe("a restore in place", () => {
 
   it("changes nothing without its safety snapshot", () => {
     shell("echo changed >live/dir/file");
-    expect(replace("dir")).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(replace("dir")).toMatchObject({ error: { code: "NOT_FOUND", cause: "no-snapshot" } });
     expect(shell("cat live/dir/file")).toBe("changed");
   });
 
@@ -230,13 +230,14 @@ describe("the spelling of a path on an SMB share", () => {
   });
 
   it.each(["Work/Masse", "Work\\..\\Work", "..\\..\\old"])("does not find %j", (typed) => {
-    expect(inspect(typed)).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(inspect(typed)).toMatchObject({ error: { code: "NOT_FOUND", cause: null } });
   });
 
   it("names the candidates of an ambiguous path", () => {
     expect(inspect("work/TWIN")).toEqual({
       error: {
         code: "USAGE",
+        cause: null,
         message: 'the path Work/TWIN is ambiguous, because it can mean "Work/Twin" or "Work/twin"',
       },
     });
