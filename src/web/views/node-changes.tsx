@@ -15,8 +15,8 @@ import { fewestRedundantNodes, lossObstacle, remainingNodesText } from "../model
 import { labelled } from "../model/words.ts";
 import { Plan } from "./plan.tsx";
 
-interface Named {
-  readonly name: string;
+interface MemberProps {
+  readonly member: MemberRef;
 }
 
 interface MaintenanceRequest {
@@ -29,7 +29,7 @@ interface MaintenanceRequest {
 async function runMaintenance(
   request: MaintenanceRequest,
   report: Report,
-  name = request.node,
+  name: string,
 ): Promise<MaintenanceReport> {
   const { result } = await finish(await call("maintenance", request), report);
   const outcome = result as unknown as MaintenanceReport;
@@ -46,10 +46,10 @@ export async function endMaintenance({ id, name }: MemberRef, report: Report): P
   return `${name} is back in service.`;
 }
 
-export function StartMaintenance({ name }: Named): VNode {
-  const request = { node: name, status: "maintenance" } as const;
+export function StartMaintenance({ member: { id, name } }: MemberProps): VNode {
+  const request = { node: id, status: "maintenance" } as const;
   // Each dry run is a job, so it is rarely repeated. The real run checks again.
-  const plan = useAnswer(() => runMaintenance({ ...request, dry_run: true }, () => undefined), 600);
+  const plan = useAnswer(() => runMaintenance({ ...request, dry_run: true }, () => undefined, name), 600);
   return (
     <ConfirmDialog
       title={`Start maintenance of ${name}`}
@@ -57,7 +57,7 @@ export function StartMaintenance({ name }: Named): VNode {
       phrase={null}
       ready={plan.value !== undefined && !plan.refusal}
       onConfirm={async (_, report) => {
-        await runMaintenance(request, report);
+        await runMaintenance(request, report, name);
         return `You can now restart ${name} or switch it off. End the maintenance when the node is back.`;
       }}
     >
@@ -79,22 +79,22 @@ export function StartMaintenance({ name }: Named): VNode {
   );
 }
 
-export function RemoveNode({ name }: Named): VNode {
+export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
   const { members, self, incidents = [] } = useStatus();
   const toast = useToast();
   // The kind of removal must not change while the user reads its plan. The daemon refuses it if the node has returned.
-  const [dead] = useState(() => members.some((one) => one.name === name && one.presence !== "alive"));
-  const request = { node: name, dead };
+  const [dead] = useState(() => members.some((one) => one.id === id && one.presence !== "alive"));
+  const request = { node: id, dead };
   const plan = useAnswer(() => call("planRemoval", request), 30);
-  const isSelf = name === self.name;
+  const isSelf = id === self.id;
   const obstacle = dead && plan.value ? lossObstacle(plan.value.osds.length, incidents) : null;
-  const staying = members.filter((one) => one.name !== name);
-  const isInMaintenance = members.some((one) => one.name === name && one.maintenance);
+  const staying = members.filter((one) => one.id !== id);
+  const isInMaintenance = members.some((one) => one.id === id && one.maintenance);
   return (
     <ConfirmDialog
       title={`Remove ${name}`}
       submit="Remove node"
-      phrase={confirmationOf("removeMember", request)}
+      phrase={confirmationOf("removeMember", { ...request, node: name })}
       ready={plan.value !== undefined && !plan.value.refused && !plan.refusal && !isSelf && obstacle === null}
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("removeMember", request, typed), report);

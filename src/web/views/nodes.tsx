@@ -77,7 +77,7 @@ export function NodeBadge({
 }
 
 function NodeActions({ member }: { readonly member: MemberStatus }): VNode {
-  const { name, maintenance, leaving } = member;
+  const { id, name, maintenance, leaving } = member;
   return (
     <>
       {maintenance ? (
@@ -88,7 +88,7 @@ function NodeActions({ member }: { readonly member: MemberStatus }): VNode {
         />
       ) : (
         <DialogButton label="Start maintenance" name={`Start maintenance of ${name}`} icon={Wrench}>
-          <StartMaintenance name={name} />
+          <StartMaintenance member={member} />
         </DialogButton>
       )}
       <Menu label={`Actions for ${name}`}>
@@ -99,11 +99,11 @@ function NodeActions({ member }: { readonly member: MemberStatus }): VNode {
           <ActionButton
             label="Cancel the removal"
             icon={Undo2}
-            run={() => call("cancelRemoval", { node: name }).then(() => `${name} stays in the cluster.`)}
+            run={() => call("cancelRemoval", { node: id }).then(() => `${name} stays in the cluster.`)}
           />
         ) : (
           <DialogButton label="Remove" icon={Trash2} tone="danger">
-            <RemoveNode name={name} />
+            <RemoveNode member={member} />
           </DialogButton>
         )}
       </Menu>

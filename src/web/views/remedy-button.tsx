@@ -66,7 +66,7 @@ function RemedyButton({ button }: { readonly button: PlainAdvice["buttons"][numb
     case "endMaintenance":
       return <ActionButton {...look} run={(report) => endMaintenance(args.member, report)} />;
     case "removeNode":
-      return opens(<RemoveNode name={args.member.name} />);
+      return opens(<RemoveNode member={args.member} />);
     case "cancelShutdown":
       return sends(
         async () => finish(await call("cancelShutdown", {}), () => undefined),

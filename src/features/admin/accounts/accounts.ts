@@ -21,7 +21,7 @@ export class Accounts implements Resident {
     this.replica = node.secrets.replicaOf(pageSecrets);
     this.activity = new Activity({
       replica: this.replica,
-      nodeName: (target) => this.#nameOf(target),
+      nodeName: (target) => this.nodeName(target),
       waitForOwnJob: (id) => node.jobs.wait(id, jobWaitMs),
       now: () => node.now(),
     });
@@ -40,7 +40,7 @@ export class Accounts implements Resident {
     this.#isStopped = true;
   }
 
-  #nameOf(target: string | undefined): string {
+  nodeName(target: string | undefined): string {
     const { cluster, settings, identity } = this.#node;
     const members = cluster === null ? [] : namedMembers(cluster);
     return members.find(({ id }) => id === (target ?? identity.peerId))?.name ?? target ?? settings.name;

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { Job } from "../../../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isPeerId } from "../../../ids/ids.ts";
 import { fieldsOf, type Json } from "../../../ids/json.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
 import type { ActivityRow } from "./contract.ts";
@@ -106,7 +107,11 @@ export class Activity {
     }
     // Viewers read the history, and may not learn the names of users' files.
     const recorded = name === "restoreSnapshot" ? { ...input, path: undefined } : input;
-    const described = { account, action: actionOf(name), subject: subjectOf(recorded) };
+    const described = {
+      account,
+      action: actionOf(name),
+      subject: subjectOf(withNodeName(recorded, this.#deps.nodeName)),
+    };
     const entry = this.#entry({ kind: "change", ...described, outcome: "requested" }, id, target);
     await replica.note({ activity: [entry] });
     try {
@@ -155,6 +160,14 @@ export class Activity {
 export function actionOf(route: string): string {
   const words = route.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
   return words.replace(/\b(?:s3|nfs|smb)\b/g, (word) => word.toUpperCase()).replace(/\bosd\b/, "disk");
+}
+
+/** A request's input as a person reads it, with a member's name in place of its ID. */
+export function withNodeName(
+  input: RecordedCall["input"],
+  nodeName: (id: string) => string,
+): RecordedCall["input"] {
+  return isPeerId(input.node) ? { ...input, node: nodeName(input.node) } : input;
 }
 
 export function subjectOf(input: Readonly<Record<string, unknown>>): string {

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { nodeReference } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { routes } from "../../routes.ts";
-import type { RecordedCall } from "../accounts/activity.ts";
+import { type RecordedCall, withNodeName } from "../accounts/activity.ts";
 import type { Role } from "../accounts/state.ts";
 import type { CallRule } from "./call-rule.ts";
 import { confirmationOf, type PageCall, pageCalls } from "./page-calls.ts";
@@ -19,8 +19,11 @@ export interface CheckedCall extends RecordedCall {
   readonly name: PageCall;
 }
 
-/** Decides whether a browser with this role may make a request. Throws PERMISSION_DENIED or CONFIRMATION_NEEDED. */
-export function checkCall(body: unknown, role: Role): CheckedCall {
+/**
+ * Decides whether a browser with this role may make a request. A request identifies a member by its ID, but the user
+ * confirms with the name that `nodeName` returns. Throws PERMISSION_DENIED or CONFIRMATION_NEEDED.
+ */
+export function checkCall(body: unknown, role: Role, nodeName = (id: string): string => id): CheckedCall {
   const request = callBody.safeParse(body).data;
   if (request === undefined || !fitsRule(request.name, request.input)) {
     throw new MicrocephError("PERMISSION_DENIED", "this operation is not available from the web page", {
@@ -33,7 +36,7 @@ export function checkCall(body: unknown, role: Role): CheckedCall {
       hint: "Sign in as an administrator.",
     });
   }
-  const phrase = confirmationOf(name, input);
+  const phrase = confirmationOf(name, withNodeName(input, nodeName));
   if (phrase !== null && confirm?.trim() !== phrase.trim()) {
     throw new MicrocephError("CONFIRMATION_NEEDED", `type "${phrase}" to confirm this action`, {
       data: { phrase },

@@ -186,6 +186,7 @@ export class PageHost implements Resident {
       },
       certificateFor: (host) => this.#certificates.served.for(host),
       authority: () => this.#accounts.replica.state.authority?.certificate ?? null,
+      nodeName: (id) => this.#accounts.nodeName(id),
       call: (call, account) => this.#call(call, account),
     };
   }

@@ -32,6 +32,8 @@ export interface PageServerDeps extends SessionRouteDeps {
   readonly certificateFor: CertificateFor;
   /** The certificate of the cluster's authority as PEM; null if the cluster has none. */
   readonly authority: () => string | null;
+  /** The name of the member with this ID, or the ID if there is no such member. */
+  readonly nodeName: (id: string) => string;
   /** `account` is the name under which the history records a change. */
   readonly call: (call: CheckedCall, account: string) => Promise<unknown>;
 }
@@ -75,7 +77,7 @@ export async function servePage(
   });
   app.post("/call", async (request, answer) => {
     const { role, session } = await callerOf(request, deps);
-    const call = checkCall(request.body, role);
+    const call = checkCall(request.body, role, deps.nodeName);
     const account = session?.account.name ?? actors.link;
     const result = await connections.whileBusy(request.socket, () => deps.call(call, account));
     const reply = syncReply(role === "viewer" ? withoutFileNames(call.name, result) : result);

@@ -52,7 +52,13 @@ const notice = z.object({
   title: z.string().max(300),
   body: z.string().max(3000),
   nodes: z.array(name).max(16),
+  members: z
+    .array(name)
+    .max(16)
+    .optional()
+    .describe("IDs of the members in `nodes`; earlier versions omit them"),
   reporter: name.describe("the member that first reported the incident"),
+  reporterId: name.optional().describe("ID of the reporting member; earlier versions omit it"),
   hadQuorum: z.boolean().describe("whether the reporting member had a quorum when it reported the incident"),
   since: time.describe("when the incident began"),
   at: time.describe("when the event happened"),

@@ -1,5 +1,6 @@
 import type { Logger } from "pino";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import type { PeerId } from "../../../ids/ids.ts";
 import type { Channel } from "./channels.ts";
 import type { Destination, Ledger, Notice, SenderState } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";
@@ -20,6 +21,7 @@ const resyncMs = 300_000;
 export interface DispatcherDeps extends Omit<SharedLedgerDeps, "channelIds"> {
   readonly destinations: DestinationStore;
   readonly channels: () => readonly Channel[];
+  readonly self: PeerId;
   readonly origin: () => Origin;
   /** Null on a member that is not a sender. */
   readonly observe: () => Observation | null;
@@ -176,10 +178,10 @@ export class Dispatcher {
   }
 
   #dueNotices(): Notice[] {
-    const { isQuiet, channels, origin } = this.#deps;
+    const { isQuiet, channels, origin, self } = this.#deps;
     const recipients = channels().flatMap(({ id, kind }) => (kind === "heartbeat" ? [] : [id]));
     if (isQuiet() || recipients.length === 0) return [];
-    return this.#tracker.dueNotices(this.ledger, origin().node, recipients);
+    return this.#tracker.dueNotices(this.ledger, { id: self, name: origin().node }, recipients);
   }
 
   #isDue(channel: Channel): boolean {

@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import type { MemberRef } from "../../../health/condition.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
 import type { Incident } from "../incidents/contract.ts";
 import { incidentBody } from "../incidents/incident-text.ts";
@@ -34,8 +35,8 @@ export interface Observation {
   readonly incidents: readonly Incident[];
   /** False without a quorum or an answer from Ceph. An incident may then be missing from the list although it lasts. */
   readonly isComplete: boolean;
-  /** Names of the members that are offline or in maintenance, where nobody can see whether a fault persists. */
-  readonly hiddenNodes: readonly string[];
+  /** The members that are offline or in maintenance, where nobody can see whether a fault persists. */
+  readonly hiddenNodes: readonly MemberRef[];
 }
 
 interface TrackerDeps {
@@ -112,8 +113,11 @@ export class IncidentTracker {
       });
     }
     const { lasting } = this;
-    const isHidden = ({ nodes }: Notice): boolean =>
-      nodes.length > 0 && nodes.every((node) => hiddenNodes.includes(node));
+    const isHidden = ({ nodes, members }: Notice): boolean =>
+      nodes.length > 0 &&
+      // The notice of an earlier version has only names.
+      (members?.every((member) => hiddenNodes.some(({ id }) => id === member)) ??
+        nodes.every((node) => hiddenNodes.some(({ name }) => name === node)));
     const gone = notices.filter(
       (notice) =>
         isComplete && notice.event !== "resolved" && !lasting.includes(notice.incident) && !isHidden(notice),
@@ -133,7 +137,7 @@ export class IncidentTracker {
   }
 
   /** The notices that the ledger lacks. `channels` are the IDs of the channels that exist now. */
-  dueNotices(ledger: Ledger, reporter: string, channels: readonly string[]): Notice[] {
+  dueNotices(ledger: Ledger, reporter: MemberRef, channels: readonly string[]): Notice[] {
     const latest = new Map(ledger.notices.map((notice) => [notice.incident, notice]));
     return [
       ...this.reportable.flatMap(({ id }) => this.#opening(id, latest.get(id), reporter, channels) ?? []),
@@ -155,7 +159,7 @@ export class IncidentTracker {
   #opening(
     id: string,
     last: Notice | undefined,
-    reporter: string,
+    reporter: MemberRef,
     channels: readonly string[],
   ): Notice | null {
     const tracked = this.#tracked.get(id);
@@ -169,6 +173,7 @@ export class IncidentTracker {
     const waitMs = isDataUnknown && this.#deps.hasQuorum() ? openWithUnknownDataAfterMs : openAfterMs;
     if (ageMs < (isRestart ? openDuringRestartsAfterMs : waitMs) || levelOf(incident) <= reported)
       return null;
+    const reporterId = open === undefined ? reporter.id : open.reporterId;
     const began = this.#deps.now() - ageMs;
     const at = new Date(began).toISOString();
     return {
@@ -181,7 +186,9 @@ export class IncidentTracker {
       title: shortened(incident.title, 300),
       body: shortened(incidentBody(incident) + (isDataUnknown ? `\n${unknownDataNote}` : ""), 3000),
       nodes: incident.nodes.slice(0, 16),
-      reporter: open?.reporter ?? reporter,
+      ...(incident.members?.length === incident.nodes.length && { members: incident.members.slice(0, 16) }),
+      reporter: open?.reporter ?? reporter.name,
+      ...(reporterId !== undefined && { reporterId }),
       hadQuorum: open?.hadQuorum ?? this.#deps.hasQuorum(),
       since: open?.since ?? at,
       at,
@@ -217,9 +224,9 @@ export class IncidentTracker {
 function wasReportedByOtherSide(open: Notice, { notices }: Ledger): boolean {
   if (open.hadQuorum || open.delivered.length > 0) return false;
   return notices.some(
-    ({ hadQuorum, nodes, since }) =>
+    ({ hadQuorum, nodes, members, since }) =>
       hadQuorum &&
-      nodes.includes(open.reporter) &&
+      (members && open.reporterId ? members.includes(open.reporterId) : nodes.includes(open.reporter)) &&
       Math.abs(Date.parse(since) - Date.parse(open.since)) < sameFailureMs,
   );
 }

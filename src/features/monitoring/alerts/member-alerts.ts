@@ -94,6 +94,7 @@ class MemberAlerts {
       store,
       destinations: this.destinations,
       channels: () => channelsIn(document.view().settings),
+      self,
       origin: () => ({ cluster: cluster.options.cluster.name, node: nameOf(self) }),
       observe: () => (this.#isSender() ? this.#observe(incidents()) : null),
       isQuiet: () => this.#isQuiet(),

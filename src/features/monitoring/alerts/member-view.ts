@@ -1,4 +1,5 @@
 import type { MemberStatus, MeshStatus } from "../../../api/contract/mesh-status.ts";
+import type { MemberRef } from "../../../health/condition.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { ShutdownRecord } from "../../cluster/shutdown/records.ts";
 
@@ -18,10 +19,10 @@ export function sendersAmong<Member extends { readonly id: PeerId; readonly hand
   return members.toSorted((a, b) => rank(a) - rank(b) || (a.handle < b.handle ? -1 : 1)).slice(0, maxSenders);
 }
 
-export function hiddenNodes({ members }: Pick<MeshStatus, "members">): string[] {
+export function hiddenNodes({ members }: Pick<MeshStatus, "members">): MemberRef[] {
   const isHidden = ({ presence, maintenance }: MemberStatus): boolean =>
     presence !== "alive" || maintenance === true;
-  return members.filter(isHidden).map(({ name }) => name);
+  return members.filter(isHidden).map(({ id, name }) => ({ id, name }));
 }
 
 export interface OwnSituation {

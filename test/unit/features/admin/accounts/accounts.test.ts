@@ -278,3 +278,13 @@ it("records an alert test that was not delivered as failed", async () => {
   await n1.activity.run("alice", call, async () => [{ name: "mail", error: "connection refused" }]);
   expect(n1.activity.list(1)).toMatchObject([{ outcome: "failed" }]);
 });
+
+it("records the name of a member that a request identifies by its ID", async () => {
+  const input = { node: "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA" };
+  await n1.activity.run(
+    "alice",
+    checkCall({ name: "cancelRemoval", input }, "administrator"),
+    async () => ({}),
+  );
+  expect(n1.activity.list(1)).toMatchObject([{ subject: n1.name }]);
+});

@@ -33,6 +33,14 @@ it.each([
   );
 });
 
+it("removes a member by its ID after the user has typed its name", () => {
+  const input = { node: "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA", dead: true };
+  const check = (confirm: string) =>
+    checkCall({ name: "removeMember", input, confirm }, "administrator", () => "n2");
+  expect(check("remove n2").input).toEqual(input);
+  expect(() => check("remove n3")).toThrow(refusedWith("CONFIRMATION_NEEDED"));
+});
+
 it("requires a confirmation for every route that removes or erases something", () => {
   const destructive = names.filter((name) => /^(remove|delete|wipe|replace|vacate|disconnect)/.test(name));
   // Removing a policy keeps its snapshots.

@@ -39,6 +39,7 @@ const deps = {
   memberPages: () => [],
   certificateFor: (host: string) => others.get(host) ?? pair,
   authority: () => null,
+  nodeName: (id) => id,
   call: vi.fn(async () => ({})),
 } satisfies PageServerDeps;
 let folder = "";

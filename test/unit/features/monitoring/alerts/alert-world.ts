@@ -167,12 +167,13 @@ export class AlertWorld {
       store: member.store,
       destinations,
       channels: () => channelsIn(this.settings),
+      self: member.name as PeerId,
       origin: () => ({ cluster: "home", node: member.name }),
       observe: () => ({
         incidents: member.incidents,
         isComplete: hasQuorum() && member.reachesCeph,
         hiddenNodes: this.members.flatMap((other) =>
-          other === member || peers().includes(other) ? [] : other.name,
+          other === member || peers().includes(other) ? [] : { id: other.name, name: other.name },
         ),
       }),
       isQuiet: () => silencedUntil(this.settings, Date.now()) !== null,

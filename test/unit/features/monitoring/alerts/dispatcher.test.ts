@@ -165,6 +165,21 @@ describe("the end of an incident", () => {
     expect(world.events).toEqual(["opened osd:3"]);
   });
 
+  it.each([
+    ["n2", ["resolved osd:5"]],
+    ["n3", []],
+  ])(
+    "of the member with the ID %s depends on that member, not on an offline namesake",
+    async (id, resolved) => {
+      world.see(disk, incident("osd:5", { nodes: ["n3"], members: [id] }));
+      await world.pass(40);
+      world.n3.kill();
+      world.see();
+      await world.pass(300);
+      expect(world.events).toEqual(["opened osd:3", "opened osd:5", ...resolved]);
+    },
+  );
+
   it("is not announced without a quorum", async () => {
     world.n1.kill();
     world.n2.kill();
@@ -281,6 +296,16 @@ describe("without a quorum", () => {
     world.see();
     await world.pass(600);
     expect(world.events).toEqual(["opened host:n1", "resolved host:n1"]);
+  });
+
+  it("an unplugged member reports its outage if the others have reported only its namesake", async () => {
+    world.see(incident("host:former", { nodes: ["n1"], members: ["former"] }));
+    Object.assign(world.n1, { side: 1, hasRoute: false, incidents: [noQuorum] });
+    await world.pass(300);
+    Object.assign(world.n1, { side: 0, hasRoute: true });
+    world.see();
+    await world.pass(600);
+    expect(world.events).toContain("resolved quorum");
   });
 
   it("an outage of the whole network is reported once, afterwards", async () => {
