@@ -21,7 +21,7 @@ import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limit
 import { ownFields, ownQuery } from "./microceph-fields.ts";
 import { outcomeReply, rejectedDryRun, wantsSteps } from "./microceph-replies.ts";
 import { addMicrocluster, type Successor } from "./microcluster.ts";
-import { callerOf, lookSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
+import { callerOf, jobPollSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
 
 /** Of the two seconds that an answer may take, what the operation gets. */
@@ -180,7 +180,11 @@ async function waitThere(
   id: string,
   context: RequestContext,
 ): Promise<Job> {
-  const asked = { method: "GET", path: `/1.0/jobs/${id}/wait?timeout=${lookSeconds}`, body: null } as const;
+  const asked = {
+    method: "GET",
+    path: `/1.0/jobs/${id}/wait?timeout=${jobPollSeconds}`,
+    body: null,
+  } as const;
   const reply = await forward(target, asked, context);
   if (reply?.status !== 200)
     throw new MicrocephError("PEER_UNREACHABLE", `${target} did not report the state of its job`);
@@ -189,7 +193,7 @@ async function waitThere(
 
 /** For one look at a job, until the caller leaves. A member that is busy with the job answers late. */
 function waiting(answer: FastifyReply): RequestContext {
-  return { signal: callerOf(answer), deadlineMs: 2 * lookSeconds * 1000 };
+  return { signal: callerOf(answer), deadlineMs: 2 * jobPollSeconds * 1000 };
 }
 
 function addEventStream(app: FastifyInstance, { events, streams }: RoutesDeps): void {

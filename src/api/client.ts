@@ -50,8 +50,8 @@ export interface EventOptions {
 
 export interface WaitOptions {
   readonly signal?: AbortSignal;
-  /** Called at every look at the job, about once a second; undefined while the daemon does not answer. */
-  readonly onLook?: (job: Job | undefined) => void;
+  /** Called after every poll of the job, about once a second; undefined while the daemon does not answer. */
+  readonly onPoll?: (job: Job | undefined) => void;
   /** How long the daemon may be away (restarting) before that is an error; default 30 s. */
   readonly patienceMs?: number;
 }
@@ -97,21 +97,21 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
 
   /** The job's end. A daemon that restarts meanwhile takes the job up again, so its absence is waited out. */
   async finishJob(started: Job, options: WaitOptions = {}): Promise<Job> {
-    const { signal, onLook, patienceMs = 30_000 } = options;
+    const { signal, onPoll, patienceMs = 30_000 } = options;
     let job = started;
     let awayAt: number | undefined;
-    onLook?.(job);
+    onPoll?.(job);
     while (job.state === "running") {
       try {
         job = await this.waitForJob({ id: job.id, timeout: 1 }, signal ? { signal } : {});
         awayAt = undefined;
-        onLook?.(job);
+        onPoll?.(job);
       } catch (error) {
         const away = isMicrocephError(error) && awayCodes.has(error.code);
         if (!away || signal?.aborted) throw error;
         awayAt ??= performance.now();
         if (performance.now() - awayAt > patienceMs) throw error;
-        onLook?.(undefined);
+        onPoll?.(undefined);
         await pause(500, signal);
       }
     }

@@ -6,8 +6,8 @@ import type { Handlers, RequestContext } from "./handlers.ts";
 import { forwardedHeader } from "./handlers.ts";
 import { busyMemberSeconds, longestWaitSeconds } from "./route.ts";
 
-/** Seconds of one look at a job whose end is waited for. */
-export const lookSeconds = 25;
+/** The timeout of one long poll for the end of a job. */
+export const jobPollSeconds = 25;
 
 /**
  * Whether the caller wants to hear of a job once it has ended, as MicroCeph answers: its clients take any answer for the
@@ -45,7 +45,7 @@ export function ownOutcome(
 ): Promise<Job> {
   return outcome(started, async (id) => {
     context.signal.throwIfAborted();
-    return handlers.waitForJob({ id, timeout: lookSeconds }, context);
+    return handlers.waitForJob({ id, timeout: jobPollSeconds }, context);
   });
 }
 

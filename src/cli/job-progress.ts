@@ -58,7 +58,7 @@ export async function followJob(
   try {
     const ended = await client.finishJob(started, {
       signal,
-      onLook: (look) => {
+      onPoll: (look) => {
         job = look;
         if (visible && (look?.state === undefined || look.state === "running")) show();
       },

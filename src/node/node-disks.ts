@@ -4,7 +4,7 @@ import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { DiskWatch } from "../ceph/disks/disk-watch.ts";
 import { type SurveyedDisk, surveyDisks } from "../ceph/disks/disks.ts";
 import { messageOf } from "../errors/microceph-error.ts";
-import { sharedLook } from "../process/shared-look.ts";
+import { coalesceCalls } from "../process/coalesce-calls.ts";
 
 export interface NodeDisksDeps {
   /** The devices that this node's OSDs own. */
@@ -24,7 +24,7 @@ export class NodeDisks {
   readonly #deps: NodeDisksDeps;
   readonly #watch: DiskWatch;
   #disks: readonly InventoryDisk[] = [];
-  readonly #sharedScan = sharedLook(() => this.#readDisks());
+  readonly #sharedScan = coalesceCalls(() => this.#readDisks());
   #scanning: Promise<void> | null = null;
   #seen = false;
   /** Why the last scan failed; null if it succeeded. */

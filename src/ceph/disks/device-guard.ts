@@ -1,6 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { sharedLook } from "../../process/shared-look.ts";
+import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
 import { diskTimeoutMs } from "./device-reads.ts";
 import { type BlockDevice, deviceNumber, isClaimed, listBlockDevices } from "./inventory.ts";
@@ -31,7 +31,7 @@ const programDeadlineMs = 30_000;
 export class DeviceGuard {
   readonly #deps: GuardDeps;
   /** Concurrent checks share one listing, because each check needs the list of all devices. */
-  readonly #devices = sharedLook(() => listBlockDevices(this.#deps.roots));
+  readonly #devices = coalesceCalls(() => listBlockDevices(this.#deps.roots));
 
   constructor(deps: GuardDeps) {
     this.#deps = deps;

@@ -6,7 +6,7 @@ interface Uptime {
   /** When `present` last changed. */
   turned: number;
   /** When the current outage began, ignoring brief returns; null if there is no outage. */
-  awaySince: number | null;
+  absentSince: number | null;
 }
 
 /**
@@ -23,14 +23,14 @@ export class Uptimes<Key> {
   note(key: Key, present: boolean, now: number): void {
     const uptime = this.#uptimes.get(key);
     if (uptime === undefined) {
-      this.#uptimes.set(key, { present, turned: now, awaySince: present ? null : now });
+      this.#uptimes.set(key, { present, turned: now, absentSince: present ? null : now });
       return;
     }
     this.#forget(uptime, now);
     if (uptime.present === present) return;
     uptime.present = present;
     uptime.turned = now;
-    if (!present) uptime.awaySince ??= now;
+    if (!present) uptime.absentSince ??= now;
   }
 
   /** Forgets all entries except those with these keys. */
@@ -42,11 +42,11 @@ export class Uptimes<Key> {
    * The duration of the current outage in milliseconds, ignoring brief returns; 0 if there is no outage or the
    * key is unknown.
    */
-  awayFor(key: Key, now: number): number {
+  absentFor(key: Key, now: number): number {
     const uptime = this.#uptimes.get(key);
     if (uptime === undefined) return 0;
     this.#forget(uptime, now);
-    return uptime.awaySince === null ? 0 : now - uptime.awaySince;
+    return uptime.absentSince === null ? 0 : now - uptime.absentSince;
   }
 
   /** For how many milliseconds the member or monitor has been online without interruption. */
@@ -56,7 +56,7 @@ export class Uptimes<Key> {
   }
 
   #forget(uptime: Uptime, now: number): void {
-    if (uptime.present && uptime.awaySince !== null && now - uptime.turned >= steadyMs)
-      uptime.awaySince = null;
+    if (uptime.present && uptime.absentSince !== null && now - uptime.turned >= steadyMs)
+      uptime.absentSince = null;
   }
 }

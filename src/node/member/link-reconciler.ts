@@ -7,8 +7,8 @@ import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import type { PeriodicTask } from "../../process/periodic-task.ts";
-import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
 import { isBrokenElsewhere, mayBeCutOff } from "./link-facts.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -39,7 +39,7 @@ export class LinkReconciler {
   readonly #silent = new Map<PeerId, AbortController>();
   /** The members that have come back since the last check for stuck connections. */
   readonly #back = new Set<PeerId>();
-  readonly #resetSoon = sharedLook(() => this.#reset());
+  readonly #resetSoon = coalesceCalls(() => this.#reset());
   readonly #askMonitor = (request: AdminRequest): Promise<Json> => {
     const { deps, handle } = this.#member;
     return askAdminSocket(deps.cephNode.deps.paths.adminSocket("mon", handle), request);

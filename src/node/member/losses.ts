@@ -67,7 +67,7 @@ export class Losses {
   }
 
   isLost(peer: PeerId, kind: Graced): boolean {
-    return this.#isOver(this.#members.awayFor(peer, this.#deps.now()), kind);
+    return this.#isOver(this.#members.absentFor(peer, this.#deps.now()), kind);
   }
 
   /** Whether a member has been online for long enough to replace a lost member. */
@@ -76,7 +76,7 @@ export class Losses {
   }
 
   isMonitorLost(name: string): boolean {
-    return this.#isOver(this.#monitors.awayFor(name, this.#deps.now()), "monitor");
+    return this.#isOver(this.#monitors.absentFor(name, this.#deps.now()), "monitor");
   }
 
   /**

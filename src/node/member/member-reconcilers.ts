@@ -7,9 +7,9 @@ import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
 import { kinds } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/monitors/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
+import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
-import { sharedLook } from "../../process/shared-look.ts";
 import type {
   FailedProbe,
   HeldVirtualIp,
@@ -84,7 +84,7 @@ export class MemberReconcilers {
   #virtualIps: readonly HeldVirtualIp[] = [];
   #memory: MemoryFacts | undefined;
   readonly #failedProbes = new Map<string, FailedProbe>();
-  readonly #publishSoon = sharedLook(() =>
+  readonly #publishSoon = coalesceCalls(() =>
     this.#gatherFacts().catch((error) =>
       this.#runtime.deps.log.warn(
         { error: messageOf(error) },
@@ -92,7 +92,7 @@ export class MemberReconcilers {
       ),
     ),
   );
-  readonly #publishThrottled = sharedLook(async () => {
+  readonly #publishThrottled = coalesceCalls(async () => {
     if (this.#stop.signal.aborted) return;
     this.#daemonsAge = daemonsEvery;
     await this.#publishSoon();

@@ -79,13 +79,13 @@ export class LabWorld implements World {
       const reply = await (client[route] as (input: object) => Promise<Partial<Job>>)(input);
       if (reply.kind === undefined || reply.state === undefined) return reply as Reply;
       let last = { step: "", at: performance.now() };
-      const onLook = (job?: Job): void => {
+      const onPoll = (job?: Job): void => {
         if (job?.step !== last.step) last = { step: job?.step ?? "", at: performance.now() };
         if (performance.now() - last.at < stalledMs) return;
         last.at = Number.POSITIVE_INFINITY;
         void this.onStall();
       };
-      const job = await client.finishJob(reply as Job, { onLook, signal: AbortSignal.timeout(480_000) });
+      const job = await client.finishJob(reply as Job, { onPoll, signal: AbortSignal.timeout(480_000) });
       if (job.error) throw jobError(job);
       if (route === "removeMember") await this.#forgetRemoved((job.result as { id: string }).id);
       return job.result as Reply;

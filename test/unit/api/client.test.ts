@@ -110,7 +110,7 @@ describe("jobs", () => {
     api.operations.jobSteps = ["one", "two"];
     const looks: string[] = [];
     const done = await api.client.finishJob(await api.client.addDisks({ path: "/dev/vdb" }), {
-      onLook: (job) => looks.push(job?.step ?? "away"),
+      onPoll: (job) => looks.push(job?.step ?? "away"),
     });
     expect(done).toMatchObject({
       state: "success",
@@ -125,7 +125,7 @@ describe("jobs", () => {
     await api.server.stop();
     const looks = new Set<string>();
     const done = await api.client.finishJob(job, {
-      onLook: (look) => {
+      onPoll: (look) => {
         if (!look && !looks.has("away")) void api.server.start();
         looks.add(look?.step ?? "away");
       },

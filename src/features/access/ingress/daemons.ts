@@ -27,7 +27,7 @@ import type { PriorityChange } from "./precedence.ts";
 import { type IngressConfig, ingressConfig } from "./spec.ts";
 
 const storedSchema = ingressConfig.extend({ interface: interfaceName });
-export type KeptIngress = z.infer<typeof storedSchema>;
+export type StoredIngress = z.infer<typeof storedSchema>;
 
 const programTimeoutMs = 20_000;
 /** The time that haproxy gets to load a new configuration. The signal is repeated at the interval below. */
@@ -48,7 +48,7 @@ export async function checkIngressPrograms(deps: Pick<DaemonDeps, "run">): Promi
 export async function ingressSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
-): Promise<KeptIngress | null> {
+): Promise<StoredIngress | null> {
   return readPersisted(files(deps.paths, handle).settings, storedSchema);
 }
 

@@ -2,7 +2,7 @@ import type { SharedName } from "../../../discovery/core/shared-name.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { sharedLook } from "../../../process/shared-look.ts";
+import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import { type LanName, lanNameOf, putRename } from "../../cluster/host-names/spec.ts";
 import { RunningAnnouncement } from "./announcement.ts";
 import type { ResponderState } from "./contract.ts";
@@ -29,7 +29,7 @@ export class Announcer implements Resident {
   #watched: { readonly member: MemberContext; readonly subscriptions: readonly (() => void)[] } | null = null;
   #stopped = false;
 
-  readonly follow = sharedLook(() =>
+  readonly follow = coalesceCalls(() =>
     this.#reconcile().catch((error: unknown) =>
       this.#node.log.warn({ error: messageOf(error) }, "could not announce the cluster's name"),
     ),

@@ -37,7 +37,7 @@ const storedSchema = z.object({
   /** Set until the previous gateway of this rank has been fenced. The gateway does not start before that. */
   unfenced: z.literal(true).optional(),
 });
-export type KeptNfs = z.infer<typeof storedSchema>;
+export type StoredNfs = z.infer<typeof storedSchema>;
 
 /** Throws MISSING_PROGRAM if ganesha is not installed. It is not part of Ceph's packages. */
 export async function checkNfsProgram(deps: Pick<DaemonDeps, "run">): Promise<void> {
@@ -45,14 +45,17 @@ export async function checkNfsProgram(deps: Pick<DaemonDeps, "run">): Promise<vo
 }
 
 /** The stored settings and exports of this node's NFS gateway; null if the node has none. Throws STATE_CORRUPT. */
-export async function keptNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle): Promise<KeptNfs | null> {
+export async function readStoredNfs(
+  deps: Pick<DaemonDeps, "paths">,
+  handle: Handle,
+): Promise<StoredNfs | null> {
   return readPersisted(files(deps.paths, handle).stored, storedSchema);
 }
 
 /** Writes the gateway's data directory, keyring, settings and exports. Idempotent. */
 export async function prepareNfs(
   deps: DaemonDeps,
-  gateway: { readonly handle: Handle; readonly key: string; readonly stored: KeptNfs },
+  gateway: { readonly handle: Handle; readonly key: string; readonly stored: StoredNfs },
 ): Promise<void> {
   const { handle, key, stored } = gateway;
   await prepareHostedDaemon(deps, "nfs", { handle, key, entity: entityOf(stored) });
@@ -62,7 +65,7 @@ export async function prepareNfs(
 export async function storeNfs(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
-  stored: KeptNfs,
+  stored: StoredNfs,
 ): Promise<void> {
   const { stored: storedPath } = files(deps.paths, handle);
   const text = `${JSON.stringify(stored)}\n`;
@@ -79,7 +82,7 @@ export async function startNfs(
   handle: Handle,
   { isConfigured = false } = {},
 ): Promise<void> {
-  const stored = await keptNfs(deps, handle);
+  const stored = await readStoredNfs(deps, handle);
   if (stored === null || stored.unfenced) return;
   const hasChanged = !isConfigured && (await configureNfs(deps, handle, stored));
   const unit = unitName("nfs", handle);
@@ -99,7 +102,7 @@ export async function reloadNfs({ runner }: Pick<DaemonDeps, "runner">, handle: 
 export async function configureNfs(
   deps: Pick<DaemonDeps, "paths" | "run" | "runner">,
   handle: Handle,
-  stored: KeptNfs,
+  stored: StoredNfs,
   { rejoin = false }: { readonly rejoin?: boolean } = {},
 ): Promise<boolean> {
   const { settings, rank, exports } = stored;
@@ -117,12 +120,12 @@ export async function configureNfs(
 }
 
 /** Applies the current exports to this node's gateway. @returns whether the exports have changed */
-export async function followExports(
+export async function reconcileExports(
   deps: DaemonDeps,
   handle: Handle,
   exports: readonly NfsExport[],
 ): Promise<boolean> {
-  const stored = await keptNfs(deps, handle);
+  const stored = await readStoredNfs(deps, handle);
   if (stored === null || JSON.stringify(stored.exports) === JSON.stringify(exports)) return false;
   await storeNfs(deps, handle, { ...stored, exports: [...exports] });
   await startNfs(deps, handle);
@@ -133,7 +136,7 @@ export async function followExports(
  * Runs `ganesha.nfsd` in the foreground (ganesha.nfsd(8)). Ceph's libraries find ceph.conf and the keyring only through
  * the environment.
  */
-function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): UnitSpec {
+function spec(paths: CephPaths, handle: Handle, { settings, rank }: StoredNfs): UnitSpec {
   const { config, keyring, pid } = files(paths, handle);
   const { port, bind, minVersion } = settings;
   const logging = ["-L", "STDERR", "-N", "NIV_EVENT"];
@@ -182,7 +185,7 @@ export async function waitNfsClaimed(
   since: number,
   wait: WaitOptions,
 ): Promise<void> {
-  const stored = await keptNfs(deps, handle);
+  const stored = await readStoredNfs(deps, handle);
   if (stored === null) return;
   await waitClaimed(deps, clientsOf(deps, handle, stored), since, wait);
 }
@@ -196,13 +199,13 @@ export async function fenceGraceRecords(
   deps: Pick<DaemonDeps, "paths" | "run">,
   ceph: Pick<CephCommands, "run">,
   handle: Handle,
-  stored: KeptNfs,
+  stored: StoredNfs,
 ): Promise<void> {
   for (const address of await graceWatchers(deps, clientsOf(deps, handle, stored)))
     await ceph.run(["osd", "blocklist", "add", address], { deadlineMs: programTimeoutMs, urgent: true });
 }
 
-function clientsOf({ paths }: Pick<DaemonDeps, "paths">, handle: Handle, stored: KeptNfs): NfsClients {
+function clientsOf({ paths }: Pick<DaemonDeps, "paths">, handle: Handle, stored: StoredNfs): NfsClients {
   const { config, keyring } = files(paths, handle);
   const identity = ["-c", paths.cephConf, "-n", entityOf(stored), "--keyring", keyring];
   return { config, identity, cluster: stored.settings.cluster, rank: stored.rank };
@@ -239,7 +242,7 @@ export async function nfsKey(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
 ): Promise<{ readonly entity: string; readonly key: string } | undefined> {
-  const stored = await keptNfs(deps, handle);
+  const stored = await readStoredNfs(deps, handle);
   if (stored === null) return undefined;
   const entity = entityOf(stored);
   const key = await hostedKey(deps, "nfs", { handle, entity });
@@ -247,7 +250,7 @@ export async function nfsKey(
 }
 
 /** The gateway's Ceph user. */
-function entityOf({ settings, rank }: Pick<KeptNfs, "settings" | "rank">): string {
+function entityOf({ settings, rank }: Pick<StoredNfs, "settings" | "rank">): string {
   return `client.${nfsUser({ cluster: settings.cluster, rank })}`;
 }
 

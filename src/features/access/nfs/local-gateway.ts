@@ -18,14 +18,14 @@ import {
   checkNfsProgram,
   configureNfs,
   fenceGraceRecords,
-  followExports,
-  type KeptNfs,
-  keptNfs,
   killNfs,
   nfsKey,
   prepareNfs,
+  readStoredNfs,
+  reconcileExports,
   removeNfs,
   runsNfs,
+  type StoredNfs,
   startNfs,
   storeNfs,
   waitNfsClaimed,
@@ -46,8 +46,8 @@ const reclaimTimeoutMs = 150_000;
 /** Clients that are in use reclaim their locks within this time after a failover. */
 const promptReclaimMs = 30_000;
 
-const userOf = ({ settings, rank }: KeptNfs): string => nfsUser({ cluster: settings.cluster, rank });
-const exportedBy = ({ exports }: KeptNfs): ReadonlySet<string> => new Set(exports.map(({ fs }) => fs));
+const userOf = ({ settings, rank }: StoredNfs): string => nfsUser({ cluster: settings.cluster, rank });
+const exportedBy = ({ exports }: StoredNfs): ReadonlySet<string> => new Set(exports.map(({ fs }) => fs));
 
 /** This node's NFS gateway. */
 export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
@@ -77,7 +77,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       const deps = this.#node;
       const handle = this.#node.handle;
       await checkNfsProgram(deps);
-      const before = await keptNfs(deps, handle);
+      const before = await readStoredNfs(deps, handle);
       const ownPort = before !== null && (await runsNfs(deps, handle)) ? before.settings.port : null;
       if (settings.port !== ownPort) await assertPortFreeOn(handle, settings.port);
       await confirm();
@@ -106,7 +106,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   }
 
   /** Does what it can while the metadata servers are awaited. @returns whether the gateway is configured for its start */
-  async #prepareStart(stored: KeptNfs): Promise<boolean> {
+  async #prepareStart(stored: StoredNfs): Promise<boolean> {
     const node = this.#node;
     const ceph = node.commands();
     if (ceph === null || (await runsNfs(node, node.handle))) return false;
@@ -132,7 +132,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
     const handle = this.#node.handle;
     let since = 0;
     await this.#here.inOrder(async () => {
-      const stored = await keptNfs(deps, handle);
+      const stored = await readStoredNfs(deps, handle);
       if (stored === null) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway`);
       // The installed version may need another configuration, and the gateways' pool may have been created again.
       await configureNfs(deps, handle, stored, { rejoin: true });
@@ -149,7 +149,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
    * ganesha 9 identifies its CephFS sessions differently from ganesha 6, so it does not reclaim them. The metadata
    * server would keep their capabilities for five minutes, and block every client that needs one.
    */
-  async #endFormerSessions(stored: KeptNfs, signal: AbortSignal): Promise<void> {
+  async #endFormerSessions(stored: StoredNfs, signal: AbortSignal): Promise<void> {
     const ceph = this.#node.commands();
     const pid = (await this.#node.runner.status(unitName("nfs", this.#node.handle)))?.pid ?? null;
     if (ceph === null || pid === null) return;
@@ -166,7 +166,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   /** A deployment has taken effect if its gateway runs, or if it has replaced the settings of an earlier one. */
   undo(config: NfsConfig): Promise<boolean> {
     return this.#here.inOrder(async () => {
-      const stored = await keptNfs(this.#node, this.#node.handle);
+      const stored = await readStoredNfs(this.#node, this.#node.handle);
       if (stored === null || stored.rank !== config.rank) return true;
       if (nfsFingerprint(stored.settings) !== nfsFingerprint(config)) return true;
       if (this.#here.isChanged || (await runsNfs(this.#node, this.#node.handle))) return false;
@@ -183,12 +183,12 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
 
   /** Applies the current exports. @returns whether they have changed */
   updateExports(exports: readonly NfsExport[]): Promise<boolean> {
-    return this.#here.inOrder(() => followExports(this.#node, this.#node.handle, exports));
+    return this.#here.inOrder(() => reconcileExports(this.#node, this.#node.handle, exports));
   }
 
   remove(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, async () => {
-      const stored = await keptNfs(this.#node, this.#node.handle);
+      const stored = await readStoredNfs(this.#node, this.#node.handle);
       await this.#stopAndDelete();
       const ceph = this.#node.commands();
       if (ceph === null || stored === null) return;
@@ -228,7 +228,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
     wait: WaitOptions,
     confirm?: () => Promise<void>,
   ): Promise<void> {
-    const stored = await keptNfs(this.#node, this.#node.handle);
+    const stored = await readStoredNfs(this.#node, this.#node.handle);
     if (stored === null || (await runsNfs(this.#node, this.#node.handle))) return;
     this.#node.log.info(
       { rank: stored.rank },
@@ -241,7 +241,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
         refusal = error;
         throw error;
       });
-      const current = await keptNfs(this.#node, this.#node.handle);
+      const current = await readStoredNfs(this.#node, this.#node.handle);
       return current?.rank === stored.rank ? exportedBy(current) : new Set();
     };
     await untilServed(this.#node.commands, userOf(stored), evicted, exported, wait).catch(
@@ -264,7 +264,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   }
 
   async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
-    const stored = await keptNfs(this.#node, this.#node.handle);
+    const stored = await readStoredNfs(this.#node, this.#node.handle);
     return stored && probeNfs(stored.settings.bind ?? "127.0.0.1", stored.settings.port, signal);
   }
 

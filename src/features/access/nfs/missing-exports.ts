@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
 import { readTail } from "../../../files/tail.ts";
 import type { Handle } from "../../../ids/ids.ts";
-import { keptNfs } from "./ganesha.ts";
+import { readStoredNfs } from "./ganesha.ts";
 
 const logBytes = 256 * 1024;
 /** What ganesha logs before it reads its exports, at its start and at a reload. */
@@ -21,7 +21,7 @@ export async function missingExports(
   const latestLog = log.slice(Math.max(0, ...reloadMarkers.map((marker) => log.lastIndexOf(marker))));
   const complaint = "Could not create export for (";
   if (!latestLog.includes(complaint)) return [];
-  const exports = (await keptNfs(deps, handle))?.exports ?? [];
+  const exports = (await readStoredNfs(deps, handle))?.exports ?? [];
   return exports
     .map(({ pseudo }) => pseudo)
     .filter((pseudo) => latestLog.includes(`${complaint}${pseudo}) to (`));

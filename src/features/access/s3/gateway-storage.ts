@@ -8,10 +8,10 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { disksPerHost, placedDisks } from "../../storage/pools/default-class.ts";
 import {
+  type DesiredPool,
   planStorage,
   type StorageCluster,
   type StoragePlan,
-  type WantedPool,
 } from "../../storage/pools/new-storage.ts";
 import type { StorageFields } from "../../storage/pools/storage-contract.ts";
 import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
@@ -54,7 +54,7 @@ export async function planGatewayStorage(
       isShared: true,
       pools: ({ data, metadata }) =>
         gatewayPools.map(
-          ({ name, pgNum, keys }): WantedPool => ({
+          ({ name, pgNum, keys }): DesiredPool => ({
             name,
             target: name === dataPool ? data : metadata,
             application: "rgw",

@@ -15,13 +15,13 @@ import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { GatewayProbe } from "./probe.ts";
 import {
   forgetOtherCertificates,
-  type KeptGateway,
   keepRgwSettings,
   loopback,
   prepareRgw,
   removeRgw,
   rgwSettings,
   runsRgw,
+  type StoredGateway,
   startRgw,
   waitRgwServing,
 } from "./radosgw.ts";
@@ -137,7 +137,7 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   }
 
   /** Adds the address on which the gateway listens, unless it listens on all. Throws ADDRESS_UNAVAILABLE. */
-  async #withAddress({ port, tls }: GatewayConfig, before: KeptGateway | null): Promise<KeptGateway> {
+  async #withAddress({ port, tls }: GatewayConfig, before: StoredGateway | null): Promise<StoredGateway> {
     const config = { port, ...(tls === undefined ? {} : { tls }) };
     const virtualPorts = await this.#node.virtualPorts();
     if (virtualPorts === null) return config;

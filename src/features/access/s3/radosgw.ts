@@ -20,7 +20,7 @@ import { type GatewayConfig, gatewayConfig, portsOf } from "./spec.ts";
  * `address` is set if the virtual IP uses the same port. The gateway then listens on that address instead of on all.
  */
 const storedSettings = gatewayConfig.extend({ address: ipAddress.optional() });
-export type KeptGateway = z.infer<typeof storedSettings>;
+export type StoredGateway = z.infer<typeof storedSettings>;
 
 /** The gateway also listens on this address, so that the local microcephd can probe the gateway. */
 export const loopback = "127.0.0.1";
@@ -37,7 +37,7 @@ export async function prepareRgw(
   gateway: {
     readonly handle: Handle;
     readonly key: string;
-    readonly settings: KeptGateway;
+    readonly settings: StoredGateway;
     readonly pair: { readonly certificate: string; readonly key: string } | undefined;
   },
 ): Promise<void> {
@@ -55,7 +55,7 @@ export async function prepareRgw(
 export async function keepRgwSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
-  settings: KeptGateway,
+  settings: StoredGateway,
 ): Promise<void> {
   const text = `${JSON.stringify(settings)}\n`;
   const path = settingsPath(deps.paths, handle);
@@ -66,7 +66,7 @@ export async function keepRgwSettings(
 export async function rgwSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
-): Promise<KeptGateway | null> {
+): Promise<StoredGateway | null> {
   return readPersisted(settingsPath(deps.paths, handle), storedSettings);
 }
 
@@ -81,7 +81,7 @@ export async function startRgw(deps: DaemonDeps, handle: Handle): Promise<void> 
 }
 
 /** Runs `radosgw` in the foreground (radosgw(8)). */
-function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: KeptGateway): UnitSpec {
+function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: StoredGateway): UnitSpec {
   const keyring = join(paths.dataDir("rgw", handle), "keyring");
   const listenOn = (prefix: string, one: number): string[] =>
     address === undefined

@@ -95,7 +95,7 @@ async function defaultFileSystem({ cluster, ceph, signal }: Request): Promise<st
 }
 
 /** Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private. */
-export async function refuseOpeningKeptFiles(
+export async function refuseExposingRetainedFiles(
   settings: ShareSettings,
   { cluster, ceph, signal }: Request,
 ): Promise<void> {

@@ -31,7 +31,7 @@ import { addPendingUser, discardPendingUser } from "../users/pending-user.ts";
 import {
   checkServable,
   type Enabled,
-  refuseOpeningKeptFiles,
+  refuseExposingRetainedFiles,
   refuseOtherShare,
   shareNamed,
 } from "./checks.ts";
@@ -81,7 +81,7 @@ async function runCreation(request: Shape<typeof shareCreation>, work: CephWork)
   // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
   report(11, "preparing the schedule for snapshots");
   await prepareSchedules(cluster, ceph, settings.fs, signal);
-  if (request.checksKeptFiles) await refuseOpeningKeptFiles(settings, work);
+  if (request.checksKeptFiles) await refuseExposingRetainedFiles(settings, work);
   if (request.vip !== undefined) {
     await enableVirtualIp(request.vip, work);
     // Only now is it known which members need the gateways' packages.

@@ -8,14 +8,14 @@ import { desiredOf } from "./served.ts";
 export const smbReconcilers: ReconcilerFactory = (member) => [
   applyShares(member),
   restartUnsafeGateway(member),
-  followSnapshots(member),
+  snapshotsReconciler(member),
 ];
 
 /** Ceph takes scheduled snapshots by itself, and announces them nowhere. */
 const snapshotPollIntervalMs = 60_000;
 
 /** Keeps the Previous Versions of all SMB shares up to date, if this node has the gateway. */
-function followSnapshots(member: Pick<MemberContext, "deps" | "document" | "cephView">): Reconciler {
+function snapshotsReconciler(member: Pick<MemberContext, "deps" | "document" | "cephView">): Reconciler {
   const { deps, document } = member;
   const gateway = deps.cephNode.daemons.of(smbKind);
   let last = { paths: "", at: Number.NEGATIVE_INFINITY };

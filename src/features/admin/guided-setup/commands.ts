@@ -9,7 +9,7 @@ import { adviceText } from "../../monitoring/advise/advice-text.ts";
 import type { DiskReport } from "../../storage/disks/contract.ts";
 
 /** Milliseconds between two looks at whether the cluster has taken this node. */
-const lookMs = 1_000;
+const pollIntervalMs = 1_000;
 
 const initCommand = command(
   "init",
@@ -129,7 +129,7 @@ class Guide {
       const waiting = self.waitingFor ?? "the cluster is admitting this node";
       if (waiting !== said) this.#say(`Waiting: ${waiting}`);
       said = waiting;
-      await io.pause(lookMs);
+      await io.pause(pollIntervalMs);
     }
   }
 

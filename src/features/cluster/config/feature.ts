@@ -14,7 +14,7 @@ import {
 import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
 import { narrowCapabilities } from "./narrow-capabilities.ts";
 import { reconcileOlderKeys } from "./older-key-reconciler.ts";
-import { followClientOptions, limitLogs, mendSettings } from "./reconcilers.ts";
+import { clientOptionsReconciler, limitLogs, mendSettings } from "./reconcilers.ts";
 
 const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
   await checkConfig(cluster, request, signal);
@@ -28,7 +28,7 @@ export const feature: Feature<typeof configEndpoints> = {
   jobs: [changeConfigJob, encryptionJob],
   conditions: ({ cluster }) => (cluster === null ? [] : encryptionConditions(cluster)),
   reconcilers: (member) => [
-    ...followClientOptions(member),
+    ...clientOptionsReconciler(member),
     ...limitLogs(member),
     ...mendSettings(member),
     ...reconcileOlderKeys(member),

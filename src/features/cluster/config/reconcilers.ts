@@ -5,7 +5,7 @@ import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { clientOptionsOf } from "./client-options.ts";
 
 /** What the document says to clients on this host is in its ceph.conf. */
-export const followClientOptions: ReconcilerFactory = ({ deps, document, handle }) => [
+export const clientOptionsReconciler: ReconcilerFactory = ({ deps, document, handle }) => [
   {
     triggers: ["document"],
     failureMessage: "the client options could not be written to ceph.conf",

@@ -4,7 +4,7 @@ import { daemonSlice } from "../../../ceph/runner/start-supervisor.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext, ReconcilersContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { sharedLook } from "../../../process/shared-look.ts";
+import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import type { MemoryFacts, NodeFacts } from "../../../state/document/cluster-document.ts";
 import { applyBudget, type BudgetDeps, type BudgetResult, publishedOperatorValues } from "./apply-budget.ts";
 import { configuredBudget } from "./budget-setting.ts";
@@ -56,7 +56,7 @@ export class MemoryReconciler implements Resident {
   }
 
   /** Runs a round that begins after this call. Resolves with null unless this node is a member. */
-  readonly reconcile: () => Promise<MemoryFacts | null> = sharedLook(() =>
+  readonly reconcile: () => Promise<MemoryFacts | null> = coalesceCalls(() =>
     this.follow().then(() => this.#round()),
   );
 

@@ -2,12 +2,12 @@ import { kinds } from "../../../control/decisions.ts";
 import { networksExecutor } from "../../../control/monitors/networks.ts";
 import { unlessGuest } from "../../../control/monitors/origin.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { addressChangeReconciler } from "./address-change-reconciler.ts";
 import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";
 import { networkConditions } from "./conditions.ts";
 import { networkEndpoints } from "./contract.ts";
-import { followMove } from "./follow-move.ts";
 import { moveKey, networksPlanner, specKey } from "./planner.ts";
-import { followClusterNetwork } from "./publish-cluster-network.ts";
+import { clusterNetworkReconciler } from "./publish-cluster-network.ts";
 
 /** Ceph's networks. */
 export const feature: Feature<typeof networkEndpoints> = {
@@ -15,7 +15,7 @@ export const feature: Feature<typeof networkEndpoints> = {
   operationSettings: [specKey, moveKey],
   jobs: [networksJob],
   conditions: networkConditions,
-  reconcilers: (member) => [...followMove(member), ...followClusterNetwork(member)],
+  reconcilers: (member) => [...addressChangeReconciler(member), ...clusterNetworkReconciler(member)],
   decisions: (member) => ({
     planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },
     executors: (deps) => ({ [kinds.networks]: networksExecutor(deps) }),

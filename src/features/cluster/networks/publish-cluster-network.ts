@@ -33,7 +33,7 @@ export async function publishClusterNetwork(
 }
 
 /** Each voter checks the copy after its start, and after each change of the cluster network. */
-export const followClusterNetwork: ReconcilerFactory = (member) => {
+export const clusterNetworkReconciler: ReconcilerFactory = (member) => {
   let published: string | null | undefined;
   const run = async (signal: AbortSignal): Promise<void> => {
     const network = networksOf(member.journal.entries())?.clusterNetwork;

@@ -20,7 +20,7 @@ export const rollingKinds = {
 } as const;
 const rollingJobs: readonly string[] = Object.values(rollingKinds);
 const askMs = 10_000;
-const lookMs = 2_000;
+const pollIntervalMs = 2_000;
 /** Other members, including older versions, recognise a waiting job by this exact text. Never change it. */
 const waits = "other daemons are being restarted first";
 
@@ -63,7 +63,7 @@ export async function untilTurn(tools: NodeWork): Promise<void> {
     const own = jobs.find(({ id }) => id === tools.id);
     if (jobs.every((other) => other === own || (own !== undefined && givesWay(other, own)))) break;
     tools.report(0, waits);
-    await tools.daemon.events.next(tools.signal, lookMs);
+    await tools.daemon.events.next(tools.signal, pollIntervalMs);
   }
   // Report a new step at once, so that other jobs no longer see this one as waiting.
   tools.report(0, "comparing the running and installed versions");

@@ -17,7 +17,7 @@ import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
 import { renameMember } from "./rename-member.ts";
-import { followStandbyMonitors } from "./standby-monitors.ts";
+import { standbyMonitorsReconciler } from "./standby-monitors.ts";
 import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
 import { unrotatedPrefix } from "./unrotated-keys.ts";
 
@@ -28,7 +28,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
   jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,
   decisions: memberDecisions,
-  reconcilers: followStandbyMonitors,
+  reconcilers: standbyMonitorsReconciler,
   handlers: {
     bootstrap: (request, { daemon, start, join }) => {
       if (meetsCluster(daemon)) return join(bootstrapFormedJob, request);

@@ -4,7 +4,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 
 /** Milliseconds until the daemon must have started anew, and between two looks. */
 const restartMs = 60_000;
-const lookMs = 200;
+const pollIntervalMs = 200;
 
 /** The node once its daemon has started anew. Throws NOT_READY when that does not come. */
 export async function freshSelf(session: Session, former: string): Promise<SelfStatus> {
@@ -20,6 +20,6 @@ export async function freshSelf(session: Session, former: string): Promise<SelfS
       throw new MicrocephError("CANCELLED", "stopped waiting; the reset continues in the background");
     if (io.now() - startedAt > restartMs)
       throw new MicrocephError("NOT_READY", "the daemon has not restarted yet");
-    await io.pause(lookMs);
+    await io.pause(pollIntervalMs);
   }
 }

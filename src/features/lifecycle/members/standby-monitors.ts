@@ -8,7 +8,7 @@ import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 
 /** Keeps the oldest members in this node's `mon host` while the cluster has fewer than three monitors. */
-export const followStandbyMonitors: ReconcilerFactory = (member) => [
+export const standbyMonitorsReconciler: ReconcilerFactory = (member) => [
   {
     triggers: ["journal", "document"],
     failureMessage: "the members' addresses could not be written to ceph.conf",

@@ -9,8 +9,8 @@ import { osdId } from "../../../ids/ids.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
+import { owesKeysToMonitors } from "./daemon-keys-reconciler.ts";
 import { type KeyedUnit, KeyRepair } from "./key-repair.ts";
-import { owesKeysToMonitors } from "./tell-keys.ts";
 
 /** A running daemon needs its key again only when its tickets expire, after an hour. */
 const checkIntervalMs = 300_000;

@@ -5,6 +5,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { monitorReportOf } from "../../../node/member/monitor-report.ts";
 import { restartBlocklisted } from "./blocklisted.ts";
 import { recoveryEndpoints } from "./contract.ts";
+import { daemonKeysReconciler } from "./daemon-keys-reconciler.ts";
 import { adminKeyConditions, restoreAdminKey, restoredSetting } from "./deleted-admin-key.ts";
 import { repairDaemonKeys } from "./deleted-keys.ts";
 import { DiskKeyWatch, diskKeyConditions, lostKeyPrefix } from "./lost-disk-keys.ts";
@@ -13,7 +14,6 @@ import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recov
 import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
 import { watchOsds } from "./osd-watch.ts";
 import { planRecovery, recover, recoverJob } from "./recovery.ts";
-import { tellKeys } from "./tell-keys.ts";
 
 /** When most of what decides is lost, or all monitors; and a node that starts afresh. */
 export const feature: Feature<typeof recoveryEndpoints> = {
@@ -23,8 +23,8 @@ export const feature: Feature<typeof recoveryEndpoints> = {
   resident: DiskKeyWatch,
   conditions: (node) => [...adminKeyConditions(node), ...diskKeyConditions(node)],
   reconcilers: (member) =>
-    [tellKeys, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap((reconcilers) =>
-      reconcilers(member),
+    [daemonKeysReconciler, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap(
+      (reconcilers) => reconcilers(member),
     ),
   decisions: (member, leader) => ({
     planners: {

@@ -17,8 +17,8 @@ import { type Decision, isDuringMonitorChange, isFalseAlarm } from "./expected-d
 
 const dayMs = 86_400_000;
 const keptMs = 30 * dayMs;
-export const keptDumps = 100;
-export const keptLogs = 10;
+export const maxStoredDumps = 100;
+export const maxStoredLogs = 10;
 /** A daemon that crashes in a loop must not fill the monitors' store. */
 export const reportsPerDay = 10;
 /** The manager refuses commands while it loads its modules, but it refuses a malformed report for ever. */
@@ -119,7 +119,7 @@ export class CrashReporter {
     const kept: Dump[] = [];
     const metadata = new Map<string, CrashMetadata | null>();
     for (const dump of await listDumps(directory)) {
-      const isSurplus = kept.length >= keptDumps || this.#deps.now() - dump.at > keptMs;
+      const isSurplus = kept.length >= maxStoredDumps || this.#deps.now() - dump.at > keptMs;
       const meta = isSurplus
         ? null
         : (this.#metadata.get(dump.id) ?? (await readMetadata(directory, dump.id)) ?? null);
@@ -133,7 +133,7 @@ export class CrashReporter {
     const hasChanged = kept.some(({ id }) => !this.#metadata.has(id));
     // The dump of a manager module has no log.
     const withLogs = kept.filter(({ id }) => metadata.get(id)?.mgr_module === undefined);
-    if (hasChanged) for (const { id } of withLogs.slice(keptLogs)) await removeLog(directory, id);
+    if (hasChanged) for (const { id } of withLogs.slice(maxStoredLogs)) await removeLog(directory, id);
     this.#metadata = metadata;
     return kept;
   }

@@ -67,7 +67,7 @@ export function daemonDecisions(entries: readonly Entry[], member: About, type: 
 }
 
 /** `2026-12-23 08:46 UTC: monitor n2 is in quorum: 3 members need 3 monitors, there are 1` */
-export function told({ state, reason, openedAt, closedAt }: Entry): string {
+export function decisionLine({ state, reason, openedAt, closedAt }: Entry): string {
   const at = `${(closedAt ?? openedAt).slice(0, 16).replace("T", " ")} UTC`;
   return state === "open" ? `since ${at}, not done yet: ${reason}` : `${at}: ${reason}`;
 }

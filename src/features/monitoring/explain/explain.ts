@@ -22,7 +22,7 @@ import { readFrom } from "../../../node/member-job.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
-import { daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
+import { daemonDecisions, decisionLine, isOfOsd, lastDecisions, partOf } from "./decisions-about.ts";
 import { shownSubject } from "./shown-subject.ts";
 
 const leaderTimeoutMs = 8_000;
@@ -96,7 +96,7 @@ function memberReasons(
     ...(handle === name
       ? []
       : [`its name in Ceph is ${handle}, which was assigned at admission and does not change`]),
-    ...lastDecisions(entries, { id, handle }).map(told),
+    ...lastDecisions(entries, { id, handle }).map(decisionLine),
     ...disks.map((disk) => `osd.${disk.osd} ${diskText(disk)}`),
   ];
 }
@@ -123,7 +123,7 @@ function osdReasons(
   }
   const now =
     disk === undefined ? `no member has ${subject}` : `${subject} is on ${disk.location}, ${diskText(disk)}`;
-  return [now, ...decisions.slice(-maxDecisions).map(told)];
+  return [now, ...decisions.slice(-maxDecisions).map(decisionLine)];
 }
 
 /** For a subject such as `mon.n1`: the latest decisions about that daemon, oldest first. */
@@ -134,7 +134,7 @@ function daemonReasons(cluster: KnowsMembers & KnowsServices, subject: string): 
   if (member === undefined) return null;
   const decisions = daemonDecisions(cluster.journal.entries(), member, type);
   if (decisions.length === 0) return [`no ${type} was ever placed on ${member.name}`];
-  return decisions.slice(-maxDecisions).map(told);
+  return decisions.slice(-maxDecisions).map(decisionLine);
 }
 
 /** For a subject such as `mgr` or `mds`: the last decision about each daemon of that type. */
@@ -142,7 +142,7 @@ function typeReasons(cluster: KnowsMembers & KnowsServices, type: string): strin
   if (!daemonTypes(cluster).includes(type)) return null;
   const entries = cluster.journal.entries().filter(({ state }) => state !== "abandoned");
   return namedMembers(cluster).flatMap((member) =>
-    daemonDecisions(entries, member, type).slice(-1).map(told),
+    daemonDecisions(entries, member, type).slice(-1).map(decisionLine),
   );
 }
 

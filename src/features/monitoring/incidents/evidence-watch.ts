@@ -4,7 +4,7 @@ import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { osdHosts } from "../../../node/member/cluster-report.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { sharedLook } from "../../../process/shared-look.ts";
+import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import { shutdownRecords } from "../../cluster/shutdown/records.ts";
 import { CapacityWatch, type MemberWatch } from "../../storage/capacity/capacity-watch.ts";
 import { CephEvidence, type EvidenceDeps } from "./ceph-evidence.ts";
@@ -46,7 +46,7 @@ export class MemberEvidence {
   readonly #stop = new AbortController();
   #isStarted = false;
   #update: Promise<void> | null = null;
-  readonly #readInTurn = sharedLook(() =>
+  readonly #readInTurn = coalesceCalls(() =>
     this.#read().catch((error: unknown) =>
       this.capacity.cluster.deps.log.debug(
         { error: messageOf(error) },

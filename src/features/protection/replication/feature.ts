@@ -16,7 +16,7 @@ import {
   listFileReplication,
 } from "./file-replication.ts";
 import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
-import { followRemotes, reconnectMirrors } from "./reconcilers.ts";
+import { reconnectMirrors, remoteFilesReconciler } from "./reconcilers.ts";
 import { exportCluster, importEntry, importRemote, listRemotes } from "./remotes.ts";
 import { demoteSiteJob, promoteSiteJob, removeRemote, startTurn } from "./replicated-site.ts";
 import {
@@ -41,7 +41,8 @@ export const feature: Feature<typeof replicationEndpoints> = {
   endpoints: replicationEndpoints,
   entries: [importEntry, knownClusterEntry, mirrorStateEntry],
   jobs: [promoteSiteJob, demoteSiteJob],
-  reconcilers: (member) => [followRemotes, reconnectMirrors, watchMirrors].flatMap((make) => make(member)),
+  reconcilers: (member) =>
+    [remoteFilesReconciler, reconnectMirrors, watchMirrors].flatMap((make) => make(member)),
   conditions: (node) =>
     mirrorConditions(mirrorStateEntry.get(node.cluster?.document.view().services ?? {}), node.now()),
   services: [imageMirrorKind, fileMirrorKind],

@@ -31,7 +31,7 @@ import { fileSystemPeers } from "./peers.ts";
 import { remoteOf } from "./remotes.ts";
 
 const callMs = 60_000;
-const lookMs = 1000;
+const pollIntervalMs = 1000;
 const askMs = 10_000;
 const releaseMs = 20_000;
 /** The manager's module, and where it keeps in a file system's metadata pool which folders are mirrored. */
@@ -256,7 +256,7 @@ async function release(
   });
   const look = async (): Promise<true | undefined> =>
     (await foldersOf(cluster, volume, call)).includes(path) ? undefined : true;
-  const wait = { ...call, deadlineMs: releaseMs, intervalMs: lookMs };
+  const wait = { ...call, deadlineMs: releaseMs, intervalMs: pollIntervalMs };
   await waitUntil(`mirroring of ${path} to stop`, look, wait).catch((error: unknown) => {
     if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
   });

@@ -6,7 +6,7 @@ import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
 import { importsOf, writeRemoteFiles } from "./remotes.ts";
 
 /** Each member has NAME.conf and NAME.keyring of every imported site. Ceph is asked at the start and after a change. */
-export const followRemotes: ReconcilerFactory = (member) => {
+export const remoteFilesReconciler: ReconcilerFactory = (member) => {
   let followed: string | undefined;
   return [
     {

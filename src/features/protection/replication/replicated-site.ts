@@ -11,7 +11,7 @@ import { forcePromotion } from "./forced-promotion.ts";
 import { bypassedAt, type ConnectedClient, kernelUsers } from "./kernel-clients.ts";
 import { forgetRemote, listRemotes } from "./remotes.ts";
 import { isSnapshotPrimary, readSchedules, setSchedule } from "./schedules.ts";
-import { type Asker, callMs, handOverMs, here, lookMs, specOf } from "./site-rbd.ts";
+import { type Asker, callMs, handOverMs, here, pollIntervalMs, specOf } from "./site-rbd.ts";
 import {
   isPrimaryElsewhere,
   type SurveyedImage,
@@ -103,7 +103,7 @@ async function turnSite(
     };
     await Promise.all(Array.from({ length: isForced ? parallelForcedPromotions : 1 }, work));
     // Another site's demotion takes its time to arrive here.
-    if (refused.length > 0) await delay(lookMs, undefined, { signal: tools.signal });
+    if (refused.length > 0) await delay(pollIntervalMs, undefined, { signal: tools.signal });
   }
 }
 

@@ -15,8 +15,8 @@ import {
   callMs,
   handOverMs,
   here,
-  lookMs,
   namespaceOf,
+  pollIntervalMs,
   type Rbd,
   rbdAt,
   removeJournal,
@@ -206,7 +206,11 @@ async function disablePool(asker: Asker, surveyed: SurveyedPool, confirmed: bool
     await rbd.run("mirror", "pool", "disable", pool);
   };
   // The other site's daemon enters itself as a peer until it sees, within half a minute, that mirroring has ended.
-  await whileRefused(["EBUSY"], part, { deadlineMs: handOverMs, intervalMs: lookMs, signal: asker.signal });
+  await whileRefused(["EBUSY"], part, {
+    deadlineMs: handOverMs,
+    intervalMs: pollIntervalMs,
+    signal: asker.signal,
+  });
 }
 
 const remoteImage = z.object({ mirroring: z.object({ global_id: z.string(), primary: z.boolean() }) });

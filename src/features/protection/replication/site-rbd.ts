@@ -6,7 +6,7 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 export const callMs = 60_000;
 /** Milliseconds that what one site does has to arrive at the other. */
 export const handOverMs = 120_000;
-export const lookMs = 1000;
+export const pollIntervalMs = 1000;
 
 /** `rbd mirror pool info`, as far as it is used. */
 const poolInfo = z.object({

@@ -18,10 +18,10 @@ import {
 } from "./carriers.ts";
 import { type Choice, type ChooseDeps, chooseDisks, type DiskResult } from "./choose-disks.ts";
 import type { DiskReport } from "./contract.ts";
+import { type DesiredDisks, type DesiredOsd, desiredDisks } from "./desired-disks.ts";
 import { dryRunFields } from "./dry-run-fields.ts";
 import { failedDisk } from "./failed-disk.ts";
 import { presetClass } from "./new-disk-class.ts";
-import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts";
 
 export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   readonly daemons: DaemonDeps;
@@ -33,7 +33,7 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
    * Runs once before the first of these OSDs is registered, and returns warnings. It must be idempotent. It also runs in a
    * dry run, and must change nothing then.
    */
-  readonly beforeJoining?: (osds: readonly WantedOsd[]) => Promise<string[]>;
+  readonly beforeJoining?: (osds: readonly DesiredOsd[]) => Promise<string[]>;
   /** Runs after an OSD is formatted, right before it starts. */
   readonly beforeStart?: () => Promise<void>;
   /** The warnings that apply if this node gets so many more OSDs. */
@@ -144,11 +144,14 @@ function resultOf<T>(result: PromiseSettledResult<T>): T {
 }
 
 /** Returns the choice of an earlier run, or else makes one and stores it before anything is created. */
-async function storedChoice(tools: AddDisksTools, choose: () => Promise<WantedDisks>): Promise<WantedDisks> {
-  const before = wantedDisks.safeParse(tools.memory);
+async function storedChoice(
+  tools: AddDisksTools,
+  choose: () => Promise<DesiredDisks>,
+): Promise<DesiredDisks> {
+  const before = desiredDisks.safeParse(tools.memory);
   if (before.success) return before.data;
   const { wanted, refused, carriers, warnings } = await choose();
-  const memory: WantedDisks = { wanted, refused, carriers, ...warningsField(warnings) };
+  const memory: DesiredDisks = { wanted, refused, carriers, ...warningsField(warnings) };
   tools.remember(memory as unknown as Json);
   return memory;
 }
@@ -165,7 +168,7 @@ interface Work {
 }
 
 async function start(
-  { wanted, carriers }: WantedDisks,
+  { wanted, carriers }: DesiredDisks,
   request: AddRequest,
   deps: CreationDeps,
   tools: AddDisksTools,
@@ -189,9 +192,9 @@ async function start(
 
 /** Returns a function that reports an OSD's latest step, together with the number of OSDs that are up. */
 function progressReporter(
-  wanted: readonly WantedOsd[],
+  wanted: readonly DesiredOsd[],
   tools: AddDisksTools,
-): (osd: WantedOsd, step: OsdStep, id: OsdId | null) => void {
+): (osd: DesiredOsd, step: OsdStep, id: OsdId | null) => void {
   const progress = new Map(wanted.map(({ uuid }) => [uuid, 0]));
   return (osd, step, id) => {
     progress.set(osd.uuid, stepShare[step]);
@@ -205,7 +208,7 @@ function progressReporter(
 
 /** Creates the partitions of an OSD and writes its plan, which marks its devices as taken. Idempotent. */
 async function claimDevices(
-  osd: WantedOsd,
+  osd: DesiredOsd,
   ready: ReadonlyMap<string, Promise<void>>,
   request: AddRequest,
   deps: AddDisksDeps,
@@ -245,7 +248,7 @@ function encrypted(aux: OsdAux | null, wanted: boolean | undefined): OsdAux | nu
 /**
  * The lock keys of the whole disks that an OSD uses, so that a second request for a disk sees what the first has taken.
  */
-async function diskKeys(osd: WantedOsd, deps: AddDisksDeps): Promise<string[]> {
+async function diskKeys(osd: DesiredOsd, deps: AddDisksDeps): Promise<string[]> {
   const named = [osd.wal, osd.db].flatMap((aux) => (aux?.kind === "device" ? [aux.path] : []));
   const disks = await Promise.all(named.map(async (path) => (await deps.inspect(path)).disk));
   if (osd.source.kind === "device") disks.push(osd.source.disk);
@@ -253,7 +256,7 @@ async function diskKeys(osd: WantedOsd, deps: AddDisksDeps): Promise<string[]> {
 }
 
 async function createOsd(
-  osd: WantedOsd,
+  osd: DesiredOsd,
   { deviceClass }: AddRequest,
   taken: Promise<void>,
   deps: CreationDeps,
@@ -294,7 +297,7 @@ async function createOsd(
 }
 
 /** Erases whatever a failed creation has written to the OSD's devices, so that they are empty again. */
-async function eraseDevices({ uuid, source, wal, db }: WantedOsd, deps: AddDisksDeps): Promise<void> {
+async function eraseDevices({ uuid, source, wal, db }: DesiredOsd, deps: AddDisksDeps): Promise<void> {
   for (const part of [source, wal, db]) {
     if (part?.kind !== "device") continue;
     const device = await deps.guard.toErase(part.path, markOf(uuid));
@@ -313,7 +316,7 @@ async function isFinished(uuid: string, deps: AddDisksDeps): Promise<boolean> {
 }
 
 function dryRun({ wanted, carriers, devices, warnings }: Choice, { wal, db }: AddRequest): DiskReport {
-  const planned = (kind: "wal" | "db", osd: WantedOsd) => {
+  const planned = (kind: "wal" | "db", osd: DesiredOsd) => {
     const aux = osd[kind];
     if (aux?.kind !== "partition") return null;
     const action = carriers.find(({ path }) => path === aux.carrier)?.action ?? "append";

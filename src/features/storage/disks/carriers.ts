@@ -13,7 +13,7 @@ import {
 } from "../../../ceph/disks/partitions.ts";
 import type { WritableDevice } from "../../../ceph/disks/writable-device.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { WantedAux, WantedCarrier, WantedOsd } from "./wanted-disks.ts";
+import type { DesiredAux, DesiredCarrier, DesiredOsd } from "./desired-disks.ts";
 
 export interface CarrierDeps extends PartitionDeps {
   /** Reads the facts of a device. Throws if there is no such block device. */
@@ -26,7 +26,7 @@ export interface CarrierDeps extends PartitionDeps {
  * Prepares a disk for WAL and database partitions. Idempotent: a table that an earlier run wrote is recognised by its
  * UUID.
  */
-export async function prepareCarrier(carrier: WantedCarrier, deps: CarrierDeps): Promise<void> {
+export async function prepareCarrier(carrier: DesiredCarrier, deps: CarrierDeps): Promise<void> {
   const present = await readTable(carrier.path, deps);
   if (present?.id === carrier.table) return;
   switch (carrier.action) {
@@ -51,8 +51,8 @@ export async function prepareCarrier(carrier: WantedCarrier, deps: CarrierDeps):
  */
 export async function prepareAux(
   kind: AuxKind,
-  osd: WantedOsd,
-  aux: WantedAux | null,
+  osd: DesiredOsd,
+  aux: DesiredAux | null,
   deps: CarrierDeps,
 ): Promise<OsdAux | null> {
   if (aux === null) return null;
@@ -71,7 +71,7 @@ export async function prepareAux(
 }
 
 /** Deletes the partitions of an OSD whose creation has failed. */
-export async function removeAuxPartitions(osd: WantedOsd, deps: CarrierDeps): Promise<void> {
+export async function removeAuxPartitions(osd: DesiredOsd, deps: CarrierDeps): Promise<void> {
   for (const aux of [osd.wal, osd.db]) {
     if (aux?.kind !== "partition") continue;
     await deletePartition(await deps.guard.toPartition(aux.carrier), aux.uuid, deps);
@@ -79,6 +79,6 @@ export async function removeAuxPartitions(osd: WantedOsd, deps: CarrierDeps): Pr
 }
 
 /** The lock keys of the disks that carry an OSD's partitions. */
-export function carrierKeys(osd: WantedOsd): string[] {
+export function carrierKeys(osd: DesiredOsd): string[] {
   return [osd.wal, osd.db].flatMap((aux) => (aux?.kind === "partition" ? [aux.carrier] : []));
 }

@@ -11,8 +11,8 @@ import { allOurs, type PartitionTable } from "../../../ceph/disks/partitions.ts"
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { AddRequest, AuxRequest } from "./add-request.ts";
 import type { DiskReport } from "./contract.ts";
+import type { DesiredAux, DesiredCarrier, DesiredDisks, DesiredOsd } from "./desired-disks.ts";
 import { type FailedDisk, failedDisk } from "./failed-disk.ts";
-import type { WantedAux, WantedCarrier, WantedDisks, WantedOsd } from "./wanted-disks.ts";
 
 export type DiskResult = DiskReport["report"][number];
 
@@ -31,7 +31,7 @@ export interface ChooseDeps {
 /** A disk that an expression or `--all-available` chose. */
 type ChosenDisk = NonNullable<DiskReport["dryRun"]>["devices"][number];
 
-export interface Choice extends WantedDisks {
+export interface Choice extends DesiredDisks {
   /** The disks that an expression chose, for a dry run. */
   readonly devices: readonly ChosenDisk[];
 }
@@ -47,7 +47,7 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
     const wanted = free.map((disk) => fromSurvey(disk, deps.newUuid()));
     return { wanted, refused: [], carriers: [], devices: [] };
   }
-  const wanted: WantedOsd[] = [];
+  const wanted: DesiredOsd[] = [];
   const refused: FailedDisk[] = [];
   const { carriers, ...partitions } = await inheritedPartitions(request, deps);
   const wal = partitions.wal ?? (await namedAux(request.wal, deps));
@@ -78,7 +78,7 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
 async function inheritedPartitions(
   request: AddRequest,
   deps: ChooseDeps,
-): Promise<Pick<WantedOsd, "wal" | "db"> & { carriers: WantedCarrier[] }> {
+): Promise<Pick<DesiredOsd, "wal" | "db"> & { carriers: DesiredCarrier[] }> {
   const sourceOf = async (aux: AuxRequest | null): Promise<AuxSource | null> => {
     if (aux?.from.kind !== "carrier") return null;
     const [{ path, bytes }, table] = await Promise.all([
@@ -94,31 +94,31 @@ async function inheritedPartitions(
     return { carriers: [carrier], bytes: aux.from.bytes };
   };
   const [plan] = planPartitions([""], { wal: await sourceOf(request.wal), db: await sourceOf(request.db) });
-  const carriers = new Map<string, WantedCarrier>();
-  const [wal, db] = [plan?.wal, plan?.db].map((part) => wantedPartition(part ?? null, carriers, deps));
+  const carriers = new Map<string, DesiredCarrier>();
+  const [wal, db] = [plan?.wal, plan?.db].map((part) => desiredPartition(part ?? null, carriers, deps));
   return { wal: wal ?? null, db: db ?? null, carriers: [...carriers.values()] };
 }
 
 /** Gives a planned partition its UUID, and adds its disk to `carriers`. */
-function wantedPartition(
+function desiredPartition(
   part: PartitionPlan | null,
-  carriers: Map<string, WantedCarrier>,
+  carriers: Map<string, DesiredCarrier>,
   deps: ChooseDeps,
-): WantedAux | null {
+): DesiredAux | null {
   if (part === null) return null;
   const { carrier, action, number, start, bytes } = part;
   if (!carriers.has(carrier)) carriers.set(carrier, { path: carrier, action, table: deps.newUuid() });
   return { kind: "partition", carrier, number, start, bytes, uuid: deps.newUuid() };
 }
 
-function fromSurvey({ device }: SurveyedDisk, uuid: string): WantedOsd {
+function fromSurvey({ device }: SurveyedDisk, uuid: string): DesiredOsd {
   const { stablePath, bytes, name, backingFile } = device;
   const source = { kind: "device" as const, path: stablePath, bytes, disk: name, backingFile };
   return { uuid, osd: null, spec: stablePath, source, wal: null, db: null };
 }
 
 /** The device that the request names for the WAL or the database of its single OSD. */
-async function namedAux(request: AuxRequest | null, deps: ChooseDeps): Promise<WantedAux | null> {
+async function namedAux(request: AuxRequest | null, deps: ChooseDeps): Promise<DesiredAux | null> {
   if (request?.from.kind !== "device") return null;
   return { kind: "device", path: (await deps.inspect(request.from.path)).path };
 }
@@ -135,16 +135,16 @@ async function chooseMatching(request: AddRequest, osdMatch: string, deps: Choos
     osds.map(({ device }) => device.stablePath),
     { wal: wal.source, db: db.source },
   );
-  const wanted: WantedOsd[] = [];
-  const carriers = new Map<string, WantedCarrier>();
+  const wanted: DesiredOsd[] = [];
+  const carriers = new Map<string, DesiredCarrier>();
   const devices: ChosenDisk[] = [];
   for (const plan of plans) {
     const disk = osds.find(({ device }) => device.stablePath === plan.osd);
     if (disk === undefined) continue;
     wanted.push({
       ...fromSurvey(disk, deps.newUuid()),
-      wal: wantedPartition(plan.wal, carriers, deps),
-      db: wantedPartition(plan.db, carriers, deps),
+      wal: desiredPartition(plan.wal, carriers, deps),
+      db: desiredPartition(plan.db, carriers, deps),
     });
     const { stablePath: path, model, vendor, type, bytes: sizeBytes } = disk.device;
     devices.push({ path, model, vendor, type, sizeBytes });

@@ -24,7 +24,7 @@ import { createHostBucket, type HostPlan } from "./host-place.ts";
 import { prepareForDisks } from "./joining-disks.ts";
 
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
-const lookMs = 1_000;
+const refreshTimeoutMs = 1_000;
 const okMs = 5_000;
 /** How long a disk may take to answer before `--all-available` and `--osd-match` skip it. It may be asleep. */
 const spinUpMs = 45_000;
@@ -101,7 +101,7 @@ async function shown({
   reconcilers,
   cephView,
 }: Pick<MemberContext, "cephView" | "reconcilers">): Promise<void> {
-  await Promise.all([reconcilers.settleFacts(), cephView.renewed(lookMs)]);
+  await Promise.all([reconcilers.settleFacts(), cephView.renewed(refreshTimeoutMs)]);
 }
 
 /** Whether data is out of reach while this one is stopped; it is stopped all the same, also where Ceph cannot say. */

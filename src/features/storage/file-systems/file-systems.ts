@@ -10,7 +10,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type MaySkip, type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
-import { createStorage, planStorage, type WantedPool } from "../pools/new-storage.ts";
+import { createStorage, type DesiredPool, planStorage } from "../pools/new-storage.ts";
 import { checkSize, deleteCreatedPools, deletePools, uncheckedPools, usageOf } from "../pools/pools.ts";
 import type { StorageLayout } from "../pools/storage-layout.ts";
 import type { CreatedFileSystem, FileSystemRow, fileSystemRequest } from "./contract.ts";
@@ -90,7 +90,7 @@ export async function listFileSystems(
 /** Names of its pools, as Ceph's own `fs volume create` chooses them: metadata first. */
 const poolsFor = (name: string): readonly [string, string] => [`cephfs.${name}.meta`, `cephfs.${name}.data`];
 
-function wantedPools(name: string, { data, metadata }: StorageLayout): WantedPool[] {
+function wantedPools(name: string, { data, metadata }: StorageLayout): DesiredPool[] {
   const [metadataPool, dataPool] = poolsFor(name);
   const application = "cephfs";
   if (data.profile === undefined) {

@@ -13,12 +13,12 @@ import { companionName, linkCompanion, ownerIdOf } from "./data-companion.ts";
 import {
   checkStorage,
   createStorage,
+  type DesiredPool,
+  type DesiredStorage,
   forecastsOf,
   planStorage,
   readStorageFacts,
   type StorageCluster,
-  type WantedPool,
-  type WantedStorage,
 } from "./new-storage.ts";
 import { checkSize, listPools } from "./pools.ts";
 
@@ -86,20 +86,20 @@ export async function makePools(
   { size, application }: { readonly size: number | undefined; readonly application: string },
   call: CallOptions,
 ): Promise<readonly string[]> {
-  const pools: WantedStorage["pools"] = ({ data }) =>
+  const pools: DesiredStorage["pools"] = ({ data }) =>
     names.map((name) => ({ name, target: data, application }));
   const plan = await planStorage(cluster, { size, pools, hasMetadata: false, hasSizeOption: false }, call);
   return createStorage(commandsOf(cluster), plan, call);
 }
 
-function storageFor(cluster: PoolCluster, request: PoolRequest): WantedStorage {
+function storageFor(cluster: PoolCluster, request: PoolRequest): DesiredStorage {
   const { name, application } = request;
   return {
     ...request,
     pgNum: request.pg_num,
     hasMetadata: false,
     hasSizeOption: true,
-    pools: ({ data, metadata }): WantedPool[] => {
+    pools: ({ data, metadata }): DesiredPool[] => {
       if (data.profile === undefined || application !== "rbd") return [{ name, target: data, application }];
       const configure = (call: CallOptions): Promise<void> =>
         linkCompanion(commandsOf(cluster), CephProgram.own(cluster.deps.cephNode.deps.paths), name, call);

@@ -42,7 +42,7 @@ export type StorageCluster = KnowsMembers & {
 };
 
 /** One of the pools that are created together. */
-export interface WantedPool {
+export interface DesiredPool {
   readonly name: string;
   readonly target: StorageTarget;
   readonly application: string;
@@ -52,22 +52,22 @@ export interface WantedPool {
   readonly configure?: (call: CallOptions) => Promise<void>;
 }
 
-export interface WantedStorage extends StorageFields, Pick<StorageRequest, "hasMetadata" | "hasSizeOption"> {
+export interface DesiredStorage extends StorageFields, Pick<StorageRequest, "hasMetadata" | "hasSizeOption"> {
   /** Undefined means the cluster's default. */
   readonly size?: number | undefined;
   readonly pgNum?: number | undefined;
   /** True if a failure leaves the new pools in place, because another request may be using them already. */
   readonly isShared?: boolean;
   /** The pools in the order of their creation. */
-  readonly pools: (layout: StorageLayout) => readonly WantedPool[];
+  readonly pools: (layout: StorageLayout) => readonly DesiredPool[];
 }
 
 /** A request that has passed every check. */
 export interface StoragePlan {
-  readonly wanted: WantedStorage;
+  readonly wanted: DesiredStorage;
   readonly facts: StorageFacts;
   readonly layout: StorageLayout;
-  readonly pools: readonly WantedPool[];
+  readonly pools: readonly DesiredPool[];
   readonly pgNum: number;
   /** The cluster with the pools. */
   readonly forecast: Forecast;
@@ -121,7 +121,7 @@ export async function readStorageFacts(
 /** Reads the cluster and checks the request. It changes nothing. Throws what `checkStorage` throws. */
 export async function planStorage(
   cluster: StorageCluster,
-  wanted: WantedStorage,
+  wanted: DesiredStorage,
   call: CallOptions,
 ): Promise<StoragePlan> {
   await waitForLayout(cluster, call);
@@ -133,7 +133,7 @@ export async function planStorage(
 export async function checkStorage(
   cluster: StorageCluster,
   facts: StorageFacts,
-  wanted: WantedStorage,
+  wanted: DesiredStorage,
   call: CallOptions,
 ): Promise<StoragePlan> {
   const { snapshot, defaults } = facts;
@@ -247,7 +247,7 @@ function erasureOf({ erasure }: StorageFields): StorageRequest["erasure"] {
 }
 
 /** The kind of redundancy and the profile of a pool can never change. Throws NAME_TAKEN. */
-function checkExisting({ pools }: PlacementSnapshot, { name, target }: WantedPool): void {
+function checkExisting({ pools }: PlacementSnapshot, { name, target }: DesiredPool): void {
   const pool = pools.find((candidate) => candidate.name === name);
   if (pool === undefined) return;
   const fits = pool.erasure
@@ -269,12 +269,12 @@ function checkExisting({ pools }: PlacementSnapshot, { name, target }: WantedPoo
 async function groupsFor(
   ceph: CephCommands,
   snapshot: PlacementSnapshot,
-  pools: readonly WantedPool[],
+  pools: readonly DesiredPool[],
   pgNum: number | undefined,
   call: CallOptions,
 ): Promise<number> {
   const classOf = (rule: string): string | null => classOfRule(ruleNamed(snapshot, rule));
-  const replicas = (chosen: readonly WantedPool[]): number =>
+  const replicas = (chosen: readonly DesiredPool[]): number =>
     chosen.reduce((sum, { target, groups = 1 }) => sum + target.size * groups, 0);
   const fitting: number[] = [];
   for (const [deviceClass, members] of Map.groupBy(pools, ({ target }) => classOf(target.rule))) {
@@ -289,13 +289,13 @@ async function groupsFor(
   return Math.min(...fitting);
 }
 
-export function forecastsOf({ pools }: Forecast, wanted: readonly WantedPool[]): PoolForecast[] {
+export function forecastsOf({ pools }: Forecast, wanted: readonly DesiredPool[]): PoolForecast[] {
   return pools.filter((pool) => wanted.some(({ name }) => name === pool.name));
 }
 
 function summaryOf(
   forecast: Forecast,
-  pools: readonly WantedPool[],
+  pools: readonly DesiredPool[],
   layout: StorageLayout,
 ): StorageSummary | undefined {
   const all = forecastsOf(forecast, pools);

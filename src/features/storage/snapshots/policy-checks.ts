@@ -2,7 +2,7 @@ import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 import { defaultKeep } from "./default-keep.ts";
-import { expiredSnapshots, type Keep, mostKept, parseKeep, totalKept } from "./retention.ts";
+import { expiredSnapshots, type Keep, maxRetained, parseKeep, totalRetained } from "./retention.ts";
 import type { FileSource } from "./sources.ts";
 import { type Policy, policiesOf } from "./stored-policies.ts";
 import { parseTarget } from "./target.ts";
@@ -20,7 +20,7 @@ export function refuseLoss(names: readonly string[], current: Policy | undefined
 }
 
 /** How much of a source's limit other policies use. A file system's snapshots also count for each of its shares. */
-export function keptByOthers(services: DesiredServices, { target, fs }: FileSource): number {
+export function retainedByOthers(services: DesiredServices, { target, fs }: FileSource): number {
   const otherKind = policiesOf(services).flatMap((policy) =>
     policy.fs === fs && policy.keep !== null && parseTarget(policy.target).kind !== target.kind
       ? policy.keep
@@ -28,16 +28,16 @@ export function keptByOthers(services: DesiredServices, { target, fs }: FileSour
   );
   // A share that is created later gets the default policy.
   const others = [...otherKind, ...(target.kind === "fs" ? [defaultKeep] : [])];
-  return Math.max(0, ...others.map((text) => totalKept(parseKeep(text))));
+  return Math.max(0, ...others.map((text) => totalRetained(parseKeep(text))));
 }
 
 /** Throws SNAPSHOT_LIMIT. */
 export function refuseTooMany(services: DesiredServices, source: FileSource, keep: Keep): void {
-  const left = mostKept - keptByOthers(services, source);
-  if (totalKept(keep) <= left) return;
+  const left = maxRetained - retainedByOthers(services, source);
+  if (totalRetained(keep) <= left) return;
   throw new MicrocephError(
     "SNAPSHOT_LIMIT",
-    `this policy can keep at most ${left} snapshots, because each share is limited to ${mostKept} scheduled snapshots, including those of its file system ${source.fs}`,
+    `this policy can keep at most ${left} snapshots, because each share is limited to ${maxRetained} scheduled snapshots, including those of its file system ${source.fs}`,
     { hint: "Choose smaller numbers for --keep." },
   );
 }

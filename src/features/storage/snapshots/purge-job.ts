@@ -4,7 +4,7 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import { type PurgePlan, purgePlan } from "./contract.ts";
 import { skipCurrentSlot } from "./policies.ts";
-import { isSpared, resolveKept } from "./purge-plan.ts";
+import { isSpared, resolveIncludingRemoved } from "./purge-plan.ts";
 import { snapshotStore } from "./store.ts";
 import { parseTarget } from "./target.ts";
 
@@ -42,7 +42,7 @@ export async function runPurge(
   const removed: PurgePlan["removed"][number][] = [];
   const spared = [...plan.spared];
   for (const [index, { target: text, snapshots }] of plan.removed.entries()) {
-    const source = await resolveKept(cluster, parseTarget(text), signal);
+    const source = await resolveIncludingRemoved(cluster, parseTarget(text), signal);
     const store = snapshotStore(cluster.deps.cephNode, source);
     // A new snapshot would at once hold the files that the owner deletes next.
     skipCurrentSlot(cluster, source.target);

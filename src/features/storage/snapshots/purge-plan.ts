@@ -28,7 +28,11 @@ export function isSpared(cluster: KnowsHolds, target: Target, name: string): boo
 }
 
 /** Like `resolveSource`, but it also finds the files that a removed share has left. Throws NOT_FOUND. */
-export function resolveKept(cluster: ReachesSources, target: Target, signal: AbortSignal): Promise<Source> {
+export function resolveIncludingRemoved(
+  cluster: ReachesSources,
+  target: Target,
+  signal: AbortSignal,
+): Promise<Source> {
   return resolveSource(cluster, target, signal).catch((error: unknown) => {
     const fs = findPolicy(cluster.document.view().services, target)?.fs;
     if (target.kind !== "share" || !fs) throw error;
@@ -52,7 +56,7 @@ async function sourcesHoldingSpace(cluster: KnowsPools, ceph: Ceph, signal: Abor
     ...policiesOf(services).map((policy) => parseTarget(policy.target)),
     ...withoutPolicy,
   ]) {
-    const source = await resolveKept(cluster, target, signal).catch((error: unknown) => {
+    const source = await resolveIncludingRemoved(cluster, target, signal).catch((error: unknown) => {
       if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     });
     if (source === undefined) continue;
@@ -73,7 +77,7 @@ export async function planPurge(
   const sources =
     targets.length === 0
       ? await sourcesHoldingSpace(cluster, ceph, signal)
-      : await Promise.all(targets.map((target) => resolveKept(cluster, target, signal)));
+      : await Promise.all(targets.map((target) => resolveIncludingRemoved(cluster, target, signal)));
   const found: { target: Target; names: string[] }[] = [];
   for (const source of sources) {
     // A share whose files were deleted still has an entry for its policy.

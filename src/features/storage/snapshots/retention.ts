@@ -15,9 +15,9 @@ const units = [
 export type Keep = Readonly<Partial<Record<(typeof units)[number]["unit"], number>>>;
 
 /** Ceph allows 100 snapshots of a directory. The others are left for users, restores and backups. */
-export const mostKept = 80;
+export const maxRetained = 80;
 
-export function totalKept(keep: Keep): number {
+export function totalRetained(keep: Keep): number {
   return Object.values(keep).reduce((sum, count) => sum + count, 0);
 }
 
@@ -31,8 +31,10 @@ function readKeep(text: string): Keep | string {
     if (unit in keep) return `names the unit ${unit} twice`;
     keep[unit] = Number(count);
   }
-  const total = totalKept(keep);
-  return total > mostKept ? `would keep ${total} snapshots, but a policy can keep at most ${mostKept}` : keep;
+  const total = totalRetained(keep);
+  return total > maxRetained
+    ? `would keep ${total} snapshots, but a policy can keep at most ${maxRetained}`
+    : keep;
 }
 
 export const keepText = z
@@ -58,7 +60,7 @@ export function formatKeep(keep: Keep): string {
 export function longerKeep(a: Keep, b: Keep): Keep {
   const keep: Record<string, number> = {};
   for (const { unit } of units.toReversed()) {
-    const count = Math.min(Math.max(a[unit] ?? 0, b[unit] ?? 0), mostKept - totalKept(keep));
+    const count = Math.min(Math.max(a[unit] ?? 0, b[unit] ?? 0), maxRetained - totalRetained(keep));
     if (count > 0) keep[unit] = count;
   }
   return keep;

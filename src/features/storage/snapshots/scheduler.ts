@@ -7,7 +7,7 @@ import { subvolumeDirectory } from "../share-volumes/subvolumes.ts";
 import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "./holds.ts";
 import { OutageWatch } from "./outage-watch.ts";
-import { keptByOthers } from "./policy-checks.ts";
+import { retainedByOthers } from "./policy-checks.ts";
 import { parseKeep } from "./retention.ts";
 import { dueSlot, dueSnapshot, runSlot, type Schedule } from "./slots.ts";
 import { areSchedulesBlocked, dataPoolsOf, fullPools, type KnowsPools } from "./source-pools.ts";
@@ -224,7 +224,7 @@ export class Scheduler {
       );
       return isRollingBack ? "an in-place restore of the image has not finished" : null;
     }
-    if (snapshotCount + keptByOthers(cluster.document.view().services, source) < mostDuringRestore)
+    if (snapshotCount + retainedByOthers(cluster.document.view().services, source) < mostDuringRestore)
       return null;
     return "the snapshot limit is almost reached, and no snapshot is removed until a restore has finished";
   }

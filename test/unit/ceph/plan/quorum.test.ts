@@ -247,18 +247,18 @@ describe("Spells", () => {
   it("count from the first absence while nobody stays, and end with a steady presence", () => {
     const uptimes = new Uptimes<string>();
     uptimes.note("a", true, 0);
-    expect([uptimes.awayFor("a", 1_000), uptimes.presentFor("a", 1_000)]).toEqual([0, 1_000]);
+    expect([uptimes.absentFor("a", 1_000), uptimes.presentFor("a", 1_000)]).toEqual([0, 1_000]);
     uptimes.note("a", false, 2_000);
     uptimes.note("a", true, 10_000);
-    expect(uptimes.awayFor("a", 12_000)).toBe(10_000);
+    expect(uptimes.absentFor("a", 12_000)).toBe(10_000);
     uptimes.note("a", false, 13_000);
-    expect(uptimes.awayFor("a", 20_000)).toBe(18_000);
+    expect(uptimes.absentFor("a", 20_000)).toBe(18_000);
     uptimes.note("a", true, 21_000);
-    expect(uptimes.awayFor("a", 21_000 + steadyMs)).toBe(0);
+    expect(uptimes.absentFor("a", 21_000 + steadyMs)).toBe(0);
     uptimes.note("a", false, 60_000);
-    expect(uptimes.awayFor("a", 61_000)).toBe(1_000);
+    expect(uptimes.absentFor("a", 61_000)).toBe(1_000);
     uptimes.keepOnly(new Set());
-    expect([uptimes.awayFor("a", 99_000), uptimes.presentFor("a", 99_000)]).toEqual([0, 0]);
+    expect([uptimes.absentFor("a", 99_000), uptimes.presentFor("a", 99_000)]).toEqual([0, 0]);
   });
 });
 

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
 import type { DaemonDeps } from "../../../../../src/ceph/daemons/deps.ts";
-import { keptNfs } from "../../../../../src/features/access/nfs/ganesha.ts";
+import { readStoredNfs } from "../../../../../src/features/access/nfs/ganesha.ts";
 import type { NfsExport } from "../../../../../src/features/access/nfs/ganesha-config.ts";
 import { LocalNfsGateway } from "../../../../../src/features/access/nfs/local-gateway.ts";
 import { handle } from "../../../../../src/ids/ids.ts";
@@ -243,7 +243,7 @@ describe("the NFS gateway of a node", () => {
     const [said] = await once(told.stdout, "data");
     expect(String(said)).toBe("told\n");
     expect(await config()).not.toContain("Pseudo");
-    expect((await keptNfs(fake.deps, self))?.exports).toEqual([]);
+    expect((await readStoredNfs(fake.deps, self))?.exports).toEqual([]);
   });
 
   it("is not begun without its program, where another listens, nor once the decision is overtaken", async () => {
@@ -254,7 +254,7 @@ describe("the NFS gateway of a node", () => {
     await expect(place(5)).rejects.toMatchObject({ code: "PORT_IN_USE" });
     await stopListening();
     await expect(place(5, () => Promise.reject(new Error("overtaken")))).rejects.toThrow("overtaken");
-    expect([fake.units.size, await keptNfs(fake.deps, self)]).toEqual([0, null]);
+    expect([fake.units.size, await readStoredNfs(fake.deps, self)]).toEqual([0, null]);
   });
 
   it("fences a predecessor that an active metadata server still serves", async () => {

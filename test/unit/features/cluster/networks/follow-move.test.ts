@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { kinds } from "../../../../../src/control/decisions.ts";
-import { followMove } from "../../../../../src/features/cluster/networks/follow-move.ts";
+import { addressChangeReconciler } from "../../../../../src/features/cluster/networks/address-change-reconciler.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const move = (id: string, publicNetwork: string, state: string) => ({
@@ -17,7 +17,7 @@ it("does not restore the networks of the previous move while the next move is op
     journal: { entries: () => [move("1", "10.1.0.0/24", "done"), next] },
     deps: { cephNode },
   });
-  const [task] = followMove(member);
+  const [task] = addressChangeReconciler(member);
   const { signal } = new AbortController();
   await task?.run(signal);
   expect(cephNode.applyNetworks).not.toHaveBeenCalled();

@@ -6,8 +6,8 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import {
   CrashReporter,
-  keptDumps,
-  keptLogs,
+  maxStoredDumps,
+  maxStoredLogs,
   reportsPerDay,
   sinceKey,
 } from "../../../../../src/features/monitoring/crashes/crash-reporter.ts";
@@ -138,7 +138,7 @@ it("raises no warning for the dumps of an earlier version, and keeps its real on
   stored.clear();
   const real = await dump("mds.n1", 600);
   const probe = { mgr_module: "microceph", mgr_python_exception: "NotImplementedError" };
-  for (let minutes = 1; minutes <= keptDumps + 5; minutes += 1) await dump("mgr.n1", minutes, probe);
+  for (let minutes = 1; minutes <= maxStoredDumps + 5; minutes += 1) await dump("mgr.n1", minutes, probe);
   await run();
   expect(await readdir(directory)).toEqual([real]);
   expect(posted).toMatchObject([{ crash_id: real, archived: expect.any(String) }]);
@@ -177,11 +177,15 @@ it("warns of a crash that follows many archived reports of the same daemon", asy
 
 it("limits the reports and the files of a daemon that keeps crashing", async () => {
   await dump("mon.n1", 31 * 24 * 60);
-  for (let minutes = 1; minutes <= keptDumps + 5; minutes += 1) await dump("mon.n1", minutes);
+  for (let minutes = 1; minutes <= maxStoredDumps + 5; minutes += 1) await dump("mon.n1", minutes);
   await run();
   const files = await readdir(directory, { recursive: true });
   const count = (name: string): number => files.filter((file) => file.endsWith(`/${name}`)).length;
-  expect([posted.length, count("meta"), count("log")]).toEqual([reportsPerDay, keptDumps, keptLogs]);
+  expect([posted.length, count("meta"), count("log")]).toEqual([
+    reportsPerDay,
+    maxStoredDumps,
+    maxStoredLogs,
+  ]);
 });
 
 it("posts the other dumps if Ceph refuses one", async () => {

@@ -14,7 +14,7 @@ export function owesKeysToMonitors(entries: readonly Entry[], store: Pick<LocalS
 }
 
 /** Monitors that were made anew know of no daemon but OSDs: each node tells them the keys of its own, once. */
-export const tellKeys: ReconcilerFactory = ({ journal, deps }) => [
+export const daemonKeysReconciler: ReconcilerFactory = ({ journal, deps }) => [
   {
     triggers: ["journal"],
     failureMessage: "could not register this node's daemons with the rebuilt monitors yet",

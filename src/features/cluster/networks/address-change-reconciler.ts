@@ -5,7 +5,7 @@ import type { ReadsJournal } from "../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 
 /** Ceph's daemons here follow a new address of this node, or of all monitors. */
-export const followMove: ReconcilerFactory = (member) => [
+export const addressChangeReconciler: ReconcilerFactory = (member) => [
   {
     triggers: ["journal"],
     failureMessage: "could not move the Ceph daemons to their new addresses yet",

@@ -1,11 +1,11 @@
-/** `look` for many who ask at once: one look runs at a time, and each caller gets one that began after its call. */
-export function sharedLook<T>(look: () => Promise<T>): () => Promise<T> {
+/** Runs `task` one call at a time. Concurrent callers share a run, and each gets a run that began after its call. */
+export function coalesceCalls<T>(task: () => Promise<T>): () => Promise<T> {
   let running: Promise<unknown> = Promise.resolve();
   let next: Promise<T> | null = null;
   return () => {
     next ??= running.then(() => {
       next = null;
-      const result = look();
+      const result = task();
       running = result.catch(() => undefined);
       return result;
     });

@@ -5,7 +5,7 @@ const maxDisks = 1000;
 const path = z.string().max(4096);
 
 /** A device or a partition for an OSD's WAL or database. */
-const wantedAux = z.discriminatedUnion("kind", [
+const desiredAux = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("device"), path }),
   z.object({
     kind: z.literal("partition"),
@@ -16,10 +16,10 @@ const wantedAux = z.discriminatedUnion("kind", [
     bytes: z.int().positive(),
   }),
 ]);
-export type WantedAux = Readonly<z.infer<typeof wantedAux>>;
+export type DesiredAux = Readonly<z.infer<typeof desiredAux>>;
 
 /** An OSD to create. It is chosen and stored before any part of it exists. */
-const wantedOsd = z.object({
+const desiredOsd = z.object({
   uuid: z.uuid(),
   /** The ID of the destroyed OSD that it replaces; null for a new ID. */
   osd: z.int().min(0).nullable().default(null),
@@ -36,13 +36,13 @@ const wantedOsd = z.object({
       backingFile: path.nullable().default(null),
     }),
   ]),
-  wal: wantedAux.nullable().default(null),
-  db: wantedAux.nullable().default(null),
+  wal: desiredAux.nullable().default(null),
+  db: desiredAux.nullable().default(null),
 });
-export type WantedOsd = Readonly<z.infer<typeof wantedOsd>>;
+export type DesiredOsd = Readonly<z.infer<typeof desiredOsd>>;
 
 /** A disk on which this request creates partitions. */
-const wantedCarrier = z.object({
+const desiredCarrier = z.object({
   path,
   action: z.enum(["new", "append", "reset"]),
   /**
@@ -50,7 +50,7 @@ const wantedCarrier = z.object({
    */
   table: z.uuid(),
 });
-export type WantedCarrier = Readonly<z.infer<typeof wantedCarrier>>;
+export type DesiredCarrier = Readonly<z.infer<typeof desiredCarrier>>;
 
 const refusedDisk = z.object({
   path: z.string(),
@@ -60,11 +60,11 @@ const refusedDisk = z.object({
 });
 
 /** What a `disk add` job stores: everything that it is going to create, with the IDs. */
-export const wantedDisks = z.object({
-  wanted: z.array(wantedOsd).max(maxDisks),
+export const desiredDisks = z.object({
+  wanted: z.array(desiredOsd).max(maxDisks),
   refused: z.array(refusedDisk).max(maxDisks),
-  carriers: z.array(wantedCarrier).max(maxDisks).default([]),
+  carriers: z.array(desiredCarrier).max(maxDisks).default([]),
   /** Deviations from the request. */
   warnings: z.array(z.string()).optional(),
 });
-export type WantedDisks = Readonly<z.infer<typeof wantedDisks>>;
+export type DesiredDisks = Readonly<z.infer<typeof desiredDisks>>;

@@ -1,11 +1,11 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { sharedLook } from "../../../src/process/shared-look.ts";
+import { coalesceCalls } from "../../../src/process/coalesce-calls.ts";
 
 /** Looks that end when the test says so. */
 function slow() {
   const begun: PromiseWithResolvers<string>[] = [];
-  const look = sharedLook(() => {
+  const look = coalesceCalls(() => {
     const one = Promise.withResolvers<string>();
     begun.push(one);
     return one.promise;
