@@ -338,6 +338,7 @@ const removals: Operation[] = [
       {
         template: refused("POOL_NEEDED", /vms\/cloned/),
         erasureCoded: refused("POOL_NEEDED", /vms\/borrowing/),
+        mapped: refused("POOL_NEEDED", /mapped or open: images\/laptop/),
       },
     ),
   },

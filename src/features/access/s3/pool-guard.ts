@@ -4,6 +4,7 @@ import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Guards } from "../../../node/feature.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
+import { type Losses, readLosses } from "../../storage/pools/lost-pools.ts";
 import { bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
 import { rootPool } from "./gateway-pools.ts";
 import { s3Kind } from "./kind.ts";
@@ -41,44 +42,72 @@ export const lockGuards: Guards = {
         deadlineMs: Math.max(1, Math.min(deadlineMs, Math.floor(end - performance.now()))),
         signal,
       });
-    await refuseLockedPool(run, { name, pools, force });
+    await refuseLockedPool(run, { name, pools, force, readLosses: () => readLosses(ceph, signal) });
   },
 };
 
+interface Removal {
+  readonly name: string;
+  readonly pools: readonly Pool[];
+  readonly force: boolean;
+  readonly readLosses: () => Promise<Losses>;
+}
+
 /**
- * Throws POOL_NEEDED if a bucket that needs the pool may hold a locked object. `force` skips only the buckets that
- * cannot be checked.
+ * Throws POOL_NEEDED if a bucket that needs the pool may hold a locked object. `force` applies only to a pool that has
+ * lost all its data, or whose own loss of data is why the buckets cannot be checked.
  */
 export async function refuseLockedPool(
   run: RadosgwAdmin,
-  { name, pools, force }: { readonly name: string; readonly pools: readonly Pool[]; readonly force: boolean },
+  { name, pools, force, readLosses }: Removal,
 ): Promise<void> {
-  if (!(await mayHoldBuckets(run, name, pools))) return;
-  const { locked, unchecked } = isAdminBlocked(pools)
+  if (!pools.some((one) => one.name.endsWith(rootPool))) return;
+  const zones = await readZones((...args) => run(args, itemTimeoutMs)).catch(() => null);
+  if (zones !== null && !mayHoldBuckets(zones, name, pools)) return;
+  const isFull = isAdminBlocked(pools);
+  const { locked, unchecked } = isFull
     ? { locked: [], unchecked: ["all buckets (the cluster or the gateways' log pool is full)"] }
     : await findLocks(run);
+  if (locked.length + unchecked.length === 0) return;
+
+  const losses = await readLosses();
+  const listPools = adminPoolFields.flatMap((field) => poolsOfZone(zones, field));
+  const damaged = pools
+    .filter(
+      (one) => losses.pools.has(one.id) && (one.name.endsWith(rootPool) || listPools.includes(one.name)),
+    )
+    .map((one) => one.name);
+  const isEmpty = pools.some((one) => one.name === name && losses.pools.get(one.id) === "all");
+  const isLost = isEmpty || (locked.length === 0 && damaged.includes(name));
+  if (isLost && force) return;
+  const override =
+    isLost &&
+    `No disk of the cluster has ${isEmpty ? "any" : "all"} of the data of ${name}. To remove the pool anyway, add --force. That gives up the buckets that need the pool, even if they hold locked objects.`;
   if (locked.length > 0) {
     throw new MicrocephError(
       "POOL_NEEDED",
       `the pool ${name} is needed by buckets that use object lock and still hold objects: ${locked.join(", ")}`,
-      { hint: `Run \`microceph enable rgw\`. ${lockRemedy}`, data: { buckets: locked } },
+      { hint: override || `Run \`microceph enable rgw\`. ${lockRemedy}`, data: { buckets: locked } },
     );
   }
-  if (unchecked.length === 0 || force) return;
   throw new MicrocephError(
     "POOL_NEEDED",
     `the pool ${name} was not removed, because S3 buckets that might hold locked objects could not be checked: ${unchecked.join(", ")}`,
-    {
-      hint: "Run `microceph doctor` to find out how to repair the cluster or free space. To continue without checking these buckets, add --force. Their objects are then destroyed even if they are locked.",
-    },
+    { hint: override || repairText(losses.awaitedOsds, damaged, isFull) },
   );
 }
 
-/** True also if the zones cannot be read. */
-async function mayHoldBuckets(run: RadosgwAdmin, name: string, pools: readonly Pool[]): Promise<boolean> {
-  if (!pools.some((one) => one.name.endsWith(rootPool))) return false;
-  const zones = await readZones((...args) => run(args, itemTimeoutMs)).catch(() => null);
-  if (zones === null) return true;
+function repairText(awaitedOsds: readonly number[], damaged: readonly string[], isFull: boolean): string {
+  if (awaitedOsds.length > 0)
+    return `Bring these OSDs back, and run the command again: ${awaitedOsds.map((id) => `osd.${id}`).join(", ")}. If a disk is lost for good, first remove it with \`microceph disk remove\`.`;
+  if (damaged.length > 0)
+    return `The list of buckets needs these pools, which have lost data: ${damaged.join(", ")}. To give up all buckets, first remove those pools with --force.`;
+  return isFull
+    ? "Add a disk, run `microceph capacity raise-full-ratio`, or raise the quota of the log pool. Then run the command again."
+    : "Run `microceph doctor` to find out how to repair the cluster, and then run the command again.";
+}
+
+function mayHoldBuckets(zones: readonly unknown[], name: string, pools: readonly Pool[]): boolean {
   const isMissing = (field: string): boolean => {
     const names = poolsOfZone(zones, field);
     return names.length > 0 && !pools.some((one) => names.includes(one.name));

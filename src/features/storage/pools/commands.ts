@@ -66,7 +66,10 @@ export const commands: CliCommand[] = [
   command("pool remove", "Remove a pool and all its data")
     .argument("<name>", "pool to remove")
     .option(confirmOption, "agree to delete all its data")
-    .option("--force", "continue even if images or S3 buckets that might need the pool cannot be checked")
+    .option(
+      "--force",
+      "continue even if its images are in use, images that might need the pool cannot be checked, or the pool of an S3 gateway has lost its data",
+    )
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed, force }) =>
       printResult(client.removePool({ pool: name, confirmed, force }), (result: Removal) =>
         removalText(`pool ${name}`, result),

@@ -192,11 +192,13 @@ export const poolEndpoints = {
   },
   removePool: {
     summary:
-      "Remove a pool and all its data. The job's result is {pool, unchecked?}, where unchecked lists the pools whose images could not be checked",
+      "Remove a pool and all its data. The job's result is {pool, unchecked?, open?}, where unchecked lists the pools whose images could not be checked, and open lists the removed images that clients were using",
     params: z.strictObject({ pool: poolName }),
     body: z.strictObject({
       confirmed: flag("agree to delete all its data"),
-      force: flag("continue even if images or S3 buckets that might need the pool cannot be checked"),
+      force: flag(
+        "continue even if its images are in use, images that might need the pool cannot be checked, or the pool of an S3 gateway has lost its data",
+      ),
     }),
   },
   planReplicas: {

@@ -24,8 +24,8 @@ function listed(names: readonly string[]): string {
   return names.slice(0, mostNames).join(", ") + more;
 }
 
-/** Whether a removal may continue although the images in this pool could not be checked. */
-export type MaySkip = (pool: string) => boolean;
+/** Whether a removal may continue although this pool could not be checked, or this image (`POOL/NAME`) is open. */
+export type MaySkip = (poolOrImage: string) => boolean;
 
 export interface PoolDeletion {
   /** What is to be removed, such as "the pool templates". */
@@ -39,6 +39,8 @@ export interface ImageCheck {
   readonly unchecked: string[];
   /** The images in the deleted pools that are copies of another site's images. */
   readonly copies: string[];
+  /** The images in the deleted pools that clients have mapped or open. */
+  readonly open: string[];
 }
 
 /** Reads the images that a deletion concerns, and throws as `judgeImageLinks`. */
@@ -49,21 +51,21 @@ export async function refuseDependentImages(
 ): Promise<ImageCheck> {
   const isDoomed = (pool: Pool): boolean => deletion.doomed.some(({ id }) => id === pool.id);
   const imagePools = pools.filter(mayHoldImages);
-  if (imagePools.length === 0) return { unchecked: [], copies: [] };
+  if (imagePools.length === 0) return { unchecked: [], copies: [], open: [] };
   const request = {
     linksIn: imagePools.flatMap((pool) => (isDoomed(pool) ? [] : pool.name)),
-    mirroredIn: imagePools.flatMap((pool) => (isDoomed(pool) ? pool.name : [])),
+    doomed: imagePools.flatMap((pool) => (isDoomed(pool) ? pool.name : [])),
   };
   return judgeImageLinks(deletion, await readImageLinks(cluster.deps.cephNode.deps.paths, request, signal));
 }
 
 /**
  * Throws POOL_NEEDED if the deletion would destroy an image in another pool, if it would end the mirroring of an image
- * to another site, or if a pool could not be checked and may not be skipped.
+ * to another site, or if an open image or a pool that could not be checked may not be skipped.
  */
 export function judgeImageLinks(
   { subject, doomed, maySkip }: PoolDeletion,
-  { images, mirrored, unreadable }: ImageLinks,
+  { images, mirrored, open: watched, unreadable }: ImageLinks,
 ): ImageCheck {
   refuseDestruction(subject, doomed, images);
   const primary = mirrored.flatMap(({ name, isPrimary }) => (isPrimary ? name : []));
@@ -78,7 +80,25 @@ export function judgeImageLinks(
     );
   }
   const unchecked = unreadable.map(({ pool }) => pool);
-  if (unchecked.every(maySkip)) return { unchecked, copies: mirrored.map(({ name }) => name) };
+  const copies = mirrored.map(({ name }) => name);
+  // The mirror daemon has every copy open, and no client can write to a copy.
+  const used = watched.filter(({ name }) => !copies.includes(name));
+  const open = used.map(({ name }) => name);
+  if (!open.every(maySkip)) {
+    const alsoSkips =
+      unchecked.length === 0
+        ? ""
+        : ` --force also skips the images in these pools, which could not be checked and might need ${subject}: ${unchecked.join(", ")}.`;
+    throw new MicrocephError(
+      "POOL_NEEDED",
+      `${subject} holds images that clients have mapped or open: ${listed(used.map(({ name, hosts }) => `${name} (on ${hosts.join(" and ")})`))}`,
+      {
+        hint: `Stop the virtual machines that use these images, or unmap the images with \`rbd unmap\`. Ceph needs 30 seconds to notice that a client has crashed. To delete the images while they are in use, add --force.${alsoSkips}`,
+        data: { images: open },
+      },
+    );
+  }
+  if (unchecked.every(maySkip)) return { unchecked, copies, open };
   throw new MicrocephError(
     "POOL_NEEDED",
     `${subject} was not removed, because images in these pools might need it and could not be checked: ${unreadable.map(({ pool, reason }) => `${pool} (${reason})`).join(", ")}`,

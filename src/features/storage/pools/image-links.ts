@@ -20,18 +20,20 @@ const imageLinks = z.object({
     }),
   ),
   mirrored: z.array(z.object({ name: z.string(), isPrimary: z.boolean() })),
+  /** The images that a client or a mirror daemon has mapped or open, with the addresses of their hosts. */
+  open: z.array(z.object({ name: z.string(), hosts: z.array(z.string()) })),
   /** The pools in which some images could not be read. `images` still lists their other images. */
   unreadable: z.array(z.object({ pool: z.string(), reason: z.string() })),
 });
 export type ImageLinks = z.output<typeof imageLinks>;
 
 /**
- * Reads which pools the images of the pools `linksIn` need, and which images of the pools `mirroredIn` are mirrored. It
- * writes nothing, so it also works in a full cluster. Throws PROGRAM_FAILED, DEADLINE_EXCEEDED.
+ * Reads which pools the images of the pools `linksIn` need, and which images of the pools `doomed` are mirrored or open.
+ * It writes nothing, so it also works in a full cluster. Throws PROGRAM_FAILED, DEADLINE_EXCEEDED.
  */
 export async function readImageLinks(
   { cephConf: conf, adminKeyring: keyring }: AdminPaths,
-  pools: { readonly linksIn: readonly string[]; readonly mirroredIn: readonly string[] },
+  pools: { readonly linksIn: readonly string[]; readonly doomed: readonly string[] },
   signal: AbortSignal,
 ): Promise<ImageLinks> {
   const python = pythonModuleCommand(import.meta.dirname, "image_links");

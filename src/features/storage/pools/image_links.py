@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -14,6 +15,8 @@ import rados
 import rbd
 
 PARALLEL_IMAGES = 16
+# A command such as `rbd snap create` has an image open for less than this time.
+BRIEF_USE_SECONDS = 3
 OPTIONS = {"admin_socket": "", "log_file": "", "rados_osd_op_timeout": "10", "rbd_cache": "false"}
 
 Row = dict[str, Any]
@@ -78,6 +81,22 @@ def describe_mirrored(_cluster: rados.Rados, context: rados.Ioctx, prefix: str, 
         return [{"name": prefix + entry["name"], "isPrimary": bool(image.mirror_image_get_info()["primary"])}]
 
 
+def list_named(cluster: rados.Rados, pool: str) -> Iterator[tuple[rados.Ioctx, str, Row]]:
+    """Ceph refuses to move an open image to the trash."""
+    return (image for image in list_images(cluster, pool) if "source" not in image[2])
+
+
+def describe_open(_cluster: rados.Rados, context: rados.Ioctx, prefix: str, entry: Row) -> list[Row]:
+    # An image that is opened read-only gets no watcher, so the scan does not find itself.
+    with rbd.Image(context, name=entry["name"], read_only=True) as image:
+        addresses = {watcher["addr"] for watcher in image.watchers_list()}
+        if addresses:
+            time.sleep(BRIEF_USE_SECONDS)
+            addresses &= {watcher["addr"] for watcher in image.watchers_list()}
+    hosts = sorted({re.sub(r"^v\d:|:\d+/\d+$", "", address) for address in addresses})
+    return [{"name": prefix + entry["name"], "hosts": hosts}] if hosts else []
+
+
 class Scan(Thread):
     """Reads the images of one pool. An image that fails or hangs does not hide the others."""
 
@@ -107,17 +126,19 @@ def read_links(request: Row) -> Row:
     cluster = rados.Rados(conffile=request["conf"], rados_id="admin", conf={**OPTIONS, "keyring": request["keyring"]})
     cluster.connect()
     links = [Scan(cluster, pool, list_images, describe) for pool in request["linksIn"]]
-    mirrors = [Scan(cluster, pool, list_mirrored, describe_mirrored) for pool in request["mirroredIn"]]
-    for scan in links + mirrors:
+    mirrors = [Scan(cluster, pool, list_mirrored, describe_mirrored) for pool in request["doomed"]]
+    users = [Scan(cluster, pool, list_named, describe_open) for pool in request["doomed"]]
+    for scan in links + mirrors + users:
         scan.start()
-    for scan in links + mirrors:
+    for scan in links + mirrors + users:
         scan.join(max(0, deadline - time.monotonic()))
         if scan.is_alive():
             scan.failures.append(f"not finished after {request['seconds']} seconds")
-    # An image that cannot be read is not mirrored any more, so a failure in `mirrors` does not prevent a removal.
+    # An image that cannot be read is neither mirrored nor used any more, so only a failure in `links` is reported.
     return {
         "images": [row for scan in links for row in sorted(scan.rows, key=lambda row: row["name"])],
         "mirrored": [row for scan in mirrors for row in sorted(scan.rows, key=lambda row: row["name"])],
+        "open": [row for scan in users for row in sorted(scan.rows, key=lambda row: row["name"])],
         "unreadable": [{"pool": scan.pool, "reason": scan.failures[0]} for scan in links if scan.failures],
     }
 

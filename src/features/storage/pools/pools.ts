@@ -82,7 +82,7 @@ export async function deleteCreatedPools(ceph: CephCommands, names: readonly str
 /**
  * Checks that a pool may be removed. Throws NOT_FOUND, POOL_NEEDED, DATA_LOSS_UNCONFIRMED.
  * @returns the pool's ID, which distinguishes it from a later pool with the same name, the data pool that is removed
- * with it, and the pools whose images could not be checked
+ * with it, the pools whose images could not be checked, and the images that clients have open
  */
 export async function checkPoolRemoval(
   cluster: ReadsDocument & KnowsServices & RunsCephCommands & ReadsImages,
@@ -94,6 +94,7 @@ export async function checkPoolRemoval(
   readonly id: number;
   readonly companions: { pool: string; id: number }[];
   readonly unchecked: string[];
+  readonly open: string[];
 }> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
@@ -130,16 +131,19 @@ export async function checkPoolRemoval(
   const companion = companionOf(pools, name);
   const doomed = companion === undefined ? [pool] : [pool, companion];
   const deletion = { subject: `the pool ${name}`, doomed, pools, maySkip };
-  const { unchecked, copies } = await refuseDependentImages(cluster, deletion, signal);
+  const { unchecked, copies, open } = await refuseDependentImages(cluster, deletion, signal);
   const companions = companion ? [{ pool: companion.name, id: companion.id }] : [];
-  if (confirmed) return { id: pool.id, companions, unchecked };
-  const mirroring =
-    copies.length === 0 ? "" : `, including this site's copy of ${counted(copies.length, "mirrored image")}`;
+  if (confirmed) return { id: pool.id, companions, unchecked, open };
+  const notable = [
+    ...(copies.length > 0 ? [`this site's copy of ${counted(copies.length, "mirrored image")}`] : []),
+    ...(open.length > 0 ? [`${counted(open.length, "image")} that clients have mapped or open`] : []),
+  ];
+  const including = notable.length === 0 ? "" : `, including ${notable.join(" and ")}`;
   const bytes = (await usageOf(ceph, call))?.get(companion?.name ?? name);
   const held = bytes === undefined ? "all its data" : `its ${bytes} bytes of data`;
   throw new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",
-    `removing pool ${name} would delete ${companion ? `the pool ${companion.name} and ` : ""}${held}${mirroring}`,
+    `removing pool ${name} would delete ${companion ? `the pool ${companion.name} and ` : ""}${held}${including}`,
     {
       data: { pool: name, bytes: bytes ?? null },
     },
@@ -162,9 +166,14 @@ export const uncheckedPools = z.array(z.string()).default([]);
 /** The job of `pool remove`. */
 export const removePoolJob = defineJob({
   kind: "pool.remove",
-  request: storedPool.extend({ companions: z.array(storedPool).default([]), unchecked: uncheckedPools }),
+  request: storedPool.extend({
+    companions: z.array(storedPool).default([]),
+    unchecked: uncheckedPools,
+    /** The open images that the request has accepted with `force`. */
+    open: z.array(z.string()).default([]),
+  }),
   needs: "ceph",
-  run: async ({ pool, id, companions, unchecked }, work) => {
+  run: async ({ pool, id, companions, unchecked, open }, work) => {
     const { ceph, cluster, signal } = work;
     const call = { deadlineMs: callTimeoutMs, signal };
     const current = (await ceph.pools(call)).find((one) => one.id === id);
@@ -172,7 +181,7 @@ export const removePoolJob = defineJob({
       if (current === undefined) return;
       if (current.name !== pool) throw noPool(pool);
       // After a crash, the pool may have gained users since the request.
-      await checkPoolRemoval(cluster, pool, true, signal, (other) => unchecked.includes(other));
+      await checkPoolRemoval(cluster, pool, true, signal, (other) => [...unchecked, ...open].includes(other));
     };
     await check().catch(async (error: unknown) => {
       // An interrupted run may have left Ceph's protection against deletion disabled.
@@ -183,7 +192,7 @@ export const removePoolJob = defineJob({
     await deletePools(ceph, [{ pool, id }, ...companions], work);
     if (!(await ceph.pools(call)).some(({ name }) => name === pool))
       work.daemon.notifyStorageRemoved({ kind: "pool", name: pool });
-    return { pool, ...(unchecked.length > 0 && { unchecked }) };
+    return { pool, ...(unchecked.length > 0 && { unchecked }), ...(open.length > 0 && { open }) };
   },
 });
 

@@ -21,6 +21,8 @@ interface Case {
   readonly failing?: RegExp;
   readonly missing?: string;
   readonly isFull?: boolean;
+  readonly lost?: Readonly<Record<string, "all" | "part">>;
+  readonly awaitedOsds?: readonly number[];
 }
 
 function remove({
@@ -30,6 +32,8 @@ function remove({
   failing,
   missing,
   isFull,
+  lost = {},
+  awaitedOsds = [],
 }: Case): Promise<void> {
   const run: RadosgwAdmin = async (args) => {
     const line = args.join(" ");
@@ -41,8 +45,14 @@ function remove({
   };
   const pools = names
     .filter((one) => one !== missing)
-    .map((one) => ({ name: one, ...(isFull && { isFull }) }) as Pool);
-  return refuseLockedPool(run, { name, pools, force });
+    .map((one) => ({ id: names.indexOf(one), name: one, ...(isFull && { isFull }) }) as Pool);
+  const extents = new Map(Object.entries(lost).map(([pool, extent]) => [names.indexOf(pool), extent]));
+  return refuseLockedPool(run, {
+    name,
+    pools,
+    force,
+    readLosses: async () => ({ awaitedOsds, pools: extents }),
+  });
 }
 
 describe("the removal of a gateway's pool", () => {
@@ -55,9 +65,28 @@ describe("the removal of a gateway's pool", () => {
     [{ isFull: true }, "all buckets (the cluster"],
     [{ failing: /./ }, "all buckets (timed out)"],
     [{ failing: /notes/ }, "notes (timed out)"],
-  ])("names what could not be checked, and skips it only if it is forced (%#)", async (trouble, text) => {
-    await expect(remove(trouble)).rejects.toThrow(`could not be checked: ${text}`);
-    await expect(remove({ ...trouble, force: true })).resolves.toBeUndefined();
+  ])("names what could not be checked, even if it is forced (%#)", async (trouble, text) => {
+    await expect(remove({ ...trouble, force: true })).rejects.toThrow(`could not be checked: ${text}`);
+  });
+
+  it.each<[Case, string]>([
+    [{ failing: /./, awaitedOsds: [2] }, "osd.2"],
+    [{ failing: /^bucket/, lost: { fast: "part" } }, "have lost data: fast."],
+    [{ isFull: true, lost: { objects: "part" } }, "raise-full-ratio"],
+    [{ buckets: ["records"], lost: { objects: "part" } }, "enable rgw"],
+  ])("cannot be forced while the pool may still hold a locked object (%#)", async (trouble, hint) => {
+    await expect(remove({ ...trouble, force: true })).rejects.toMatchObject({
+      hint: expect.stringContaining(hint),
+    });
+  });
+
+  it.each<Case>([
+    { buckets: ["records"], lost: { objects: "all" } },
+    { name: "fast", failing: /^bucket/, lost: { fast: "part" } },
+    { name: ".rgw.root", failing: /./, lost: { ".rgw.root": "part" } },
+  ])("can be forced if the pool has lost its data (%#)", async (loss) => {
+    await expect(remove(loss)).rejects.toMatchObject({ hint: expect.stringContaining("add --force") });
+    await expect(remove({ ...loss, force: true })).resolves.toBeUndefined();
   });
 
   it.each([/notes/, /^zone/])("is refused for a lock even if it is forced and %s fails", async (failing) => {

@@ -11,7 +11,7 @@ const [unforced, forced] = [(): boolean => false, (): boolean => true];
 const judge = (links: Partial<ImageLinks>, maySkip: MaySkip) =>
   judgeImageLinks(
     { subject: "the pool templates", doomed, maySkip },
-    { images: [], mirrored: [], unreadable: [], ...links },
+    { images: [], mirrored: [], open: [], unreadable: [], ...links },
   );
 
 describe("the removal of a pool", () => {
@@ -33,7 +33,18 @@ describe("the removal of a pool", () => {
 
   it("is accepted if its mirrored images are copies of another site's", () => {
     const mirrored = [{ name: "templates/disk", isPrimary: false }];
-    expect(judge({ mirrored }, unforced)).toEqual({ unchecked: [], copies: ["templates/disk"] });
+    const open = [{ name: "templates/disk", hosts: ["192.0.2.1"] }];
+    expect(judge({ mirrored, open }, unforced)).toEqual({
+      unchecked: [],
+      copies: ["templates/disk"],
+      open: [],
+    });
+  });
+
+  it("names the images that clients have open, and deletes them only if it is forced", () => {
+    const open = [{ name: "templates/disk", hosts: ["192.0.2.7"] }];
+    expect(() => judge({ open }, unforced)).toThrow("templates/disk (on 192.0.2.7)");
+    expect(judge({ open }, forced).open).toEqual(["templates/disk"]);
   });
 });
 
@@ -71,7 +82,7 @@ image_links.main()`;
 
 it("the scan finds the clones beside and after images that cannot be read", () => {
   const linksIn = ["lost", "hanging", "damaged", "guests"];
-  const request = { conf: "", keyring: "", seconds: 1, linksIn, mirroredIn: ["templates"] };
+  const request = { conf: "", keyring: "", seconds: 1, linksIn, doomed: ["templates"] };
   const output = execFileSync("/usr/bin/python3", ["-B", "-c", program], {
     env: {
       PYTHONPATH: resolve(import.meta.dirname, "../../../../../src/features/storage/pools"),
