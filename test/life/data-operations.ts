@@ -9,7 +9,7 @@ import { Violation } from "./world.ts";
 const [mostImages, mostSnapshots, mostBuckets] = [6, 3, 4];
 
 /** The pools that can hold images. */
-function imagePools({ owner, seen }: Situation): string[] {
+export function imagePools({ owner, seen }: Situation): string[] {
   return seen.pools.flatMap(({ name, isErasure }) => (owner.pools.has(name) && !isErasure ? name : []));
 }
 
@@ -58,6 +58,14 @@ async function expectSuspension(owner: Owner, targets: readonly string[]): Promi
     await checkPolicies(owner);
     if (!isReported) throw new Violation("protection has stopped unnoticed", `the policy of ${target}`);
   }
+}
+
+async function expectPolicies(owner: Owner, targets: readonly string[]): Promise<void> {
+  const expected = targets.toSorted().join();
+  const listed = async (): Promise<string> =>
+    (await owner.read<{ target: string }[]>("snapshotPolicies")).map(({ target }) => target).join();
+  if (!(await owner.world.waitForPolicies(async () => (await listed()) === expected)))
+    throw new Violation("a policy does not follow its storage", `${await listed()} instead of ${expected}`);
 }
 
 async function expectEndOfWarnings(owner: Owner, targets: readonly string[]): Promise<void> {
@@ -194,25 +202,36 @@ export const dataOperations = {
         if (await owner.run("removeSnapshotPolicy", { target }, [])) owner.holdings.policies.delete(target);
       }),
   },
-  /** A pool with a policy has another name for a while. Afterwards, its images get snapshots again. */
-  renamePool: {
+  /**
+   * An image with a policy, or its pool, has another name for a while. The policy follows both renames. The leader
+   * notices the rename of an image only with the next snapshot, so real lives rename only pools.
+   */
+  rename: {
     routes: [],
     weights: [2, 2],
-    async run({ owner }, { first }) {
+    async run({ owner }, { first, confirms }) {
       const { world, holdings } = owner;
       const scheduled = [...holdings.images].filter(([spec]) => holdings.policies.has(`image:${spec}`));
       await withOne(scheduled, first, async ([spec, { pool }]) => {
-        const targets = [...holdings.policies].filter((target) => target.startsWith(`image:${pool}/`));
+        const isImage = confirms && world.isSimulated;
+        const [from, to] = isImage ? [spec, `${pool}/renamed`] : [pool, "renamed"];
+        const rename = (...names: string[]): Promise<unknown> =>
+          isImage ? world.rbd("rename", ...names) : world.ceph("osd", "pool", "rename", ...names);
+        const original = [...holdings.policies];
         const newest = async (): Promise<string | undefined> =>
           (await world.rbd("snap", "ls", spec, "--format=json")).match(/scheduled-[^"]+/g)?.at(-1);
         const before = await newest();
-        owner.history.push(`pool ${pool} is renamed for a while`);
-        await world.ceph("osd", "pool", "rename", pool, "renamed");
-        await expectSuspension(owner, targets);
-        await world.ceph("osd", "pool", "rename", "renamed", pool);
+        owner.history.push(`${from} is renamed for a while`);
+        await rename(from, to);
+        await expectPolicies(
+          owner,
+          original.map((target) => target.replace(new RegExp(`^image:${from}(?=/|$)`), `image:${to}`)),
+        );
+        await rename(to, from);
+        await expectPolicies(owner, original);
         if (!(await world.waitForPolicies(async () => (await newest()) !== before)))
           throw new Violation("protection has stopped unnoticed", `${spec} gets no new snapshot`);
-        await expectEndOfWarnings(owner, targets);
+        await expectEndOfWarnings(owner, original);
       });
     },
   },

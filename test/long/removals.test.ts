@@ -14,8 +14,9 @@ labSuite("removals", () => {
   const refusal = async (line: string): Promise<string> =>
     (await cluster.cli("n1", ...line.split(" "))).stderr;
   const shell = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(2));
+  // A snapshot that is in progress when its file system disappears delays the leader by two minutes.
   const until = (what: string, check: () => Promise<boolean>): Promise<boolean> =>
-    lab.waitFor(what, check, { deadlineMs: 100_000, everyMs: 2000 });
+    lab.waitFor(what, check, { deadlineMs: 200_000, everyMs: 2000 });
   const checksumOf = (image: string): Promise<string> => shell(`rbd export --no-progress ${image} - | cksum`);
   const policies = (): Promise<string> => run("snapshot policy list --format csv");
   const warnings = async (): Promise<string> =>
@@ -110,7 +111,18 @@ labSuite("removals", () => {
       (await shell("ceph osd pool ls detail")).includes("full_quota"),
     );
     const removeIndex = `pool remove default.rgw.buckets.index ${confirm}`;
-    expect(await refusal(removeIndex)).toMatch(/could not be checked: all buckets.*--force/s);
+    expect(await refusal(`${removeIndex} --force`)).toMatch(/could not be checked: all buckets.*quota/s);
+
+    // The index pool is replaced by one that no OSD has, as after the removal of the only disks that held it.
+    await shell(`ceph osd crush add-bucket void root; ceph osd crush rule create-replicated void void osd
+      ceph osd pool rename default.rgw.buckets.index former.rgw.index
+      ceph osd pool create default.rgw.buckets.index 1 1 replicated void`);
+    await until("the manager to list the new pool", async () =>
+      (await shell("ceph pg stat")).includes("unknown"),
+    );
+    expect(await refusal(`pool remove default.rgw.buckets.data --force ${confirm}`)).toContain(
+      "have lost data: default.rgw.buckets.index.",
+    );
     await run(`${removeIndex} --force`);
 
     // The check must not make `radosgw-admin` create a pool again that has just been removed.
@@ -172,45 +184,59 @@ labSuite("removals", () => {
     await run(`pool remove mirrored ${confirm}`);
   });
 
-  it("end the policy of an image, which a rename of its pool only suspends", async () => {
+  it("of a pool name the images that a client has open, and delete them only with --force", async () => {
+    await createPools("busy");
+    await shell(`rbd namespace create busy/team; rbd create busy/team/open --size 8M; rbd create busy/idle --size 8M
+      sleep 60 2>/dev/null | rbd watch busy/team/open >/dev/null 2>&1 &`);
+    await until("the client", async () => (await shell("rbd status busy/team/open")).includes("watcher="));
+    const text = await refusal(`pool remove busy ${confirm}`);
+    expect(text).toMatch(/mapped or open: busy\/team\/open \(on [\d.]+\).*POOL_NEEDED/s);
+    expect(text).not.toContain("idle");
+    expect(await run(`pool remove busy --force ${confirm}`)).toContain("mapped or open: busy/team/open.");
+  });
+
+  it("end the policy of an image, which follows renames and outlasts a stay in the trash", async () => {
     await createPools("vms");
-    await shell("rbd create vms/disk --size 8M");
-    await run("snapshot policy set image:vms/disk --keep 5min");
-    await shell("ceph osd pool rename vms away");
-    await until(
-      "the leader to miss the pool",
-      async () => (await warnings()) !== "" || (await policies()) === "",
-    );
-    expect(await warnings()).toContain("microceph snapshot policy remove image:vms/disk");
-    await shell("rbd snap purge away/disk; ceph osd pool rename away vms");
-    await until("a new snapshot", async () => (await shell("rbd snap ls vms/disk")).includes("scheduled-"));
+    await shell("rbd namespace create vms/team; rbd create vms/team/disk --size 8M");
+    await run("snapshot policy set image:vms/team/disk --keep 5min");
+    const hasSnapshot = async (spec: string): Promise<boolean> =>
+      (await shell(`rbd snap ls ${spec}`)).includes("scheduled-");
+    await until("the first snapshot", () => hasSnapshot("vms/team/disk"));
+    await shell("rbd snap purge vms/team/disk; rbd trash mv vms/team/disk; ceph osd pool rename vms away");
+    await until("the leader to miss the image", async () => (await warnings()) !== "");
+    expect(await warnings()).toContain("microceph snapshot policy remove image:vms/team/disk");
+    await shell(`rbd trash restore away/team/$(rbd trash ls away/team | cut -d' ' -f1)
+      rbd rename away/team/disk away/team/größer`);
+    await until("a new snapshot", () => hasSnapshot("away/team/größer"));
     await until("the warning to end", async () => (await warnings()) === "");
-    await run(`pool remove vms ${confirm}`);
+    expect(await policies()).toMatch(/^image:away\/team\/größer,.*\n$/);
+    await run(`pool remove away ${confirm}`);
     expect([await policies(), await warnings()]).toEqual(["", ""]);
   });
 
-  it("end the policy of a file system, which its absence from the monitors only suspends", async () => {
+  it("end the policy of a file system, which its absence only suspends, and which follows it to a new name", async () => {
     await run("fs create home");
     await run("snapshot policy set fs:home --keep 5min");
+    await until("a snapshot", async () => (await run("snapshot list fs:home")).includes("scheduled-"));
     await shell(`ceph fs fail home || ceph fs fail home ${confirm}; ceph fs rm home ${confirm}`);
     const isNoticed = async (): Promise<boolean> =>
       (await warnings()).includes("fs:home") || !(await policies()).includes("fs:home");
     await until("the leader to miss the file system", isNoticed);
     expect(await warnings()).toContain("microceph snapshot policy remove fs:home");
     await shell(
-      "ceph fs new home cephfs.home.meta cephfs.home.data --force --recover; ceph fs set home joinable true",
+      "ceph fs new house cephfs.home.meta cephfs.home.data --force --recover; ceph fs set house joinable true",
     );
     await until("the warning to end", async () => (await warnings()) === "");
-    expect(await policies()).toContain("fs:home");
+    expect(await policies()).toMatch(/^fs:house,.*\n$/);
 
     // A directory's layout can name any data pool of the file system, and an image can store its data there too.
     await run("pool create extra --pg-num 4 --application cephfs");
     await createPools("disks");
-    await shell("rbd create disks/guest --size 8M --data-pool extra; ceph fs add_data_pool home extra");
-    expect(await refusal(`pool remove extra ${confirm}`)).toMatch(/file system \(home\).*POOL_NEEDED/s);
-    expect(await refusal(`fs remove home ${confirm}`)).toMatch(/disks\/guest.*POOL_NEEDED/s);
+    await shell("rbd create disks/guest --size 8M --data-pool extra; ceph fs add_data_pool house extra");
+    expect(await refusal(`pool remove extra ${confirm}`)).toMatch(/file system \(house\).*POOL_NEEDED/s);
+    expect(await refusal(`fs remove house ${confirm}`)).toMatch(/disks\/guest.*POOL_NEEDED/s);
     await shell("rbd rm disks/guest");
-    await run(`fs remove home ${confirm}`);
+    await run(`fs remove house ${confirm}`);
     expect([await policies(), await warnings()]).toEqual(["", ""]);
   });
 

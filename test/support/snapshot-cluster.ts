@@ -45,6 +45,7 @@ export function cluster() {
     retentions: [] as object[],
     isModuleBroken: false,
     hasFileSystem: true,
+    fileSystemName: "shares",
     managers: ["20.2.0"],
     isFull: false,
     groupState: "active+clean",
@@ -84,7 +85,7 @@ export function cluster() {
       return { pool_stats: [{ poolid: 2, stat_sum: sum }] };
     }
     if (group === "dump") {
-      const mdsmap = { fs_name: "shares", metadata_pool: 1, data_pools: [2], info: {} };
+      const mdsmap = { fs_name: state.fileSystemName, metadata_pool: 1, data_pools: [2], info: {} };
       return { standbys: [], filesystems: [{ id: 1, mdsmap }] };
     }
     if (group === "snap-schedule") return changeSchedule(words.slice(2));

@@ -119,6 +119,7 @@ export const answers: Answers = {
     const [active = "", ...standbys] = ceph.running("mgr");
     return { active_name: active, standbys: standbys.map((name) => ({ name })) };
   },
+  "osd lspools": ({ pools }) => pools.map(({ id, name }) => ({ poolnum: id, poolname: name })),
   "fs dump": fsMap,
   "mds stat": (ceph) => ({ fsmap: fsMap(ceph) }),
   "fs ls": ({ fileSystems }) => [...fileSystems.keys()].map((name) => ({ name })),

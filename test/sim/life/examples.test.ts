@@ -412,13 +412,39 @@ it("a pool of templates can be removed only after its clone is flattened", async
   expect([pools.size, holdings.images.size, holdings.policies.size]).toEqual([1, 1, 0]);
 });
 
-it("snapshot policies outlast a renamed pool and a missing file system", async () => {
+it("snapshot policies follow a renamed pool or image, and outlast a missing file system", async () => {
   const { history, holdings } = await shortLife(
-    ...(["createImage", "setPolicy", "renamePool"] as const),
+    ...(["createImage", "setPolicy", "rename", { name: "rename", confirms: true }] as const),
     ...(["createFileSystem", { name: "setPolicy", first: 1 }, "missFileSystem"] as const),
   );
-  expect(history.filter((line) => line.endsWith("for a while"))).toHaveLength(2);
+  expect(history.filter((line) => line.endsWith("for a while"))).toHaveLength(3);
   expect(holdings.policies.size).toBe(2);
+});
+
+example("snapshot policies follow exchanged and reused names", "-1 -1 -1", async ({ owner, world }) => {
+  const policies = async (): Promise<string[]> => {
+    await world.waitForPolicies(async () => false);
+    const rows = await owner.read<{ target: string; keep: string }[]>("snapshotPolicies");
+    return rows.map(({ target, keep }) => `${target.split("/")[1]} ${keep}`);
+  };
+  const rename = (from: string, to: string) => world.rbd("rename", `data/${from}`, `data/${to}`);
+  for (const [name, keep] of Object.entries({ a: "1min", b: "9min" })) {
+    await world.rbd("create", `data/${name}`);
+    await owner.run("setSnapshotPolicy", { target: `image:data/${name}`, keep }, []);
+  }
+  await policies();
+  await rename("a", "x");
+  await rename("b", "a");
+  await rename("x", "b");
+  expect(await policies()).toEqual(["a 9min", "b 1min"]);
+  // The other image's rule would have left one snapshot.
+  expect((await world.rbd("snap", "ls", "data/a")).match(/scheduled-/g)?.length).toBeGreaterThan(3);
+
+  await rename("a", "old");
+  await world.rbd("create", "data/a");
+  await rename("b", "chosen");
+  await owner.run("setSnapshotPolicy", { target: "image:data/chosen", keep: "5min" }, []);
+  expect(await policies()).toEqual(["a 9min", "chosen 5min", "old 9min"]);
 });
 
 it("a restored snapshot of a clone contains the data of its parent", async () => {

@@ -11,6 +11,7 @@ interface Layer {
 }
 
 interface Image extends Layer {
+  readonly id: string;
   name: string;
   readonly poolId: number;
   readonly dataPoolId: number;
@@ -26,6 +27,7 @@ export class SimImages {
   readonly #ceph: CephState;
   readonly #images = new Set<Image>();
   #writes = 0;
+  #created = 0;
 
   constructor(ceph: CephState) {
     this.#ceph = ceph;
@@ -45,7 +47,15 @@ export class SimImages {
       const parentPools = [parent && this.#poolName(parent.image.poolId)].flatMap((one) => one ?? []);
       return pools.includes(pool) ? { name: `${pool}/${name}`, inTrash: false, dataPoolId, parentPools } : [];
     });
-    return { images, mirrored: [], unreadable: [] };
+    return { images, mirrored: [], open: [], unreadable: [] };
+  }
+
+  /** Runs `rados getomapval` for the name of an image. */
+  lookUp(args: readonly string[]): { exitCode: number; stdout: string; stderr: string } {
+    const image = [...this.#images].find(
+      ({ id, poolId }) => args.includes(`id_${id}`) && args.includes(`--pool=${this.#poolName(poolId)}`),
+    );
+    return { exitCode: image ? 0 : 1, stdout: image ? `\0\0\0\0${image.name}` : "No such key", stderr: "" };
   }
 
   /** Runs `rbd`. Every option must be one word. */
@@ -66,6 +76,7 @@ export class SimImages {
       case "info":
         return {
           ...{
+            id: image.id,
             size: 2 ** 24,
             block_name_prefix: image.name,
             features: [],
@@ -131,6 +142,15 @@ export class SimImages {
     const [pool, name = ""] = spec.split("/");
     const idOf = (wanted = pool): number =>
       this.#ceph.pools.find((one) => one.name === wanted)?.id ?? fail("ENOENT");
-    this.#images.add({ ...layer, name, poolId: idOf(), dataPoolId: idOf(dataPool), snapshots: new Map() });
+    this.#created += 1;
+    const id = String(this.#created);
+    this.#images.add({
+      ...layer,
+      id,
+      name,
+      poolId: idOf(),
+      dataPoolId: idOf(dataPool),
+      snapshots: new Map(),
+    });
   }
 }

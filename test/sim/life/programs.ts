@@ -18,6 +18,7 @@ export function simulatePrograms(): void {
     const start = args.indexOf("-c");
     const data = simulatedData.get(args[start + 1] ?? "");
     if (data === undefined) return runProgram(program, args, options);
+    if (args.includes("getomapval")) return data.images.lookUp(args);
     const end = args.indexOf("--keyring") + 2;
     const words = args.slice(end).filter((_, index, all) => all[index - 1] !== "--format");
     const answer = program === "radosgw-admin" ? data.s3.run(args.slice(0, start)) : data.images.run(words);

@@ -25,7 +25,7 @@ const scheduleStopped = defineCondition<{ name: string; title: string; reason: s
   problem: ({ title, reason }) => say`the snapshot schedule of ${title} has stopped (${reason})`,
   advice: ({ name, title, isMissing }) =>
     isMissing
-      ? say`the schedule continues by itself when ${title} is back. If it was removed or renamed on purpose, ${run("removeSnapshotPolicy", { name })}`
+      ? say`the schedule continues by itself when ${title} is back. If it was removed on purpose, ${run("removeSnapshotPolicy", { name })}`
       : say`repair the cause, and the schedule continues by itself. To see the snapshots, ${run("listSnapshots", { name })}`,
 });
 

@@ -13,6 +13,7 @@ import { refuseLoss, refuseTooMany } from "./policy-checks.ts";
 import { formatKeep, intervalOf, parseKeep } from "./retention.ts";
 import { areSchedulesBlocked, type KnowsPools } from "./source-pools.ts";
 import { cephOf, refuseReadOnlyCopy, resolveSource } from "./sources.ts";
+import { identify } from "./storage-identity.ts";
 import { snapshotStore } from "./store.ts";
 import {
   findPolicy,
@@ -69,6 +70,7 @@ export async function setPolicy(
     await enableSchedules(ceph, source.fs, signal);
     await refuseForeignSchedule(ceph, source, signal);
   }
+  const identity = await identify(cluster.deps.cephNode, target, signal);
   signal.throwIfAborted();
 
   const { services } = cluster.document.view();
@@ -76,7 +78,8 @@ export async function setPolicy(
   const isRunning = before !== undefined && before.keep !== null;
   const fs = source.kind === "files" ? source.fs : null;
   // A new policy takes its first snapshot at once.
-  store(cluster, target, { fs, keep: formatKeep(keep), notBefore: isRunning ? before.notBefore : 0 });
+  const notBefore = isRunning ? before.notBefore : 0;
+  store(cluster, target, { fs, keep: formatKeep(keep), notBefore, ...(identity && { identity }) });
   const problem = (isRunning && findProblem(services, target)?.reason) || null;
   return { target: targetText(target), keep: formatKeep(keep), every: intervalOf(keep), problem };
 }

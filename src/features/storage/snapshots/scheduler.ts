@@ -5,6 +5,7 @@ import type { HasClocks, WritesDocument, WritesLog } from "../../../node/member/
 import type { QuorumView } from "../../../node/member/quorum-view.ts";
 import { subvolumeDirectory } from "../share-volumes/subvolumes.ts";
 import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
+import { followRenames } from "./follow-renames.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "./holds.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import { retainedByOthers } from "./policy-checks.ts";
@@ -21,6 +22,7 @@ import {
   type Policy,
   type Problem,
   policiesOf,
+  policyEntry,
   problemEntry,
   targetId,
 } from "./stored-policies.ts";
@@ -114,6 +116,10 @@ export class Scheduler {
     if (isCurrent && (failure === undefined || deps.steadyNow() - failure.at < retryMs)) return;
     this.#awaitedChanges.delete(key);
     try {
+      if (schedule !== null && (await this.#followRenames(policy, signal))) {
+        this.#attempts.delete(key);
+        return await this.#check(target, signal);
+      }
       await this.#apply(target, policy, schedule, signal);
       this.#attempts.set(key, { inputs });
       this.#report(target, undefined);
@@ -131,6 +137,19 @@ export class Scheduler {
         isPaused: error instanceof PausedByRestore,
       });
     }
+  }
+
+  /** Returns true if a policy has changed. */
+  async #followRenames(policy: Policy, signal: AbortSignal): Promise<boolean> {
+    const { document } = this.#cluster;
+    const before = policiesOf(document.view().services);
+    const changes = await followRenames(this.#cluster, policy, signal);
+    if (changes.length === 0) return false;
+    if (!this.#isLeader()) throw new Error("this member is no longer the leader");
+    // If the owner has changed a policy meanwhile, the changes are computed again.
+    if (!isDeepStrictEqual(policiesOf(document.view().services), before)) return true;
+    for (const one of changes) policyEntry.put(document, one, targetId(parseTarget(one.target)));
+    return true;
   }
 
   /** The document keeps every change, so a reason that varies between attempts is written only once. */

@@ -13,6 +13,13 @@ import { formatKeep, intervalOf, keepText, longerKeep, parseKeep } from "./reten
 import { slowedTo } from "./stored-outage.ts";
 import { parseTarget, snapshotTarget, type Target, targetText } from "./target.ts";
 
+const storageIdentity = z.object({
+  /** The ID of the image's pool, or of the file system's metadata pool. A file system's own ID changes in a recovery. */
+  pool: z.int(),
+  image: z.string().exactOptional(),
+});
+export type StorageIdentity = z.output<typeof storageIdentity>;
+
 const policySchema = z.object({
   target: snapshotTarget,
   /** The file system of a share or file system; null for an image. */
@@ -21,6 +28,8 @@ const policySchema = z.object({
   keep: keepText.nullable(),
   /** Slots that began before this time, in milliseconds since the epoch, are not made up for. */
   notBefore: z.number(),
+  /** Absent for a share. Earlier versions omit it, and the leader then adds it. */
+  identity: storageIdentity.exactOptional(),
 });
 export type Policy = z.output<typeof policySchema>;
 

@@ -10,6 +10,7 @@ import {
   setPolicy,
 } from "../../../../../src/features/storage/snapshots/policies.ts";
 import { scheduledName } from "../../../../../src/features/storage/snapshots/retention.ts";
+import { policiesOf } from "../../../../../src/features/storage/snapshots/stored-policies.ts";
 import { holdKey, policyKey, shareKey } from "../../../../support/entry-keys.ts";
 import {
   cluster,
@@ -200,6 +201,24 @@ describe("the schedule of a share", () => {
     expect(scheduleConditions(state.services, "n2")).toMatchObject([
       { text: expect.stringContaining("leader n2") },
     ]);
+  });
+});
+
+describe("the policy of a file system", () => {
+  it("follows a rename, also if an earlier version has stored it, but not during a restore", async () => {
+    const { state, advance } = cluster();
+    const fs = { kind: "fs", name: "shares" } as const;
+    const running = (): string[] =>
+      policiesOf(state.services).flatMap((one) => (one.keep ? `${one.target} ${one.fs}` : []));
+    state.services[policyKey(fs)] = { target: "fs:shares", fs: "shares", keep: "7d", notBefore: 0 };
+    await advance(0);
+    state.fileSystemName = "home";
+    state.services[holdKey("job")] = { target: "fs:shares", snapshots: [], inPlace: true, member: leader };
+    await advance(60);
+    expect(running()).toEqual(["fs:shares shares"]);
+    delete state.services[holdKey("job")];
+    await advance(1);
+    expect(running()).toEqual(["fs:home home"]);
   });
 });
 
