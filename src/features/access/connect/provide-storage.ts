@@ -14,6 +14,7 @@ import { createFolder } from "../../storage/file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { companionOf } from "../../storage/pools/data-companion.ts";
 import { makePools } from "../../storage/pools/new-pools.ts";
+import { isReservedForShares } from "../../storage/share-volumes/reservation.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { fileSystemsWithShares } from "../../storage/share-volumes/subvolumes.ts";
 import type { Grants, ImageObjects } from "./capabilities.ts";
@@ -65,8 +66,10 @@ export async function provideStorage(
   const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
   const [fileSystems, pools] = await Promise.all([fileSystemsOf(ceph, call), ceph.pools(call)]);
   const names = fileSystems.map(({ name }) => name);
+  const reserved = fileSystems.flatMap((one) => (isReservedForShares(one, pools) ? { fs: one.name } : []));
+  const shares = [...sharesOf(cluster.document.view().services), ...reserved];
   const withShares = dependsOnShares(request, record)
-    ? await fileSystemsWithShares(ceph, names, sharesOf(cluster.document.view().services), call.signal)
+    ? await fileSystemsWithShares(ceph, names, shares, call.signal)
     : [];
   const storage = planStorage(request, record, { fileSystems: names, withShares, pools });
   const warnings = checkImageOwner(request, storage, clientRecords(cluster));

@@ -24,7 +24,7 @@ export type PlannedStorage = ClientStorage & Pick<ClientRecord, "confined">;
 
 export interface ExistingStorage {
   readonly fileSystems: readonly string[];
-  /** The file systems that hold the files of shares. It is needed only if `dependsOnShares`. */
+  /** The file systems that hold the files of shares, or are reserved for them. It is needed only if `dependsOnShares`. */
   readonly withShares: readonly string[];
   readonly pools: readonly {
     readonly name: string;

@@ -4,13 +4,15 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { namespaceOf } from "../../access/connect/folder-namespace.ts";
 import { type ClientRecord, clientRecords } from "../../access/connect/records.ts";
+import { reachesAllOf } from "../../access/connect/share-access.ts";
 import { checkServable, refuseOtherShare } from "../../access/shares/checks.ts";
 import { refuseExposure } from "../../access/shares/guards.ts";
 import { createShareJob, ensureFileSystem } from "../../access/shares/jobs.ts";
 import { accountsOf } from "../../access/users/accounts.ts";
 import { shareName } from "../../storage/share-volumes/names.ts";
+import { reserveForShares } from "../../storage/share-volumes/reservation.ts";
 import { type Share, shareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { findShare } from "../../storage/share-volumes/stored-shares.ts";
+import { findShare, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { ensureSubvolume, readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
 import { writableBytes } from "../../storage/snapshots/restore-space.ts";
 import { type FileSource, filesIn, type SnapshotNode, shareSource } from "../../storage/snapshots/sources.ts";
@@ -19,7 +21,7 @@ import { type DefinitionOf, type Sample, sample } from "./catalog.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
 import { restoreFiles, sharesIn } from "./restore-files.ts";
-import { shareAccessText } from "./restored-access.ts";
+import { refuseUnchosenKeys, shareAccessText } from "./restored-access.ts";
 import type { Outcome, Restoring } from "./restoring.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 
@@ -128,12 +130,16 @@ async function restoreInto(
 const inside = (source: string, directory: string): string =>
   directory === "" ? source : `${source}/${directory}`;
 
+/** @param shares the shares in the backup, which may be restored later */
 export async function restoreFileSystem(
   definition: DefinitionOf<"fs">,
   restoring: Restoring,
+  shares: readonly Pick<Share, "fs">[],
 ): Promise<Outcome> {
   const name = restoring.newName ?? definition.name;
   await ensureFileSystem(name, restoring.work);
+  const { ceph, signal } = restoring.work;
+  if (shares.some(({ fs }) => fs === name)) await reserveForShares(ceph, name, { signal });
   const connected = confinedFoldersOf(name, clientRecords(restoring.work.cluster));
   const confinedFolders = [...(definition.confinedFolders ?? []), ...connected];
   const directory = await restoreInto(fileSystemSource(name), restoring, true, confinedFolders);
@@ -155,7 +161,11 @@ export async function restoreShare(
   const isServed = existing !== undefined && !resumed.createsShare;
   // The lists also keep the users that do not exist, because those may be restored later.
   const settings = { ...definition.settings, name };
-  if (existing === undefined) refuseExposure(services(), settings);
+  const reaching = () => clientRecords(work.cluster).filter((client) => reachesAllOf(client, settings.fs));
+  if (existing === undefined) {
+    refuseExposure(services(), settings);
+    if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
+  }
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
   const directory = await restoreInto(shareSource(location), restoring, isServed);
   if (directory === null && (isServed || newName !== undefined))
@@ -169,7 +179,14 @@ export async function restoreShare(
     });
     const accounts = accountsOf(services()).map((one) => one.name);
     // This replaces any announcement about the directory's permissions, which no client has used yet.
-    announce(`share:${name}`, shareAccessText(settings, accounts));
+    announce(
+      `share:${name}`,
+      shareAccessText(
+        settings,
+        accounts,
+        reaching().map((one) => one.name),
+      ),
+    );
     remember({ createsShare: true });
     await createShareJob.run(work.daemon, settings, work);
   }

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { ensureGateway, restoreBucket } from "./bucket-sources.ts";
 import {
   type Catalog,
@@ -187,6 +188,7 @@ function stepsOf(
           },
         },
         lostUsers,
+        shares,
       ),
   });
   const shares = catalog.entries.flatMap(({ definition }) =>
@@ -223,7 +225,11 @@ function copyNameOf(entry: Entry, catalog: Catalog): string {
   return `restored-${at.slice(0, 16).replace(/[-:]/g, "").replace("T", "-")}`;
 }
 
-async function restoreSource(restoring: Restoring, lostUsers: readonly S3UserRecord[]): Promise<Outcome> {
+async function restoreSource(
+  restoring: Restoring,
+  lostUsers: readonly S3UserRecord[],
+  shares: readonly ShareSettings[],
+): Promise<Outcome> {
   const { definition, source, at } = restoring.entry;
   switch (definition.kind) {
     case "share": {
@@ -235,7 +241,7 @@ async function restoreSource(restoring: Restoring, lostUsers: readonly S3UserRec
       return outcome;
     }
     case "fs":
-      return restoreFileSystem(definition, restoring);
+      return restoreFileSystem(definition, restoring, shares);
     case "image":
       return restoreImage(definition, restoring);
     case "bucket":

@@ -1,5 +1,8 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import type { ClientRecord } from "../../access/connect/records.ts";
+import { narrowCommand } from "../../access/connect/share-access.ts";
 import { servedShares } from "../../access/smb/served.ts";
 import type { Account } from "../../access/users/accounts.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
@@ -12,8 +15,32 @@ const listed = (label: string, names: readonly string[]): string[] =>
   names.length === 0 ? [] : [`${label} ${names.join(", ")}`];
 const addresses = (clients: readonly string[]): string => clients.join(", ") || "any address";
 
-/** @param accounts the names of the users that exist */
-export function shareAccessText(share: ShareSettings, accounts: readonly string[]): string {
+/**
+ * Throws SHARE_EXPOSED if a key got the share's whole file system only because that file system had no shares. Only
+ * the message of a source's error reaches the user, so it contains the remedies.
+ */
+export function refuseUnchosenKeys(
+  { name, fs }: Pick<ShareSettings, "name" | "fs">,
+  reaching: readonly Pick<ClientRecord, "name" | "kind" | "chosen">[],
+): void {
+  const clients = reaching.filter(({ chosen }) => !chosen);
+  const [first] = clients;
+  if (first === undefined) return;
+  throw new MicrocephError(
+    "SHARE_EXPOSED",
+    `these clients could read and change the share ${name} without a password, because their keys reach the whole file system ${fs}: ${clients.map((one) => one.name).join(", ")}. To give a client a separate folder instead of its present files, run a command such as \`${narrowCommand(first)}\`. If you trust a client, run that command with \`--fs ${fs}\` instead of --narrow`,
+  );
+}
+
+/**
+ * @param accounts the names of the users that exist
+ * @param keys the names of the clients whose keys reach the share's whole file system
+ */
+export function shareAccessText(
+  share: ShareSettings,
+  accounts: readonly string[],
+  keys: readonly string[] = [],
+): string {
   const { smb, nfs, writer, allUsers, users, readOnlyUsers } = share;
   const clients = clientListsOf(share);
   const rights = (protocol: string): string => (writer === protocol ? "read and write" : "read");
@@ -29,6 +56,9 @@ export function shareAccessText(share: ShareSettings, accounts: readonly string[
   return [
     ...(smb ? [`By SMB from ${addresses(clients.smb)}: ${grants.join("; ") || "no user has access"}.`] : []),
     ...(nfs ? [`By NFS from ${addresses(clients.nfs)}: ${rights("nfs")}, without a password.`] : []),
+    ...listed("With their Ceph keys, these clients can read and write without a password:", keys).map(
+      (text) => `${text}.`,
+    ),
     ...listed("These users do not exist, and cannot sign in:", missing).map(
       (text) => `${text}. To restore them with their passwords, run \`${remedy}\` with the same --from.`,
     ),
