@@ -47,15 +47,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
   "works on the data, users or keys inside existing pools": [
     ...["createS3User", "createS3Key", "removeS3Key", "createS3Bucket", "configureS3Bucket"],
     ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
-    ...["purgeSnapshots", "addUser"],
-    ...[
-      "setUserPassword",
-      "removeUser",
-      "addBackupTarget",
-      "removeBackupTarget",
-      "setBackupPlan",
-      "runBackup",
-    ],
+    ...["purgeSnapshots", "addUser", "setUserPassword", "removeUser"],
     ...[
       "setBackupPassphrase",
       "verifyBackup",
@@ -69,7 +61,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ...["disableReplication", "configureReplication", "resyncReplication", "promoteSite", "demoteSite"],
   ] as const,
   "creates its pools and file systems through the same code as createPool and createFileSystem": [
-    ...["createShare", "connectClient", "restoreBackup", "restoreRepository"],
+    ...["createShare", "connectClient", "restoreBackup"],
   ] as const,
   "places gateways, which hold no data and do not count in what the cluster survives": [
     ...[

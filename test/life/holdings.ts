@@ -13,6 +13,18 @@ export interface HeldImage {
   readonly snapshots: Map<string, string | null>;
 }
 
+/** The newest backup, with the checksums that its images had at that time. */
+export interface HeldBackup {
+  readonly host: string;
+  readonly url: string;
+  readonly id: string;
+  readonly images: readonly {
+    readonly spec: string;
+    readonly pool: string;
+    readonly checksum: string | null;
+  }[];
+}
+
 export class Holdings {
   /** By `POOL/NAME`. */
   readonly images = new Map<string, HeldImage>();
@@ -20,6 +32,7 @@ export class Holdings {
   readonly buckets = new Map<string, { readonly user: string; readonly isLocked: boolean }>();
   /** The targets that have a snapshot policy. */
   readonly policies = new Set<string>();
+  backup: HeldBackup | null = null;
 
   /** The images in other pools that need this pool. */
   dependentsOf(pool: string): string[] {

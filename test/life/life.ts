@@ -1,5 +1,6 @@
 // A generated life: a cluster with random properties grows and shrinks, and is checked after every step.
 import * as fc from "fast-check";
+import { backupOperations } from "./backup-operations.ts";
 import {
   checkClaims,
   checkMaintenanceIsAvoided,
@@ -25,7 +26,7 @@ import { compareWithNewCluster } from "./twin.ts";
 import { Violation, type World } from "./world.ts";
 
 export interface Step extends Choice {
-  readonly name: OperationName | DataOperationName;
+  readonly name: OperationName | DataOperationName | keyof typeof backupOperations;
 }
 
 export interface Life {
@@ -38,7 +39,8 @@ export interface Life {
   readonly work?: readonly [readonly Step[], readonly Step[]];
 }
 
-export const allOperations: Readonly<Record<Step["name"], Operation>> = { ...operations, ...dataOperations };
+const workOperations = { ...dataOperations, ...backupOperations };
+export const allOperations: Readonly<Record<Step["name"], Operation>> = { ...operations, ...workOperations };
 
 export interface Limits {
   readonly mostHosts: number;
@@ -53,7 +55,7 @@ export function lives({ mostHosts, steps, work = steps, isSimulated }: Limits): 
   const choice = { first: fc.nat(59), second: fc.nat(83), confirms: fc.boolean() };
   const half = (table: object, index: 0 | 1, length: Limits["steps"]): fc.Arbitrary<Step[]> => {
     const names = (Object.entries(table) as [Step["name"], Operation][])
-      .filter(([, { isSimulatedOnly }]) => isSimulated || !isSimulatedOnly)
+      .filter(([, { isSimulatedOnly, isRealOnly }]) => !(isSimulated ? isRealOnly : isSimulatedOnly))
       .map(([name, { weights }]) => ({ arbitrary: fc.constant(name), weight: weights[index] }));
     const step = fc.noBias(fc.record({ name: fc.oneof(...names), ...choice }, { noNullPrototype: true }));
     return fc.array(step, { ...length, size: "max" });
@@ -74,7 +76,7 @@ export function lives({ mostHosts, steps, work = steps, isSimulated }: Limits): 
       storageHosts: fc.constantFrom(3, 3, 2, 1),
       growth: half(operations, 0, steps),
       decline: half(operations, 1, steps),
-      work: fc.tuple(half(dataOperations, 0, work), half(dataOperations, 1, work)),
+      work: fc.tuple(half(workOperations, 0, work), half(workOperations, 1, work)),
     }),
   );
 }
@@ -119,7 +121,7 @@ export async function live(life: Life, world: World, newCluster: () => World): P
     let roles: Roles = seen;
     const [early, late] = life.work ?? [];
     for (const step of [...interleaved(life.growth, early), heal, ...interleaved(life.decline, late), heal]) {
-      const isWork = step.name in dataOperations;
+      const isWork = step.name in workOperations;
       if (isWork && !isServing(owner, seen)) continue;
       const done = owner.history.length;
       owner.announced = [];

@@ -39,6 +39,7 @@ export interface Operation {
   /** How often the operation is chosen while the cluster grows, and while it shrinks. */
   readonly weights: readonly [number, number];
   readonly isSimulatedOnly?: true;
+  readonly isRealOnly?: true;
   /** Does nothing if the operation does not apply to the cluster as it is. */
   run(situation: Situation, choice: Choice): Promise<unknown>;
 }

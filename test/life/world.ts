@@ -56,6 +56,8 @@ export interface World {
   rbd(...words: string[]): Promise<string>;
   /** The checksum of `POOL/IMAGE` or `POOL/IMAGE@SNAPSHOT`; null if it cannot be read. */
   checksum(spec: string): Promise<string | null>;
+  /** Attaches the backup disk of a machine, and returns a directory on it; null if the world cannot mount disks. */
+  backupDirectory?(host: string): Promise<string | null>;
   /** Lets the snapshot policies run until the condition holds. Returns false if it does not hold within two minutes. */
   waitForPolicies(isDone: () => Promise<boolean>): Promise<boolean>;
   /** The codes and texts of everything that `status` reports, including Ceph's health checks. */

@@ -2,6 +2,7 @@
 // LIFE_SEED=n chooses another life.
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
+import { isRootless } from "../../scripts/lab/machine.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { LabWorld } from "../lab/support/lab-world.ts";
@@ -36,5 +37,7 @@ labSuite("a generated life", () => {
     const owner = await withClusters((newCluster) => live(life as Life, lab, newCluster));
     process.stdout.write(`${owner.history.join("\n")}\n`);
     expect(owner.accepted.size).toBeGreaterThan(3);
+    if (process.env.LIFE_SEED === undefined && !isRootless())
+      expect([...owner.accepted]).toContain("restoreRepository");
   });
 });

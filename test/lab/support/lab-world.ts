@@ -2,11 +2,13 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { controlSocket } from "../../../scripts/lab/control-socket.ts";
+import { isRootless } from "../../../scripts/lab/machine.ts";
 import { ApiClient, jobError } from "../../../src/api/client.ts";
 import type { Job } from "../../../src/api/contract/jobs.ts";
 import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
 import type { RouteName } from "../../../src/features/routes.ts";
 import { type Member, type NewDisk, Refusal, type Report, type World } from "../../life/world.ts";
+import { BackupHost } from "./backup-data.ts";
 import { CephConnection } from "./ceph-connection.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
@@ -22,6 +24,7 @@ export class LabWorld implements World {
   readonly lab: Lab;
   readonly #members = new Map<string, Member>();
   readonly #running = new Set<string>();
+  readonly #backupDisks = new Map<string, string>();
   #connection: { readonly host: string; readonly ceph: CephConnection } | null = null;
 
   /** @param lab a lab with one fresh node, `n1` */
@@ -119,6 +122,18 @@ export class LabWorld implements World {
     const script =
       'set -o pipefail; sum=$(rbd export --no-progress "$0" - | sha256sum) && echo "$sum" || true';
     return (await this.lab.run(this.#anyHost, ["bash", "-c", script, spec], minutes(2))).trim() || null;
+  }
+
+  async backupDirectory(host: string): Promise<string | null> {
+    if (isRootless()) return null;
+    const shell = new BackupHost(this.lab, host);
+    const device = this.#backupDisks.get(host);
+    if (device === undefined) this.#backupDisks.set(host, await shell.attachDisk("200M"));
+    else
+      await shell.sh(
+        `mountpoint -q /mnt/usb || { mount -t tmpfs mnt /mnt; mkdir /mnt/usb; mount ${device} /mnt/usb; }`,
+      );
+    return "/mnt/usb/backup";
   }
 
   async waitForPolicies(isDone: () => Promise<boolean>): Promise<boolean> {
