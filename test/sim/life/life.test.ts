@@ -38,7 +38,7 @@ it("a cluster keeps its protection and its settings through any life", {
     `${totals.lives} lives with ${totals.actions} actions, on up to ${totals.mostHosts} hosts\n`,
   );
   // A generator whose commands are all refused would find nothing. A restore is no request in the simulator.
-  const routes = Object.values(allOperations).flatMap((operation) => operation.routes);
+  const routes = Object.values(allOperations).flatMap((one) => (one.isRealOnly ? [] : one.routes));
   const never = routes.filter(
     (route) => !accepted.has(route) && !/^(backup|restore|rebuildMonitors)$/.test(route),
   );
