@@ -11,6 +11,7 @@ import { s3Kind } from "../../access/s3/kind.ts";
 import { hasGateway } from "../../access/s3/radosgw-admin.ts";
 import { accountsOf, passwordKey } from "../../access/users/accounts.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { mayHoldImages } from "../../storage/pools/dependent-images.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { sealedBackup } from "../state-backup/backup.ts";
 import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
@@ -53,9 +54,8 @@ export async function inventoryOf(
   };
   const images = async (): Promise<BackupSource[]> => {
     const found: BackupSource[] = [];
-    for (const { name, applications, erasure } of (await listed("image:*", () => ceph.pools(call))) ?? []) {
-      // Images work in a pool that has no application. An erasure-coded pool holds only their data.
-      if (erasure || (applications.length > 0 && !applications.includes("rbd"))) continue;
+    const pools = (await listed("image:*", () => ceph.pools(call))) ?? [];
+    for (const { name } of pools.filter(mayHoldImages)) {
       found.push(...((await listed(`image:${name}/*`, () => imageBackups(cluster, name, owner))) ?? []));
     }
     return found;

@@ -14,7 +14,7 @@ const mostNames = 20;
 const servicesWithoutImages: readonly string[] = ["cephfs", "rgw", "nfs"];
 
 /** Images also work in a pool that has no application or an unknown one. An erasure-coded pool holds only their data. */
-function mayHoldImages({ name, erasure, applications }: Pool): boolean {
+export function mayHoldImages({ name, erasure, applications }: Pool): boolean {
   if (erasure || isCephsOwn(name, applications)) return false;
   return applications.length === 0 || applications.some((one) => !servicesWithoutImages.includes(one));
 }
