@@ -7,11 +7,13 @@ import type { CephProgram } from "./rbd.ts";
  * schedule can be restored after a pause.
  */
 const scheduleNote = "microceph.mirror.schedule";
-const schedules = z.array(z.object({ interval: z.string() })).default([]);
+/** An image's own schedule overrides those of its namespace and its pool. This one is first due in the year 2243. */
+export const pausedInterval = "99999d";
+const schedules = z.array(z.object({ interval: z.string(), start_time: z.string().nullish() })).default([]);
 
 /**
  * Removes an image's schedule of mirror snapshots, runs `work`, and then restores the schedule. If `work` fails or is
- * interrupted, the schedule stays removed until a later call succeeds. The half-changed image is thus not mirrored, and
+ * interrupted, the schedule stays paused until a later call succeeds. The half-changed image is thus not mirrored, and
  * the other site keeps its consistent copy.
  * @param where POOL or POOL/NAMESPACE
  */
@@ -28,14 +30,14 @@ export async function withoutMirrorSchedule(
   const [pool, namespace] = where.split("/");
   const level = [`--pool=${pool}`, ...(namespace ? [`--namespace=${namespace}`] : []), `--image=${image}`];
   const schedule = (verb: string): string[] => ["mirror", "snapshot", "schedule", verb, ...level];
-  const [current] = schedules.parse(
-    await program.json("rbd", schedule("ls"), call).catch(tolerate("ENOENT")),
-  );
-  if (current !== undefined) {
-    await rbd("image-meta", "set", spec, scheduleNote, current.interval);
-    await rbd(...schedule("rm"));
-  }
+  await rbd(...schedule("add"), pausedInterval);
+  const all = schedules.parse(await program.json("rbd", schedule("ls"), call));
+  const own = all.filter(({ interval }) => interval !== pausedInterval);
+  if (own[0] !== undefined) await rbd("image-meta", "set", spec, scheduleNote, own[0].interval);
+  for (const { interval, start_time: start } of own)
+    await rbd(...schedule("rm"), interval, ...(start ? [start] : []));
   await work();
   const noted = await rbd("image-meta", "get", spec, scheduleNote).catch(tolerate("ENOENT"));
   if (noted !== undefined) await rbd(...schedule("add"), noted.trim());
+  await rbd(...schedule("rm"), pausedInterval);
 }

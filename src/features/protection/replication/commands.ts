@@ -164,7 +164,11 @@ export const commands: CliCommand[] = [
     .option(confirmOption, "agree to lose the changes that were written only at this site")
     .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {
       const reply = await client.resyncReplication({ ...resourceOf(resource), confirmed });
-      await print(reply, ({ images }) => `Started to resynchronize ${images.join(", ")}.\n`);
+      await print(reply, ({ images }) =>
+        images.length === 0
+          ? `Every copy in ${resource} is being mirrored normally. To copy an image again anyway, specify POOL/IMAGE.\n`
+          : `Started to resynchronize ${images.join(", ")}.\n`,
+      );
     }),
 
   siteCommand(

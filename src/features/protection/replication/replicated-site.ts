@@ -1,9 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Draft, Shape } from "../../../api/contract/shape.ts";
+import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import { type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
@@ -22,6 +24,8 @@ import {
 
 /** The rollback of one large image must not keep all the others waiting. */
 const parallelForcedPromotions = 4;
+/** Ceph's manager also opens an image for a moment, to take a scheduled mirror snapshot. */
+const briefUseMs = 10_000;
 
 /** Throws NOT_FOUND where nothing is mirrored with that site. */
 export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof siteRequest>, call: Call) {
@@ -116,11 +120,12 @@ function incompleteCopies(images: readonly SurveyedImage[], remote: string): str
     );
 }
 
-/** Refuses a demotion that would lose a kernel's writes, and notes the schedules for the other site. */
+/** Refuses a demotion that would lose or fail a client's writes, and notes the schedules for the other site. */
 async function prepareDemotion(tools: CephWork, remote: string): Promise<void> {
   const pools = await mirroredWith(tools, remote);
   const primary = mirroredImages(pools).filter(({ mirroring }) => mirroring?.isPrimary);
   refuseDemotion(primary, pools, remote, clientRecords(tools.cluster));
+  await refuseOpenImages(tools, primary);
   const bySnapshots = primary.filter(isSnapshotPrimary);
   if (bySnapshots.length === 0) return;
   const schedules = await readSchedules(tools);
@@ -129,6 +134,30 @@ async function prepareDemotion(tools: CephWork, remote: string): Promise<void> {
     // The demotion takes a mirror snapshot, which carries the note.
     if (schedule !== undefined) await setImageNote(here(tools), image, "schedule", schedule);
   }
+}
+
+/** A demoted image becomes read-only under a running virtual machine. Throws REPLICATION_CONFLICT. */
+async function refuseOpenImages({ cluster, signal }: Asker, images: readonly SurveyedImage[]): Promise<void> {
+  const open = new Map<string, string[]>(images.map((image) => [specOf(image), []]));
+  const check = async (): Promise<true | undefined> => {
+    for (const spec of open.keys()) {
+      const { clients } = await imageWatchers(cluster.deps.cephNode.deps.paths, spec, signal);
+      if (clients.length === 0) open.delete(spec);
+      else open.set(spec, [...new Set(clients.map((address) => address.replace(/:\d+\/\d+$/, "")))]);
+    }
+    return open.size === 0 || undefined;
+  };
+  // The first round can take long, so it does not count against the time of a brief use.
+  if ((await check()) ?? (await pollUntil(check, { deadlineMs: briefUseMs, intervalMs: lookMs, signal })))
+    return;
+  const names = [...open].map(([spec, hosts]) => `${spec} (${hosts.join(", ")})`).join(", ");
+  throw new MicrocephError(
+    "REPLICATION_CONFLICT",
+    `clients are using ${names}, and their writes would fail after the demotion`,
+    {
+      hint: "Stop the virtual machines or programs that use those images, and run the command again. A client that was killed counts for another 30 seconds.",
+    },
+  );
 }
 
 /** Throws REPLICATION_CONFLICT. */

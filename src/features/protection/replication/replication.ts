@@ -238,22 +238,31 @@ async function withoutPrimary(
   return [...left];
 }
 
+/** Whether this site's daemon keeps the copy up to date, and no kernel is known to have written past the mirror. */
+function isHealthyCopy(image: SurveyedImage): boolean {
+  const report = image.mirroring?.local;
+  const isFollowing = report?.isUp === true && ["replaying", "syncing"].includes(report.state);
+  return isFollowing && image.kernelClients.length === 0 && bypassedAt(image) === null;
+}
+
 /**
- * Copy images anew from the other site; what was written here alone is lost. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED,
- * REPLICATION_CONFLICT.
+ * Copies images again from the other site; what was written here alone is lost. A request for a whole pool skips the
+ * healthy copies. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED, REPLICATION_CONFLICT.
  */
 export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, image, confirmed }, asker) => {
   const surveyed = await mirroredPool(asker, pool);
-  const images = surveyed.images.filter(
+  const copies = surveyed.images.filter(
     ({ image: name, mirroring }) =>
       mirroring?.isEnabled && !mirroring.isPrimary && (image === undefined || name === image),
   );
-  if (images.length === 0) {
+  if (copies.length === 0) {
     throw new MicrocephError(
       "NOT_FOUND",
       `nothing in ${image === undefined ? pool : `${pool}/${image}`} can be resynchronized: only a mirrored image whose primary copy is at the other site can be copied again`,
     );
   }
+  const images = image === undefined ? copies.filter((one) => !isHealthyCopy(one)) : copies;
+  if (images.length === 0) return { images: [] };
   const specs = images.map(specOf);
   if (!confirmed) {
     throw new MicrocephError(

@@ -2,6 +2,7 @@
 // that the site that becomes primary can continue it.
 import { z } from "zod";
 import { tolerate } from "../../../ceph/command/arguments.ts";
+import { pausedInterval } from "../../../ceph/command/rbd-schedule-pause.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type Asker, callMs, type ImageName, namespaceOf, type Rbd, specOf } from "./site-rbd.ts";
 import { type SurveyedImage, setImageNote } from "./survey.ts";
@@ -28,6 +29,7 @@ export function schedulesIn(answer: unknown): Schedules {
       .map((name) => byName.get(name))
       .find((schedule) => schedule !== undefined)
       ?.map(({ interval }) => interval)
+      .filter((interval) => interval !== pausedInterval)
       .sort((a, b) => intervalMs(a) - intervalMs(b))[0];
 }
 
