@@ -1,4 +1,5 @@
 // What mirroring promises, checked at the other site, for every kind of image and directory. The tests run in order.
+import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -131,6 +132,27 @@ labSuite("mirrors between two sites", () => {
     expect(await sh("n1", "rbd mirror snapshot schedule ls -R")).toMatch(/db +every 1m/);
   });
 
+  it("take no mirror snapshot during a restore, even if the pool has a schedule", async () => {
+    const schedule = "rbd mirror snapshot schedule";
+    await sh("n1", `${schedule} add --pool single 1m`);
+    const restored = sh("n1", "microceph snapshot restore image:single/db first --in-place");
+    const rewrite = async (): Promise<number | undefined> => {
+      for (const { pid } of lab.processes("n1").filter(({ args }) => args.includes("--version"))) {
+        const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(() => "");
+        if (environment.includes("=image_rewrite")) return pid;
+      }
+      return undefined;
+    };
+    const pid = await lab.waitFor("the restore to write", rewrite, { ...minutes(1), everyMs: 20 });
+    process.kill(pid, "SIGSTOP");
+    const due = await sh("n1", `${schedule} status --pool single`).finally(() =>
+      process.kill(pid, "SIGCONT"),
+    );
+    await restored;
+    expect(due).toMatch(/^2243-.* single\/db/m);
+    expect(await sh("n1", `${schedule} rm --pool single; ${schedule} ls -R`)).toMatch(/db +every 1m\s*$/);
+  });
+
   it("refuse a directory whose destination holds other data", async () => {
     await inHome("n1", "mkdir letters; echo new >letters/one; mkdir letters/.snap/first");
     await inHome("n2", "mkdir letters; echo precious >letters/own");
@@ -164,6 +186,68 @@ labSuite("mirrors between two sites", () => {
     await arrived(fileKinds, fileProperties);
   });
 
+  it("copy a change to a file that has several hard links, or once had them", async () => {
+    const unlinked = "projects/report";
+    await inHome("n1", "rm projects/same; mkdir projects/.snap/unlinked");
+    await arrived(["quota"], fileProperties);
+    await source.change(["layout", "share"]);
+    await inHome("n1", `echo changed >>${unlinked}; sync ${unlinked}`);
+    const changedAt = Date.now();
+    await inHome("n1", "mkdir projects/.snap/linked media/.snap/linked");
+    await sh("n1", "microceph snapshot create docs linked");
+    await lab.waitFor(
+      "the new snapshots to be reported as copied",
+      async (note) => {
+        const { mirrors = [] } = await lab.cephStatus("n1");
+        note(mirrors);
+        const changed = mirrors.filter((one) => /\/(?:projects|media|docs)$/.test(one.source));
+        return changed.filter(({ copied_at: at }) => Date.parse(at ?? "") >= changedAt).length === 3;
+      },
+      { ...minutes(2), everyMs: 500 },
+    );
+    const kinds = ["quota", "layout", "share"] as const;
+    const [wanted, found] = await Promise.all([source.fingerprints(kinds), destination.fingerprints(kinds)]);
+    for (const kind of kinds) expect(fileProperties(found[kind])).toEqual(fileProperties(wanted[kind]));
+    const digests = "sha256sum projects/.snap/linked/report media/.snap/linked/same";
+    expect(await inHome("n2", digests)).toBe(await inHome("n1", digests));
+  });
+
+  it("pause a directory that is used at the other site, until the changes are moved away", async () => {
+    await inHome("n2", "echo precious >letters/one");
+    await mirrorIncident(cluster, "n2", "MIRROR_SPLIT", "/letters/one");
+    await inHome("n1", "echo late >letters/one; sync letters/one; mkdir letters/.snap/late");
+    await mirrorIncident(cluster, "n1", "MIRROR_SPLIT", "/letters/one");
+    await expect
+      .poll(() => sh("n1", "microceph replication list cephfs"), { timeout: 60_000, interval: 1000 })
+      .toMatch(/letters.* failed/);
+    await refused("n1", `${enableFiles} --dir-path /letters --yes`, "has been changed");
+    expect(await inHome("n2", "cat letters/one; mv letters/one saved")).toBe("precious\n");
+    await sh("n1", `${enableFiles} --dir-path /letters`);
+    await expect
+      .poll(() => inHome("n2", "cat letters/.snap/late/one"), { timeout: 90_000, interval: 2000 })
+      .toBe("late\n");
+  });
+
+  it("tell the owner's changes from those of an interrupted copy", async () => {
+    const attribute = "'letters', 'ceph.mirror.dirty_snap_id'";
+    const python = (line: string): string => `python3 -c "import os; ${line}"`;
+    // The daemon leaves this state if its site fails while it copies a snapshot.
+    await inHome("n2", `${python(`os.setxattr(${attribute}, b'9999')`)}; echo partial >letters/half`);
+    await expect
+      .poll(() => inHome("n2", python(`print(os.getxattr(${attribute}))`)), {
+        timeout: 60_000,
+        interval: 1000,
+      })
+      .not.toContain("9999'");
+    // Changes are dated in whole seconds.
+    await delay(1000);
+    await inHome("n2", "echo precious >letters/own");
+    await mirrorIncident(cluster, "n2", "MIRROR_SPLIT", "/letters/own");
+    await inHome("n2", "rm letters/half letters/own");
+    await sh("n1", `${enableFiles} --dir-path /letters`);
+    for (const site of sites) await mirrorsInOrder(cluster, site, /images of mirrored/);
+  });
+
   it("continue an unchanged copy of a directory, but not one that was changed", async () => {
     const disable = "microceph replication disable cephfs --volume home --dir-path /media";
     await sh("n1", `${disable}; ${enableFiles} --dir-path /media; ${disable}`);
@@ -193,11 +277,29 @@ labSuite("mirrors between two sites", () => {
     await Promise.all(sites.map((site) => importOtherSite(cluster, site)));
     expect(await images.rbd("n2", "mirror", "pool", "info", "single", "--all")).not.toContain(gone);
     await images.write("n1", "single/log");
-    // `source.change` would write to a file with two hard links, whose changes cephfs-mirror can miss.
-    await inHome("n1", "cd volumes/microceph-shares/docs/*/work; echo changed >>inner/holes; echo new >new");
+    await source.change(["share"]);
     await sh("n1", "microceph snapshot create docs second");
     await images.copied("n1", "single/log");
     await arrived(["share"], fileProperties);
+  });
+
+  it("refuse to demote an image that a program has open", async () => {
+    const program = `import rados, rbd, subprocess
+with rados.Rados(conffile="") as cluster, rbd.Image(cluster.open_ioctx("single"), "db") as image:
+    subprocess.run("microceph replication demote rbd --remote magical 2>&1", shell=True)
+    image.write(b"still writable", 0)`;
+    expect(await lab.run("n1", ["python3", "-c", program], minutes(3))).toContain("are using single/db");
+    expect((await images.state("n1", "single/log"))?.[0]).toBe(true);
+  });
+
+  it("leave healthy copies alone when their pool is resynchronized", async () => {
+    for (const image of ["single/db", "single/log"]) {
+      await expect
+        .poll(() => images.state("n2", image), { timeout: 120_000, interval: 2000 })
+        .toEqual([false, "up+replaying"]);
+    }
+    const resync = "microceph replication resync rbd single --yes-i-really-mean-it --format json";
+    expect(JSON.parse(await sh("n2", resync))).toEqual({ images: [] });
   });
 
   it("move the schedule with the primary", async () => {

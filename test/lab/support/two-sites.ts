@@ -20,6 +20,7 @@ export async function twoSites(purpose: string, disks: string): Promise<ManualLa
     ceph config set global rbd_mirror_pool_replayers_refresh_interval 3
     ceph config set global rbd_mirror_image_state_check_interval 5
     ceph config set global cephfs_mirror_directory_scan_interval 1
+    ceph config set global cephfs_mirror_retry_failed_directories_interval 3
     microceph enable rbd-mirror`;
   try {
     await Promise.all(sites.map((site) => made.lab.run(site, ["sh", "-ec", script], minutes(5))));

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { jsonIn } from "../../../ids/json.ts";
 import type { FolderProgress, MirrorCopy } from "./contract.ts";
 import { type SourceDirectory, subvolumeAround } from "./directories.ts";
+import type { CopyCheck, HeldDirectory } from "./directory-copies.ts";
 import { bypassedAt, type ConnectedClient, kernelUsers } from "./kernel-clients.ts";
 import { intervalMs, type Schedules } from "./schedules.ts";
 import type { MirrorProblem } from "./stored-state.ts";
@@ -32,6 +33,7 @@ export interface MirroredDirectory {
   readonly progress: FolderProgress;
   /** Null if the directory does not exist. */
   readonly source: SourceDirectory | null;
+  readonly copy: CopyCheck;
 }
 
 export interface MirrorFacts {
@@ -40,6 +42,7 @@ export interface MirrorFacts {
   readonly schedules: Schedules;
   readonly clients: readonly ConnectedClient[];
   readonly directories: readonly MirroredDirectory[];
+  readonly held: readonly HeldDirectory[];
   /** How long a state must last that also occurs while an operation runs. */
   readonly settleMs: number;
   /** How far a mirror may fall behind. */
@@ -116,6 +119,10 @@ export function assess(facts: MirrorFacts, earlier: ReadonlyMap<string, CopyHist
   const result: Assessment = { copies: [], findings: [], histories: new Map() };
   for (const pool of facts.pools) assessPool(pool, facts, earlier, result);
   for (const directory of facts.directories) assessDirectory(directory, facts, earlier, result);
+  for (const { volume: container, path: name, site, file: detail } of facts.held) {
+    const problem = { kind: "directory-held", container, name, site, detail, isReceived: true } as const;
+    result.findings.push({ problem, delayMs: 0 });
+  }
   return result;
 }
 
@@ -250,7 +257,7 @@ function assessDirectory(
   earlier: ReadonlyMap<string, CopyHistory>,
   { copies, findings, histories }: Assessment,
 ): void {
-  const { volume, site, progress, source } = directory;
+  const { volume, site, progress, source, copy } = directory;
   if (site === null) {
     findings.push({
       problem: { kind: "directory-no-peer", container: volume, name: progress.path, site: "" },
@@ -265,7 +272,7 @@ function assessDirectory(
   // A snapshot that is deleted here is deleted at the other site too, but the files of the copy remain.
   const copiedAt = copied ?? earlier.get(key)?.copiedAt ?? null;
   histories.set(key, { copiedAt });
-  copies.push({ source: name, site, direction: "sent", copied_at: timeOf(copiedAt) });
+  copies.push({ source: name, site, direction: "sent", copied_at: timeOf(copy.verifiedAt) });
   const found = directoryFinding(directory, copiedAt, facts);
   if (found === null) return;
   const { kind, detail, delayMs } = found;
@@ -276,10 +283,11 @@ function assessDirectory(
 }
 
 function directoryFinding(
-  { progress, source }: MirroredDirectory,
+  { progress, source, copy }: MirroredDirectory,
   copiedAt: number | null,
   { now, settleMs, graceMs }: MirrorFacts,
 ): Verdict | null {
+  if (typeof copy.heldFor === "string") return { kind: "directory-held", delayMs: 0, detail: copy.heldFor };
   if (source === null) return { kind: "no-directory", delayMs: settleMs };
   const newest = source.snapshots.at(-1);
   if (newest === undefined) {
@@ -293,6 +301,11 @@ function directoryFinding(
     return { kind: "directory-stale", delayMs: progress.state === "syncing" ? firstCopyMs : graceMs };
   if (source.snapshots.some(({ at }) => at > copiedAt && now - at > graceMs))
     return { kind: "directory-stale", delayMs: settleMs, detail: timeOf(copiedAt) };
+  if (copy.error !== undefined) return { kind: "directory-unchecked", delayMs: graceMs, detail: copy.error };
+  if (copy.difference !== undefined) {
+    const delayMs = progress.state === "syncing" ? firstCopyMs : graceMs;
+    return { kind: "directory-differs", delayMs, detail: copy.difference };
+  }
   // Taking a snapshot counts as a change of the directory.
   const isOutdated = now - newest.at > oldestSnapshotMs && source.changedAt - newest.at > graceMs;
   return isOutdated ? { kind: "old-snapshot", delayMs: 0, detail: timeOf(newest.at) } : null;

@@ -188,6 +188,29 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
     (one) =>
       say`check that ${one.site} has free space, and that nobody has changed the directory or taken a snapshot of it there. The log of cephfs-mirror has the reason`,
   ),
+  "directory-held": declare(
+    "MIRROR_SPLIT",
+    (one) =>
+      say`mirroring of ${directoryOf(one)} from ${completeSite(one)} is paused, because it would overwrite what was written at ${copySite(one)}, such as ${one.detail ?? "a file"}`,
+    (one) => {
+      const directory = { fs: one.container, path: one.name };
+      const resume = mayRun("mirrorSubvolume", { ...directory, site: one.isReceived ? "SITE" : one.site });
+      return say`to keep working at ${copySite(one)}, ${mayRun("stopMirroringDirectory", directory)} at ${completeSite(one)}. To resume mirroring instead, move the new and changed files out of the directory at ${copySite(one)}, and then ${resume} at ${completeSite(one)}`;
+    },
+  ),
+  "directory-differs": declare(
+    "MIRROR_INCOMPLETE",
+    (one) =>
+      say`the copy of ${directoryOf(one)} at ${one.site} differs from its snapshot, for example in ${one.detail ?? "a file"}`,
+    (one) =>
+      say`if ${one.site} has that file, move it out of the directory there. Then take a new snapshot of the directory at this site`,
+  ),
+  "directory-unchecked": declare(
+    "MIRROR_UNCHECKED",
+    (one) =>
+      say`the copy of ${directoryOf(one)} at ${one.site} cannot be checked: ${one.detail ?? "no reason is known"}`,
+    () => checkLink("cephfs-mirror", "this site"),
+  ),
   "directory-stale": declare(
     "MIRROR_STALE",
     (one) => copyAge(directoryOf(one), one),

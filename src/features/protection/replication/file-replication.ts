@@ -26,7 +26,8 @@ import {
   folderProgress,
   type ReplicatedFileSystem,
 } from "./contract.ts";
-import { checkDestination, omittedByFileMirror, subvolumeAround } from "./directories.ts";
+import { omittedByFileMirror, subvolumeAround } from "./directories.ts";
+import { prepareDestination } from "./directory-copies.ts";
 import { fileSystemPeers } from "./peers.ts";
 import { remoteOf } from "./remotes.ts";
 
@@ -173,7 +174,6 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
     );
   }
   const mirrored = await foldersOf(cluster, fileSystem, call);
-  if (!mirrored.includes(path)) await checkDestination({ cluster, signal }, volume, path, site, remote);
   const replaced = mirrored.filter((one) => subvolumeAround(one) === path);
   if (replaced.length > 0 && !asked.confirmed) {
     throw new MicrocephError(
@@ -185,6 +185,8 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
       },
     );
   }
+  const directory = { fs: volume, path, isMirrored: mirrored.includes(path) };
+  await prepareDestination({ cluster, signal }, directory, site, remote);
   await ceph.run(["mgr", "module", "enable", module], call);
   await whileLoading(() => ceph.run(words("enable", volume), call), signal);
   const peers = await whileLoading(() => ceph.run(words("peer_list", volume), call), signal);

@@ -1,6 +1,5 @@
-"""Reads mirrored CephFS directories, at this site and at the other one (see directories.ts)."""
+"""Reads mirrored CephFS directories (see directories.ts)."""
 
-import stat
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NoReturn
@@ -50,51 +49,9 @@ def describe(client: Any, path: bytes) -> dict[str, Any] | None:
     return {"changedAt": changed, "snapshots": sorted(snapshots, key=lambda one: one["at"])}
 
 
-def has_files(client: Any, path: bytes) -> bool:
-    if not stat.S_ISDIR(client.lstat(path).st_mode):
-        return True
-    return any(has_files(client, path + b"/" + name) for name in names_in(client, path))
-
-
-def has_changes(client: Any, path: bytes, snapshot: bytes) -> bool:
-    """Whether anything in `path` was added or written since `snapshot`, which is the same path in a snapshot."""
-    current = client.lstat(path)
-    try:
-        earlier = client.lstat(snapshot)
-    except (cephfs.ObjectNotFound, cephfs.NotDirectory):
-        return True
-    if not stat.S_ISDIR(current.st_mode):
-        return any(getattr(current, key) != getattr(earlier, key) for key in ("st_ino", "st_size", "st_mtime"))
-    return any(has_changes(client, path + b"/" + name, snapshot + b"/" + name) for name in names_in(client, path))
-
-
-def destination_of(source: Any, destination: Any, path: bytes) -> str:
-    try:
-        if not stat.S_ISDIR(destination.lstat(path).st_mode):
-            return "other"
-    except cephfs.ObjectNotFound:
-        return "empty"
-    copies = own_snapshots(destination, path)
-    if not copies:
-        return "other" if has_files(destination, path) else "empty"
-    # cephfs-mirror stores the ID of the source's snapshot in each copy.
-    by_id = {
-        int(destination.snap_info(path + b"/.snap/" + name)["metadata"].get("primary_snap_id", 0)): name
-        for name in copies
-    }
-    originals = own_snapshots(source, path) if describe(source, path) else []
-    is_related = any(by_id.get(source.snap_info(path + b"/.snap/" + name)["id"]) == name for name in originals)
-    if 0 in by_id or not is_related:
-        return "other"
-    return "changed" if has_changes(destination, path, path + b"/.snap/" + by_id[max(by_id)]) else "copy"
-
-
 def work(cluster: Any, request: dict[str, Any]) -> Any:
     with mounted(cluster, request["fs"]) as source:
-        if "remote" not in request:
-            return {path: describe(source, path.encode()) for path in request["paths"]}
-        with mounted(python_task.connect_foreign(request["remote"]), request["fs"]) as destination:
-            return destination_of(source, destination, request["path"].encode())
+        return {path: describe(source, path.encode()) for path in request["paths"]}
 
 
 def main() -> NoReturn:

@@ -148,7 +148,10 @@ async function refuseOpenImages({ cluster, signal }: Asker, images: readonly Sur
     return open.size === 0 || undefined;
   };
   // The first round can take long, so it does not count against the time of a brief use.
-  if ((await check()) ?? (await pollUntil(check, { deadlineMs: briefUseMs, intervalMs: lookMs, signal })))
+  if (
+    (await check()) ??
+    (await pollUntil(check, { deadlineMs: briefUseMs, intervalMs: pollIntervalMs, signal }))
+  )
     return;
   const names = [...open].map(([spec, hosts]) => `${spec} (${hosts.join(", ")})`).join(", ");
   throw new MicrocephError(

@@ -18,6 +18,7 @@ const mirrorProblem = z.object({
     ] as const),
     ...(["subvolume", "no-directory", "no-snapshot", "old-snapshot", "directory-failed"] as const),
     ...(["directory-stale", "directory-unreported", "directory-no-peer"] as const),
+    ...(["directory-held", "directory-differs", "directory-unchecked"] as const),
   ]),
   /** A pool or a file system. */
   container: z.string(),
@@ -31,7 +32,7 @@ const mirrorProblem = z.object({
   isWholePool: z.boolean().optional(),
   /** The interval of the mirror snapshots, if one is known. */
   schedule: z.string().optional(),
-  /** Depending on the kind: a daemon's error, the clients, or a time. */
+  /** Depending on the kind: a daemon's error, the clients, a file, or a time. */
   detail: z.string().optional(),
 });
 export type MirrorProblem = z.output<typeof mirrorProblem>;

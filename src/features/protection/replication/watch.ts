@@ -6,6 +6,7 @@ import { policyDelayMs } from "../../../process/policy-delays.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import { assess, type CopyHistory, type Finding, type MirroredDirectory } from "./assessment.ts";
 import { readDirectories } from "./directories.ts";
+import { guardReceivedDirectories, SentDirectories } from "./directory-copies.ts";
 import { mirrorBySnapshots, sendParentSnapshot } from "./enable-images.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { bypassedAt, bypassNote } from "./kernel-clients.ts";
@@ -48,6 +49,8 @@ export class MirrorWatch {
   #foundSince: ReadonlyMap<string, number> = new Map();
   /** The IDs of the images that were new at the previous check. */
   #newImages: ReadonlySet<string> = new Set();
+  /** By the UUID of each file system's peer. */
+  #sent: ReadonlyMap<string, SentDirectories> = new Map();
 
   constructor(member: MemberContext) {
     this.#member = member;
@@ -85,14 +88,16 @@ export class MirrorWatch {
 
   async #check(asker: Asker, stored: MirrorState | undefined): Promise<MirrorState> {
     const now = this.#member.deps.now();
+    // This comes first, so that no other failure leaves the owner's files unprotected.
+    const held = await guardReceivedDirectories(asker);
     const pools = await surveyPools(asker);
     const hasSchedules = pools.some(({ images }) => images.some(isSnapshotPrimary));
     const schedules = hasSchedules ? await readSchedules(asker) : () => undefined;
     await this.#reconcileImages(asker, pools, schedules);
     const { copies, findings, histories } = assess(
       {
-        ...{ now, pools, schedules, clients: clientRecords(this.#member) },
-        directories: await mirroredDirectories(asker),
+        ...{ now, pools, schedules, held, clients: clientRecords(this.#member) },
+        directories: await this.#directories(asker),
         ...{ settleMs: 3 * policyDelayMs("mirrorCheck"), graceMs: policyDelayMs("mirrorGrace") },
       },
       this.#histories,
@@ -100,6 +105,31 @@ export class MirrorWatch {
     this.#histories = histories;
     const problems = this.#lasting(findings, stored?.problems ?? []);
     return { checkedAt: now, error: null, copies: copies.slice(0, mostCopies), problems };
+  }
+
+  async #directories(asker: Asker): Promise<MirroredDirectory[]> {
+    const found: MirroredDirectory[] = [];
+    const sent = new Map<string, SentDirectories>();
+    for (const { volume, peers, folders } of await listFileReplication(asker.cluster, asker.signal)) {
+      const [peer] = peers;
+      const paths = folders.map(({ path }) => path);
+      if (peer !== undefined)
+        sent.set(peer.uuid, this.#sent.get(peer.uuid) ?? new SentDirectories(volume, peer.name));
+      const copies = await sent.get(peer?.uuid ?? "")?.check(asker, paths);
+      const sources = paths.length === 0 ? {} : await readDirectories(asker, volume, paths);
+      for (const progress of folders) {
+        const copy = copies?.get(progress.path) ?? { verifiedAt: null };
+        found.push({
+          volume,
+          site: peer?.name ?? null,
+          progress,
+          copy,
+          source: sources[progress.path] ?? null,
+        });
+      }
+    }
+    this.#sent = sent;
+    return found;
   }
 
   /** The delay runs on while a problem changes its kind. A problem that an earlier leader has reported needs no delay. */
@@ -161,18 +191,4 @@ function newImagesOf(pool: SurveyedPool): SurveyedImage[] {
       !isUnfinished(image) &&
       pool.namespaces[namespaceOf(image)] !== null,
   );
-}
-
-async function mirroredDirectories(asker: Asker): Promise<MirroredDirectory[]> {
-  const found: MirroredDirectory[] = [];
-  for (const { volume, remotes, folders } of await listFileReplication(asker.cluster, asker.signal)) {
-    const [site = null] = remotes;
-    if (folders.length === 0) continue;
-    const paths = folders.map(({ path }) => path);
-    const sources = await readDirectories(asker, volume, paths);
-    found.push(
-      ...folders.map((progress) => ({ volume, site, progress, source: sources[progress.path] ?? null })),
-    );
-  }
-  return found;
 }

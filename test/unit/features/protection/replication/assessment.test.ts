@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { pausedInterval } from "../../../../../src/ceph/command/rbd-schedule-pause.ts";
 import { assess, type MirrorFacts } from "../../../../../src/features/protection/replication/assessment.ts";
 import { mirrorConditions } from "../../../../../src/features/protection/replication/conditions.ts";
 import { schedulesIn } from "../../../../../src/features/protection/replication/schedules.ts";
@@ -11,7 +12,7 @@ const minute = 60_000;
 const now = Date.parse("2026-06-01T12:00:00Z");
 const iso = (at: number): string => new Date(at).toISOString();
 const facts: MirrorFacts = {
-  ...{ now, pools: [], schedules: () => "5m", clients: [], directories: [] },
+  ...{ now, pools: [], schedules: () => "5m", clients: [], directories: [], held: [] },
   ...{ settleMs: 3 * minute, graceMs: 10 * minute },
 };
 const replaying = (status: object, at = now) => ({
@@ -69,7 +70,7 @@ it.each([
 it("reports a pool and a file system that have lost their peers", () => {
   const pools = [pool([image("a", mirrored("journal"))], { peers: [] }), pool([image("b")], { peers: [] })];
   const progress = { path: "/a", state: "unknown", last_snapshot: null, synced: 0, deleted: 0, renamed: 0 };
-  const directories = [{ volume: "home", site: null, progress, source: null }];
+  const directories = [{ volume: "home", site: null, progress, source: null, copy: { verifiedAt: null } }];
   const { findings } = assess({ ...facts, pools, directories }, new Map());
   expect(findings.map(({ problem }) => problem.kind)).toEqual(["no-peer", "directory-no-peer"]);
 });
@@ -123,10 +124,25 @@ it.each([
 ])("judges a directory when %s", (_, state, last_snapshot, ages, kinds) => {
   const progress = { path: "/a", state, last_snapshot, synced: 0, deleted: 0, renamed: 0 };
   const snapshots = ages.map((age, index) => ({ name: index === 0 ? "old" : "new", at: now - age * minute }));
-  const directories = [{ volume: "home", site: "west", progress, source: { changedAt: now, snapshots } }];
+  const source = { changedAt: now, snapshots };
+  const directories = [{ volume: "home", site: "west", progress, source, copy: { verifiedAt: null } }];
   expect(assess({ ...facts, directories }, new Map()).findings.map(({ problem }) => problem.kind)).toEqual(
     kinds,
   );
+});
+
+it.each([
+  [{}, []],
+  [{ difference: "/a/file" }, ["directory-differs"]],
+  [{ heldFor: "/a/file" }, ["directory-held"]],
+  [{ error: "timed out" }, ["directory-unchecked"]],
+])("dates a directory's copy by its verification, and not by the daemon's report: %j", (found, kinds) => {
+  const progress = { path: "/a", state: "idle", last_snapshot: "new", synced: 1, deleted: 0, renamed: 0 };
+  const source = { changedAt: now, snapshots: [{ name: "new", at: now }] };
+  const directories = [{ volume: "home", site: "west", progress, source, copy: { verifiedAt: 0, ...found } }];
+  const { copies, findings } = assess({ ...facts, directories }, new Map());
+  expect(copies).toMatchObject([{ copied_at: "1970-01-01T00:00:00.000Z" }]);
+  expect(findings.map(({ problem }) => problem.kind)).toEqual(kinds);
 });
 
 it("finds the schedule of an image at the nearest level", () => {
@@ -137,12 +153,14 @@ it("finds the schedule of an image at the nearest level", () => {
   const schedules = schedulesIn({ 1: level("vms/", "1d"), "1//7": level("vms/a", "1h", "30m") });
   const of = (pool: string, image: string) => schedules({ pool, image });
   expect([of("vms", "a"), of("vms", "team/b"), of("other", "a")]).toEqual(["30m", "1d", undefined]);
+  const paused = schedulesIn({ 1: level("vms/", "1d"), "1//7": level("vms/a", pausedInterval) });
+  expect(paused({ pool: "vms", image: "a" })).toBeUndefined();
 });
 
 it("asks Ceph only if the cluster knows another site", async () => {
   const services: Record<string, string> = {};
   let requests = 0;
-  const pools = async (): Promise<never> => {
+  const run = async (): Promise<never> => {
     requests += 1;
     throw new Error("no answer");
   };
@@ -157,7 +175,7 @@ it("asks Ceph only if the cluster knows another site", async () => {
         view: () => ({ services }),
         setService: (_: string, value: unknown) => void written.push(value),
       },
-      deps: { now: () => now, steadyNow: () => 0, cephNode: { commands: { pools } } },
+      deps: { now: () => now, steadyNow: () => 0, cephNode: { commands: { run } } },
     }),
   );
   const { signal } = new AbortController();
