@@ -231,19 +231,22 @@ labSuite("mirrors between two sites", () => {
   it("tell the owner's changes from those of an interrupted copy", async () => {
     const attribute = "'letters', 'ceph.mirror.dirty_snap_id'";
     const python = (line: string): string => `python3 -c "import os; ${line}"`;
+    // This file is older than the interruption.
+    await inHome("n2", "mkdir staged; echo precious >staged/old");
     // The daemon leaves this state if its site fails while it copies a snapshot.
-    await inHome("n2", `${python(`os.setxattr(${attribute}, b'9999')`)}; echo partial >letters/half`);
+    const notUtf8 = "letters/half-$(printf 'K\\366ln')";
+    await inHome("n2", `${python(`os.setxattr(${attribute}, b'9999')`)}; echo partial >${notUtf8}`);
     await expect
       .poll(() => inHome("n2", python(`print(os.getxattr(${attribute}))`)), {
         timeout: 60_000,
         interval: 1000,
       })
-      .not.toContain("9999'");
+      .toMatch(/9999 \d+/);
     // Changes are dated in whole seconds.
     await delay(1000);
-    await inHome("n2", "echo precious >letters/own");
+    await inHome("n2", "mv staged letters/own");
     await mirrorIncident(cluster, "n2", "MIRROR_SPLIT", "/letters/own");
-    await inHome("n2", "rm letters/half letters/own");
+    await inHome("n2", "rm -r letters/half* letters/own");
     await sh("n1", `${enableFiles} --dir-path /letters`);
     for (const site of sites) await mirrorsInOrder(cluster, site, /images of mirrored/);
   });

@@ -308,5 +308,8 @@ function directoryFinding(
   }
   // Taking a snapshot counts as a change of the directory.
   const isOutdated = now - newest.at > oldestSnapshotMs && source.changedAt - newest.at > graceMs;
-  return isOutdated ? { kind: "old-snapshot", delayMs: 0, detail: timeOf(newest.at) } : null;
+  if (isOutdated) return { kind: "old-snapshot", delayMs: 0, detail: timeOf(newest.at) };
+  if (copiedAt - (copy.verifiedAt ?? 0) <= firstCopyMs) return null;
+  const detail = "the comparison with its original has not finished for a day";
+  return { kind: "directory-unchecked", delayMs: firstCopyMs, detail };
 }

@@ -43,7 +43,11 @@ export function afterStep(
     const verification = { ...before, running: { id, at, stale, foreign, next: step.next } };
     return { verification, needsRepair: false };
   }
-  if (stale === null) return { verification: { verifiedAt: at, fromId: id + 1 }, needsRepair: false };
+  if (stale === null) {
+    // A foreign file was written while a snapshot arrived, so the other site's guard takes it for a mirrored file.
+    const verification = { verifiedAt: at, fromId: id + 1, ...(foreign !== null && { difference: foreign }) };
+    return { verification, needsRepair: false };
+  }
   // A full comparison would delete or overwrite a foreign file.
   const needsRepair = foreign === null && before.repairedId !== step.id;
   const fromId = needsRepair ? step.id : id + 1;

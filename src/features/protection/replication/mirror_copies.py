@@ -116,7 +116,8 @@ def prepare(source: Any, remote: Any, request: dict[str, Any]) -> dict[str, Any]
         originals = snapshots_of(source, destination.path)
         if not any(destination.copies.get(info["id"]) == name for name, info in originals.items()):
             return {"changed": None}
-    changed = destination.first_change()
+    # A paused directory is searched as its guard searches it, so that a large one can resume within the deadline.
+    changed = destination.first_change(destination.newest_time() if destination.holds else 0)
     if changed is not None:
         return {"changed": changed if destination.copies else None}
     if destination.holds:
@@ -134,11 +135,19 @@ def guard(client: Any) -> Iterator[dict[str, Any]]:
     if note is None or not root_attribute(client, "ceph.mirror.info"):
         return
     received = json.loads(note)
+    failures = []
     for path in received["paths"]:
-        destination = Destination(client, path.encode())
-        destination.hold_if_changed()
+        try:
+            destination = Destination(client, path.encode())
+            destination.hold_if_changed()
+        except cephfs.Error as error:
+            # The remaining directories need their protection too.
+            failures.append(error)
+            continue
         if destination.holds:
             yield {"path": path, "site": received["site"], "file": destination.held_for()}
+    if failures:
+        raise failures[0]
 
 
 def work(cluster: Any, request: dict[str, Any]) -> Any:

@@ -25,7 +25,12 @@ UNUSED_SNAPSHOT_ID = "1"
 
 def status_of(client: Any, path: bytes) -> Any:
     try:
-        return client.lstat(path)
+        try:
+            return client.lstat(path)
+        except UnicodeDecodeError:
+            # The binding decodes the path for its error message. `statx` raises the same error without decoding.
+            client.statx(path, cephfs.CEPH_STATX_MODE, cephfs.AT_SYMLINK_NOFOLLOW)
+            raise
     except (cephfs.ObjectNotFound, cephfs.NotDirectory):
         return None
 
@@ -92,14 +97,26 @@ class Destination:
             for name in names_in(self.client, path):
                 if found := search(path + b"/" + name, snapshot + b"/" + name if snapshot and earlier else None):
                     return found
-            return None
+            # The files of a directory that was moved here keep their old times.
+            is_added = not is_complete and earlier is None and path != self.path
+            return path if is_added and current.st_ctime.timestamp() > since else None
 
         found = search(self.path, self.newest_path())
         return None if found is None else found.decode(errors="replace")
 
+    def newest_time(self) -> float:
+        """When the newest mirrored snapshot was taken at this site, in seconds; 0 if there is none."""
+        return milliseconds(self.client, self.newest_path(), "ceph.snap.btime") / 1000 if self.newest else 0
+
     def request_full_comparison(self) -> None:
-        """The daemon replaces this value before it writes. So while the value lasts, newer files are the owner's."""
-        self.client.setxattr(self.path, STARTED_SNAPSHOT, f"0 {int(time.time())}".encode(), 0)
+        self._mark_idle("0")
+
+    def _mark_idle(self, snapshot_id: str) -> None:
+        """Appends the time to the snapshot's ID, after which the daemon stops reading the value.
+
+        The daemon replaces the value before it writes. So while the value lasts, newer files are the owner's.
+        """
+        self.client.setxattr(self.path, STARTED_SNAPSHOT, f"{snapshot_id} {int(time.time())}".encode(), 0)
 
     def _started(self) -> str:
         try:
@@ -117,7 +134,8 @@ class Destination:
         try:
             with suppress(cephfs.WouldBlock):
                 self.client.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, os.getpid())
-                self.request_full_comparison()
+                # A full comparison would delete the files that the owner wrote before this moment, so the ID is kept.
+                self._mark_idle(self._started().partition(" ")[0] or "0")
                 self.client.flock(descriptor, fcntl.LOCK_UN, os.getpid())
         finally:
             self.client.close(descriptor)
@@ -132,7 +150,7 @@ class Destination:
         if idle_since:
             changed = self.first_change(int(idle_since), is_complete=False)
         elif self.newest and number == str(self.newest):
-            changed = self.first_change(milliseconds(self.client, self.newest_path(), "ceph.snap.btime") / 1000)
+            changed = self.first_change(self.newest_time())
         else:
             self._mark_if_interrupted()
             return False

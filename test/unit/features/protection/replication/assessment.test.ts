@@ -125,7 +125,7 @@ it.each([
   const progress = { path: "/a", state, last_snapshot, synced: 0, deleted: 0, renamed: 0 };
   const snapshots = ages.map((age, index) => ({ name: index === 0 ? "old" : "new", at: now - age * minute }));
   const source = { changedAt: now, snapshots };
-  const directories = [{ volume: "home", site: "west", progress, source, copy: { verifiedAt: null } }];
+  const directories = [{ volume: "home", site: "west", progress, source, copy: { verifiedAt: now } }];
   expect(assess({ ...facts, directories }, new Map()).findings.map(({ problem }) => problem.kind)).toEqual(
     kinds,
   );
@@ -136,12 +136,14 @@ it.each([
   [{ difference: "/a/file" }, ["directory-differs"]],
   [{ heldFor: "/a/file" }, ["directory-held"]],
   [{ error: "timed out" }, ["directory-unchecked"]],
+  [{ verifiedAt: now - 25 * 60 * minute }, ["directory-unchecked"]],
 ])("dates a directory's copy by its verification, and not by the daemon's report: %j", (found, kinds) => {
   const progress = { path: "/a", state: "idle", last_snapshot: "new", synced: 1, deleted: 0, renamed: 0 };
   const source = { changedAt: now, snapshots: [{ name: "new", at: now }] };
-  const directories = [{ volume: "home", site: "west", progress, source, copy: { verifiedAt: 0, ...found } }];
+  const copy = { verifiedAt: now - minute, ...found };
+  const directories = [{ volume: "home", site: "west", progress, source, copy }];
   const { copies, findings } = assess({ ...facts, directories }, new Map());
-  expect(copies).toMatchObject([{ copied_at: "1970-01-01T00:00:00.000Z" }]);
+  expect(copies).toMatchObject([{ copied_at: iso(copy.verifiedAt) }]);
   expect(findings.map(({ problem }) => problem.kind)).toEqual(kinds);
 });
 

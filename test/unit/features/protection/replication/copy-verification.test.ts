@@ -35,3 +35,10 @@ it("does not repair a copy in which any step has found a foreign file", () => {
     verification: { verifiedAt: null, difference: "/a/own" },
   });
 });
+
+it("reports a foreign file in a copy that is otherwise complete", () => {
+  expect(afterStep(unverified, { ...clean, foreign: "/a/own" })).toEqual({
+    needsRepair: false,
+    verification: { verifiedAt: 500, fromId: 6, difference: "/a/own" },
+  });
+});
