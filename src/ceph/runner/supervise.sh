@@ -65,19 +65,27 @@ write_status() {
     mv -f .status.new status
 }
 
+# Sets $uptime_ms. Counting sleeps instead would stretch every timeout on a busy host.
+read_uptime() {
+  read -r up rest </proc/uptime
+  # The leading 1 keeps hundredths such as 08 from being read as octal.
+  uptime_ms=$((${up%.*} * 1000 + (1${up#*.} - 100) * 10))
+}
+
 # End a process: TERM, and KILL after the time allowed.
 end_process() {
   write_status stopping "$1" "asked to stop"
   kill -TERM "$1" 2>/dev/null
-  waited=0
   start_of "$1" || return 0
   was=$started
+  read_uptime
+  kill_at=$((uptime_ms + stop_ms))
   while start_of "$1" && [ "$started" = "$was" ]; do
-    if [ "$waited" -ge "$stop_ms" ]; then
+    read_uptime
+    if [ "$uptime_ms" -ge "$kill_at" ]; then
       kill -KILL "$1" 2>/dev/null
     fi
     sleep 0.05 8>&- 9>&-
-    waited=$((waited + 50))
   done
 }
 
@@ -130,8 +138,8 @@ run_program() {
     mv -f log log.1
     exec >>log 2>&1
   fi
-  read -r up rest </proc/uptime
-  begun=${up%%.*}
+  read_uptime
+  begun=$uptime_ms
   sh ./run.sh 9>&- &
   pid=$!
   write_status running "$pid" "$reason"
@@ -142,8 +150,8 @@ run_program() {
     # A signal to us ends `wait` too; 127 says that there is nothing to wait for.
     if [ "$last_exit" -eq 127 ] || ! kill -0 "$pid" 2>/dev/null; then break; fi
   done
-  read -r up rest </proc/uptime
-  ran_ms=$(((${up%%.*} - begun) * 1000))
+  read_uptime
+  ran_ms=$((uptime_ms - begun))
   if [ "$last_exit" -gt 128 ]; then
     reason="killed by signal $((last_exit - 128))"
   else
