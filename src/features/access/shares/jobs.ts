@@ -8,6 +8,7 @@ import { waitUntil } from "../../../process/wait-until.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
 import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { whileDisksSettle } from "../../storage/pools/first-disks.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import {
   type Share,
@@ -36,7 +37,6 @@ import {
   shareNamed,
 } from "./checks.ts";
 import { type ShareChange, setShareRequest } from "./contract.ts";
-import { whileDisksSettle } from "./first-disks.ts";
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";

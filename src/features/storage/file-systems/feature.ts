@@ -1,4 +1,5 @@
 import type { Feature } from "../../../node/feature.ts";
+import { createFirstStorage } from "../pools/first-disks.ts";
 import { fileSystemEndpoints } from "./contract.ts";
 import { createFolder } from "./create-folder.ts";
 import { allowLargeFilesInShares } from "./file-size-limit.ts";
@@ -16,7 +17,8 @@ export const feature: Feature<typeof fileSystemEndpoints> = {
   reconcilers: allowLargeFilesInShares,
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
-    createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),
+    createFileSystem: (request, { cluster, ceph, signal }) =>
+      createFirstStorage(ceph, request, () => createFileSystem(cluster, request, signal), signal),
     createFolder: (request, { ceph, signal }) => createFolder(ceph, request, signal),
     removeFileSystem: async ({ name, confirmed, force }, { cluster, signal, start }) => {
       return start(

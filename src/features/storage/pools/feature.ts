@@ -11,6 +11,7 @@ import { previewPoolClass, setPoolClassJob } from "./class-move.ts";
 import { poolEndpoints } from "./contract.ts";
 import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
 import { copyConditions } from "./copy-conditions.ts";
+import { createFirstStorage } from "./first-disks.ts";
 import { layoutConditions } from "./layout-conditions.ts";
 import { layoutExecutor } from "./layout-decisions.ts";
 import { createPool, planPool } from "./new-pools.ts";
@@ -54,7 +55,8 @@ export const feature: Feature<typeof poolEndpoints> = {
   }),
   handlers: {
     pools: (_, { cluster, signal }) => listPools(cluster, signal),
-    createPool: (request, { cluster, signal }) => createPool(cluster, request, signal),
+    createPool: (request, { cluster, ceph, signal }) =>
+      createFirstStorage(ceph, request, () => createPool(cluster, request, signal), signal),
     removePool: async ({ pool, confirmed, force }, { cluster, signal, start }) =>
       start(removePoolJob, {
         pool,

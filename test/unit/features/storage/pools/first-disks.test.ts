@@ -1,6 +1,9 @@
 import { expect, it, vi } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { whileDisksSettle } from "../../../../../src/features/access/shares/first-disks.ts";
+import {
+  createFirstStorage,
+  whileDisksSettle,
+} from "../../../../../src/features/storage/pools/first-disks.ts";
 
 const { signal } = new AbortController();
 const needed = new MicrocephError("OSD_NEEDED", "too few disks");
@@ -18,4 +21,15 @@ it.each([
 ])("does not try again if %s", async (_, ceph, error, timeoutMs) => {
   const create = vi.fn(async () => "created").mockRejectedValueOnce(error);
   await expect(whileDisksSettle(ceph, create, signal, { timeoutMs, intervalMs: 1 })).rejects.toBe(error);
+});
+
+it.each([
+  ["the first pool with default settings", [".mgr"], {}, 2],
+  ["a later pool", [".mgr", "images"], {}, 1],
+  ["a pool with its own number of replicas", [], { size: 3 }, 1],
+])("waits for new disks only before the first default pool: %s", async (_, names, request, attempts) => {
+  const ceph = { ...cephWith(0), pools: async () => names.map((name) => ({ name })) as never };
+  const create = vi.fn(async () => "created").mockRejectedValueOnce(needed);
+  await createFirstStorage(ceph, request, create, signal).catch(() => undefined);
+  expect(create).toHaveBeenCalledTimes(attempts);
 });

@@ -1,3 +1,4 @@
+import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 
@@ -20,4 +21,19 @@ export function whileDisksSettle<Result>(
     isMicrocephError(error, "OSD_NEEDED") &&
     (await ceph.osdTree({ deadlineMs: callTimeoutMs, signal })).osds.length > 0;
   return retryWhile(isSettling, create, { deadlineMs: timeoutMs, intervalMs, signal });
+}
+
+/**
+ * Lets a script create the cluster's first pool straight after `disk add`. A request that chooses its own layout, or
+ * that is not the first, is refused without a wait.
+ */
+export async function createFirstStorage<Result>(
+  ceph: CountsOsds & Pick<CephCommands, "pools">,
+  request: { readonly size?: unknown; readonly erasure?: unknown; readonly class?: unknown },
+  create: () => Promise<Result>,
+  signal: AbortSignal,
+): Promise<Result> {
+  if ((request.size ?? request.erasure ?? request.class) !== undefined) return create();
+  const pools = await ceph.pools({ deadlineMs: callTimeoutMs, signal });
+  return pools.every(({ name }) => name === ".mgr") ? whileDisksSettle(ceph, create, signal) : create();
 }
