@@ -42,6 +42,8 @@ export type ResidentKind<One extends Resident = Resident> = new (node: NodeConte
 export interface RemovedStorage {
   readonly kind: "pool" | "fs";
   readonly name: string;
+  /** The IDs of its pools, which also identify it if it was renamed. */
+  readonly poolIds: readonly number[];
 }
 
 /**

@@ -210,7 +210,8 @@ labSuite("removals", () => {
     await until("a new snapshot", () => hasSnapshot("away/team/größer"));
     await until("the warning to end", async () => (await warnings()) === "");
     expect(await policies()).toMatch(/^image:away\/team\/größer,.*\n$/);
-    await run(`pool remove away ${confirm}`);
+    // The removal comes before the leader has followed this rename.
+    await shell(`ceph osd pool rename away gone; microceph pool remove gone ${confirm}`);
     expect([await policies(), await warnings()]).toEqual(["", ""]);
   });
 

@@ -242,7 +242,7 @@ export const removeFileSystemJob = defineJob({
       await ceph.run(["fs", "rm", name, "--yes-i-really-mean-it"], call);
     }
     if (!(await present(ceph, call)).all.some((one) => one.name === name))
-      work.daemon.notifyStorageRemoved({ kind: "fs", name });
+      work.daemon.notifyStorageRemoved({ kind: "fs", name, poolIds: pools.map((pool) => pool.id) });
     report(50, "removing the file system's pools");
     await deletePools(ceph, pools, work);
     return { name, ...(unchecked.length > 0 && { unchecked }) };

@@ -191,7 +191,7 @@ export const removePoolJob = defineJob({
     work.report(30, `removing pool ${pool}`);
     await deletePools(ceph, [{ pool, id }, ...companions], work);
     if (!(await ceph.pools(call)).some(({ name }) => name === pool))
-      work.daemon.notifyStorageRemoved({ kind: "pool", name: pool });
+      work.daemon.notifyStorageRemoved({ kind: "pool", name: pool, poolIds: [id] });
     return { pool, ...(unchecked.length > 0 && { unchecked }), ...(open.length > 0 && { open }) };
   },
 });

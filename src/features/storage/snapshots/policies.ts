@@ -93,11 +93,12 @@ export function endPolicy(cluster: Writer, target: Target): boolean {
 }
 
 /** Ends the policies of everything that was in a removed pool or file system. */
-export function endPoliciesOn(cluster: Writer, { kind, name }: RemovedStorage): void {
+export function endPoliciesOn(cluster: Writer, { kind, name, poolIds }: RemovedStorage): void {
   for (const policy of policiesOf(cluster.document.view().services)) {
     const target = parseTarget(policy.target);
     const isInside = kind === "fs" ? policy.fs === name : target.kind === "image" && poolOf(target) === name;
-    if (isInside) endPolicy(cluster, target);
+    // After a rename, the policy has the former name until the leader moves it.
+    if (isInside || poolIds.some((id) => id === policy.identity?.pool)) endPolicy(cluster, target);
   }
 }
 
