@@ -22,9 +22,8 @@ labSuite("two sites", () => {
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-sites-"));
-    // What else is left out of the managers for the sake of their start is needed here.
     const config = join(import.meta.dirname, "../../scripts/lab/ceph-extra.conf");
-    const settings = (await readFile(config, "utf8")).replace(/\bmirroring,/, "");
+    const settings = await readFile(config, "utf8");
     // By default, cephfs-mirror scans for new snapshots every ten seconds.
     await writeFile(join(folder, "ceph.conf"), `${settings}cephfs mirror directory scan interval = 1\n`);
     process.env.MICROCEPH_LAB_CEPH_CONFIG = join(folder, "ceph.conf");

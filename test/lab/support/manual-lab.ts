@@ -16,7 +16,7 @@ export interface ManualLab {
 export async function manualLab(purpose: string, options: Parameters<typeof Lab.up>[1]): Promise<ManualLab> {
   const folder = await mkdtemp(join(tmpdir(), "microceph-manual-"));
   const config = await readFile(join(import.meta.dirname, "../../../scripts/lab/ceph-extra.conf"), "utf8");
-  await writeFile(join(folder, "ceph.conf"), config.replace(/\b(?:dashboard|prometheus|mirroring),/g, ""));
+  await writeFile(join(folder, "ceph.conf"), config.replace(/\b(?:dashboard|prometheus),/g, ""));
   process.env.MICROCEPH_LAB_CEPH_CONFIG = join(folder, "ceph.conf");
   const lab = await Lab.up(purpose, options);
   const end = async (): Promise<void> => {
