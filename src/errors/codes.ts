@@ -549,7 +549,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The images are already replicated in a different mode or in the opposite direction, or the other site is not ready to copy them.",
+      "The images are already replicated in a different mode or in the opposite direction, or the other site is not ready to copy them. Or the request would overwrite a directory at the other site, or pause its mirroring.",
     remedy: "Run `microceph replication list rbd` to see how each image is replicated.",
   },
   REPLICATION_INCOMPLETE: {

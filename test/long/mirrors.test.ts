@@ -286,6 +286,90 @@ labSuite("mirrors between two sites", () => {
     await arrived(["share"], fileProperties);
   });
 
+  it("fail a share over after a confirmation, and mirror it again after its removal", async () => {
+    const share = "--volume home --subvolume photos";
+    const enable = `microceph replication enable cephfs ${share} --remote magical`;
+    const create = "microceph share create photos --fs home --no-vip";
+    const remove = "microceph share remove photos --delete-files --yes-i-really-mean-it";
+    const directory = "volumes/microceph-shares/photos";
+    const received = (): Promise<void> =>
+      expect
+        .poll(() => inHome("n2", `cat ${directory}/.snap/first/*/cat.jpg`), {
+          timeout: 90_000,
+          interval: 1000,
+        })
+        .toBe("cat\n");
+    await sh("n1", `${create}; microceph snapshot policy remove share:photos`);
+    const files = `.${(await sh("n1", "ceph fs subvolume getpath home photos microceph-shares")).trim()}`;
+    await inHome("n1", `echo cat >${files}/cat.jpg; sync ${files}/cat.jpg`);
+    await sh("n1", `microceph snapshot create photos first; ${enable}`);
+    await received();
+    await expect
+      .poll(async () => (await lab.cephStatus("n1")).mirrors, { timeout: 60_000, interval: 1000 })
+      .toContainEqual(expect.objectContaining({ source: `home:/${directory}` }));
+
+    await refused("n2", create, "mirrored from simple. Creating it at this site is a failover");
+    expect(await inHome("n2", `ls ${directory}/.snap`)).toBe("first\n");
+    expect(await sh("n2", `${create} --yes-i-really-mean-it`)).toContain(files.slice(1));
+    expect(await inHome("n2", `cat ${files}/cat.jpg; ls ${directory}/.snap`)).toMatch(
+      /^cat\nfirst\nmicroceph-local-changes-/,
+    );
+    for (const site of sites) {
+      const incident = await mirrorIncident(cluster, site, "MIRROR_SPLIT", "the share has failed over");
+      expect(JSON.stringify(incident)).toContain("--remote magical");
+    }
+    await refused("n1", enable, "has failed over to magical");
+
+    const disable = `microceph replication disable cephfs ${share}`;
+    await sh("n1", disable);
+    await sh("n2", remove);
+    await sh("n1", enable);
+    await received();
+    await sh("n1", `${disable}; ${remove}`);
+    // No share has used this copy.
+    await sh("n2", remove);
+  });
+
+  it("work again when they are disabled and enabled at once", async () => {
+    const disable = (resource: string): string =>
+      `microceph replication disable rbd ${resource} --yes-i-really-mean-it`;
+    const enable = (resource: string): string =>
+      `microceph replication enable rbd ${resource} --remote magical`;
+    const both = ["again/journal", "again/snapshot"];
+    const enableBoth = `${enable("again/journal")}; ${enable("again/snapshot")} --type snapshot --schedule 1h`;
+    const working = async (): Promise<void> => {
+      for (const image of both) await images.write("n1", image);
+      await images.rbd("n1", "mirror", "image", "snapshot", "again/snapshot");
+      for (const image of both) await images.copied("n1", image);
+    };
+    await Promise.all(sites.map((site) => sh(site, "microceph pool create again --pg-num 4")));
+    await sh("n1", both.map((image) => `rbd create ${image} --size 4M`).join(";"));
+    await sh("n2", "rbd create again/journal --size 4M");
+    await refused("n1", enable("again"), "magical has an independent image with the same name");
+    await sh("n2", "rbd rm again/journal");
+    expect(await sh("n1", enableBoth)).toContain("Mirroring of again/journal with magical is enabled");
+    await working();
+    await sh("n1", `${both.map(disable).join(";")}; ${enableBoth}`);
+    await working();
+
+    // The other site's daemon can stop before it has deleted its copies. They are then removed as the refusal says.
+    await sh("n1", `${disable("again")}; ${enableBoth}`).catch(async (error: unknown) => {
+      expect(String(error)).toContain("a copy from an earlier mirror");
+      const remove = "rbd mirror image promote --force again/$one; rbd rm again/$one";
+      await sh("n2", `for one in $(rbd ls again); do ${remove}; done`);
+      await sh("n1", enableBoth);
+    });
+    await working();
+    // A copy that was made under the pool's previous mirror UUID fails only when the daemon starts again.
+    await sh("n2", "microceph restart rbd-mirror");
+    await working();
+
+    await sh("n1", both.map(disable).join(";"));
+    await expect.poll(() => sh("n2", "rbd ls again"), { timeout: 60_000, interval: 1000 }).toBe("");
+    await sh("n1", disable("again"));
+    await refused("n1", disable("again"), "Run `microceph replication list rbd`");
+  });
+
   it("refuse to demote an image that a program has open", async () => {
     const program = `import rados, rbd, subprocess
 with rados.Rados(conffile="") as cluster, rbd.Image(cluster.open_ioctx("single"), "db") as image:

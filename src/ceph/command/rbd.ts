@@ -20,7 +20,7 @@ export function adminConnection(paths: Pick<CephPaths, "cephConf" | "adminKeyrin
   return ["-c", paths.cephConf, "-n", "client.admin", "--keyring", paths.adminKeyring];
 }
 
-/** Runs `rbd` (rbd(8)) or `ceph` against one cluster. */
+/** Runs `rbd` (rbd(8)), `rados` or `ceph` against one cluster. */
 export class CephProgram {
   readonly #connection: readonly string[];
   readonly #secrets: readonly string[];
@@ -52,7 +52,11 @@ export class CephProgram {
    * Runs the tool and returns its output. Throws CEPH_REFUSED with the tool's message and `data.errno`,
    * DEADLINE_EXCEEDED, CANCELLED or MISSING_PROGRAM.
    */
-  async text(program: "rbd" | "ceph", command: readonly string[], call: CallOptions = {}): Promise<string> {
+  async text(
+    program: "rbd" | "rados" | "ceph",
+    command: readonly string[],
+    call: CallOptions = {},
+  ): Promise<string> {
     const { deadlineMs = 30_000, signal } = call;
     try {
       const { stdout } = await runProgram(program, [...this.#connection, ...command], {

@@ -9,13 +9,15 @@ import { daemonLimit } from "../../../node/member/voter-control.ts";
 import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { sendingSite } from "../../storage/share-volumes/received-copy.ts";
 import { type Share, type ShareSettings, shareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { findShare, pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { findShare, pseudoPathOf, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import {
   changeTimeoutMs,
   fileSystemsWithShares,
   readSubvolume,
   subvolumeIdentity,
+  subvolumeNames,
 } from "../../storage/share-volumes/subvolumes.ts";
 import { refuseSnapshotsInUse } from "../../storage/snapshots/share-guard.ts";
 import { clientRecords } from "../connect/records.ts";
@@ -94,6 +96,27 @@ async function defaultFileSystem({ cluster, ceph, signal }: Request): Promise<st
   });
 }
 
+/** Whether another site mirrors the new share's directory to this site. Throws REPLICATION_CONFLICT unless that is confirmed. */
+export async function checkFailover(
+  settings: ShareSettings,
+  isConfirmed: boolean,
+  { cluster, ceph, signal }: Request,
+): Promise<boolean> {
+  const { name, fs } = settings;
+  if (findShare(cluster.document.view().services, name) !== undefined) return false;
+  if (!(await subvolumeNames(ceph, fs, signal)).includes(shareId(name))) return false;
+  const site = await sendingSite(cluster.deps.cephNode.deps.paths, settings, signal);
+  if (site === null || isConfirmed) return site !== null;
+  throw new MicrocephError(
+    "REPLICATION_CONFLICT",
+    `the share ${name} is mirrored from ${site}. Creating it at this site is a failover, which pauses that mirroring, so later changes at ${site} no longer arrive`,
+    {
+      hint: `To fail over, run \`microceph share create ${shellWord(name)} --fs ${fs} --yes-i-really-mean-it\`. The share's settings are not mirrored, so every user gets access to its files unless you add --user or --read-only. Nothing was changed.`,
+      data: { share: name, remote: site },
+    },
+  );
+}
+
 /** Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private. */
 export async function refuseExposingRetainedFiles(
   settings: ShareSettings,
@@ -111,7 +134,7 @@ export async function refuseExposingRetainedFiles(
     : ["user", "--user", "--all-users true"];
   throw new MicrocephError(
     "SHARE_EXPOSED",
-    `the files of an earlier share named ${name} still exist, and the new share would open them to every ${who}`,
+    `the files of ${kept.usedBytes === null ? "another site's" : "an earlier"} share named ${name} still exist, and the new share would open them to every ${who}`,
     {
       hint: `Create the share with ${restriction}, so that only the ${who}s that you specify have access. To allow every ${who} afterwards, run \`microceph share set ${shellWord(name)} ${opening}\`. Nothing was changed.`,
       data: { share: name },

@@ -48,6 +48,10 @@ export const commands: CliCommand[] = [
       "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
     )
     .option("--no-vip", "do not ask for a virtual IP when the first share is created")
+    .option(
+      confirmOption,
+      "agree to fail over a share that another site mirrors to this site: the mirroring pauses, and this command's options decide who has access",
+    )
     .run(async (session, name, options) => {
       // commander stores `--no-vip` as false.
       const { vip, advice }: VirtualIpChoice =
@@ -66,6 +70,8 @@ export const commands: CliCommand[] = [
         quota_bytes: options.quota || undefined,
         time_machine: options.timeMachine,
         vip,
+        // A daemon of an earlier version refuses this key.
+        ...(options.yesIReallyMeanIt && { confirmed: true }),
       });
       await showChanged(session, await job);
       if (advice !== undefined) session.tell(null, () => advice);

@@ -110,6 +110,12 @@ export const createShareRequest = z.strictObject({
     .describe(
       "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
     ),
+  confirmed: z
+    .boolean()
+    .optional()
+    .describe(
+      "agree to fail over a share that another site mirrors to this site, which pauses that mirroring",
+    ),
 });
 export type CreateShareRequest = Shape<typeof createShareRequest>;
 

@@ -45,7 +45,7 @@ export const feature: Feature<typeof shareEndpoints> = {
     shares: (_, { cluster, signal }) =>
       reportShares(cluster, sharesOf(cluster.document.view().services), signal),
     share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
-    createShare: async ({ vip, ...request }, call) => {
+    createShare: async ({ vip, confirmed, ...request }, call) => {
       const settings = await checkCreation(request, call);
       if (vip !== undefined) await checkVirtualIp(vip, call);
       const { new_user: user } = request;
@@ -53,6 +53,7 @@ export const feature: Feature<typeof shareEndpoints> = {
       return call.join(createShareJob, {
         ...settings,
         checksKeptFiles: true,
+        ...(confirmed && { confirmsFailover: true }),
         ...(vip !== undefined && { vip }),
         ...(user !== undefined && { newUser: user.name }),
       });

@@ -10,6 +10,7 @@ import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { whileDisksSettle } from "../../storage/pools/first-disks.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { pauseReceiving } from "../../storage/share-volumes/received-copy.ts";
 import {
   type Share,
   type ShareSettings,
@@ -30,6 +31,7 @@ import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";
 import { addPendingUser, discardPendingUser } from "../users/pending-user.ts";
 import {
+  checkFailover,
   checkServable,
   type Enabled,
   refuseExposingRetainedFiles,
@@ -51,6 +53,7 @@ const confirmationLifetimeMs = 15 * 60_000;
 const shareCreation = shareSettings.extend({
   /** Absent when a backup is restored, because its settings belong to the files. */
   checksKeptFiles: z.boolean().optional(),
+  confirmsFailover: z.boolean().optional(),
   vip: z.string().optional(),
   /** The name of a user whom `prepareUser` has prepared. */
   newUser: z.string().optional(),
@@ -81,13 +84,19 @@ async function runCreation(request: Shape<typeof shareCreation>, work: CephWork)
   // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
   report(11, "preparing the schedule for snapshots");
   await prepareSchedules(cluster, ceph, settings.fs, signal);
-  if (request.checksKeptFiles) await refuseExposingRetainedFiles(settings, work);
+  const isFailover = await checkFailover(settings, request.confirmsFailover === true, work);
+  // The confirmation of a failover covers who gets access to the files.
+  if (request.checksKeptFiles && !isFailover) await refuseExposingRetainedFiles(settings, work);
   if (request.vip !== undefined) {
     await enableVirtualIp(request.vip, work);
     // Only now is it known which members need the gateways' packages.
     await checkServable(settings, settings, work);
   }
   report(15, "creating the share's directory");
+  if (isFailover) {
+    refuseConflicts(settings, cluster);
+    await pauseReceiving(cluster.deps.cephNode.deps.paths, settings, signal);
+  }
   const path = await ensureSubvolume(ceph, settings, signal);
   await setDefaultPolicy(cluster, ceph, settings, signal);
   if (request.newUser !== undefined) {

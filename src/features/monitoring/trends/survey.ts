@@ -58,7 +58,7 @@ async function measureShares(
   // One at a time, so that the first timeout ends the survey, and other commands can run in between.
   for (const share of shares) {
     const subvolume = await readSubvolume(ceph, share, call);
-    if (subvolume === null) continue;
+    if (subvolume === null || subvolume.usedBytes === null) continue;
     const dataPools = fileSystems.find(({ name }) => name === share.fs)?.data ?? [];
     measured.push({
       name: share.name,

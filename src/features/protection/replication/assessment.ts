@@ -239,7 +239,11 @@ function imageFinding(
     return { kind: "failed", delayMs: settleMs, detail: report.description.slice(0, 200) };
   if (isPrimary && bySnapshots && schedules(image) === undefined)
     return { kind: "unscheduled", delayMs: settleMs };
-  if (!report?.isUp) return { kind: "unreported", delayMs: graceMs };
+  if (!report?.isUp) {
+    // The grace period counts from the daemon's last report, so that a late check or a new leader does not extend it.
+    const isOverdue = report !== undefined && report.at > 0 && now - report.at >= graceMs;
+    return { kind: "unreported", delayMs: isOverdue ? settleMs : graceMs };
+  }
   // Only the primary site can judge these copies.
   if (!isPrimary && (bySnapshots ? schedule === undefined : remote === undefined)) return null;
   if (copiedAt === null) {

@@ -97,6 +97,10 @@ export const commands: CliCommand[] = [
         ...(yesIReallyMeanIt && { confirmed: true }),
       });
       await print(reply, (one) => poolTable([one]));
+      tell(
+        `Mirroring of ${resource} with ${options.remote} is enabled. The mirror daemons can take a minute to start copying. To follow them, run \`microceph replication status rbd ${resource}\` at ${options.remote}.`,
+        line,
+      );
       for (const note of reply.notes ?? []) tell(note, line);
     }),
 
@@ -135,7 +139,9 @@ export const commands: CliCommand[] = [
         images: one.images.filter((each) => image === undefined || each.image === image),
       }));
       if (image !== undefined && pools.every(({ images }) => images.length === 0)) {
-        throw new MicrocephError("NOT_FOUND", `${resource} is not mirrored`);
+        throw new MicrocephError("NOT_FOUND", `${resource} is not mirrored`, {
+          hint: "Run `microceph replication list rbd` to see what is mirrored.",
+        });
       }
       if (json) {
         const shown =
@@ -213,7 +219,7 @@ function poolTable(pools: readonly ReplicatedPool[]): Table {
         is_primary ? "yes" : "no",
         state,
         last_update,
-        description,
+        description === "status not found" ? "no mirror daemon has reported yet" : description,
       ]),
     ),
   };

@@ -1,6 +1,7 @@
 import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
 import { mayRun, run, say, type Text } from "../../../health/text.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
+import { isShareFailover } from "../../storage/share-volumes/received-copy.ts";
 import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import { subvolumeAround } from "./directories.ts";
 import type { MirrorProblem, MirrorState } from "./stored-state.ts";
@@ -12,6 +13,7 @@ const directoryOf = ({ container, name }: MirrorProblem): string => `${name} of 
 const inWords = (time: string): string => `${time.slice(0, 16).replace("T", " ")} UTC`;
 const copySite = ({ isReceived, site }: MirrorProblem): string => (isReceived ? "this site" : site);
 const completeSite = ({ isReceived, site }: MirrorProblem): string => (isReceived ? site : "this site");
+const localName = (one: MirrorProblem): string => one.localName ?? "SITE";
 const resourceOf = (one: MirrorProblem): string => (one.isWholePool ? one.container : imageOf(one));
 
 function copyAge(name: string, problem: MirrorProblem): Text {
@@ -66,7 +68,7 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
     (one) =>
       say`an incomplete copy of ${imageOf(one)} was promoted at ${copySite(one)}, and only ${completeSite(one)} has the earlier writes of a Linux client`,
     (one) =>
-      say`save the image's data at ${completeSite(one)} first, because a resync there erases those writes. Finally, at the primary site, ${mayRun("mirrorBySnapshots", { name: resourceOf(one), site: "SITE", schedule: defaultSchedule, yes: true })}`,
+      say`save the image's data at ${completeSite(one)} first, because a resync there erases those writes. Finally, at the primary site, ${mayRun("mirrorBySnapshots", { name: resourceOf(one), site: one.isReceived ? one.site : localName(one), schedule: defaultSchedule, yes: true })}`,
   ),
   unmappable: declare(
     "MIRROR_INCOMPLETE",
@@ -191,10 +193,17 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
   "directory-held": declare(
     "MIRROR_SPLIT",
     (one) =>
-      say`mirroring of ${directoryOf(one)} from ${completeSite(one)} is paused, because it would overwrite what was written at ${copySite(one)}, such as ${one.detail ?? "a file"}`,
+      isShareFailover(one.name, one.detail)
+        ? say`mirroring of ${directoryOf(one)} from ${completeSite(one)} is paused, because the share has failed over to ${copySite(one)}`
+        : say`mirroring of ${directoryOf(one)} from ${completeSite(one)} is paused, because it would overwrite what was written at ${copySite(one)}, such as ${one.detail ?? "a file"}`,
     (one) => {
       const directory = { fs: one.container, path: one.name };
-      const resume = mayRun("mirrorSubvolume", { ...directory, site: one.isReceived ? "SITE" : one.site });
+      const resume = mayRun("mirrorSubvolume", {
+        ...directory,
+        site: one.isReceived ? localName(one) : one.site,
+      });
+      if (isShareFailover(one.name, one.detail))
+        return say`${mayRun("stopMirroringDirectory", directory)} at ${completeSite(one)}, and keep working at ${copySite(one)}. To return to the share of ${completeSite(one)} after that, save the new and changed files, remove the share at ${copySite(one)} with --delete-files, and then ${resume} at ${completeSite(one)}`;
       return say`to keep working at ${copySite(one)}, ${mayRun("stopMirroringDirectory", directory)} at ${completeSite(one)}. To resume mirroring instead, move the new and changed files out of the directory at ${copySite(one)}, and then ${resume} at ${completeSite(one)}`;
     },
   ),

@@ -5,6 +5,7 @@ import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { isShareFailover } from "../../storage/share-volumes/received-copy.ts";
 import { afterStep, comparisonStep, unverified, type Verification } from "./copy-verification.ts";
 import { subvolumeAround } from "./directories.ts";
 import { listRemotes, remoteOf } from "./remotes.ts";
@@ -47,6 +48,18 @@ export async function prepareDestination(
   }
   const found = obstacle.parse(await runTask(asker, { action: "prepare", fs, path, isMirrored, remote }));
   if (found === null) return;
+  const data = { volume: fs, path, remote: site };
+  if (isShareFailover(path, found.changed)) {
+    const stop = `Run \`microceph replication disable cephfs --volume ${fs} --dir-path ${path}\` at this site. `;
+    throw new MicrocephError(
+      "REPLICATION_CONFLICT",
+      `the share in ${path} of ${fs} has failed over to ${site}, and mirroring would overwrite it`,
+      {
+        hint: `${isMirrored ? stop : ""}At ${site}, save the share's new and changed files, and remove the share with --delete-files. Then run this command again.`,
+        data,
+      },
+    );
+  }
   const [content, remedy] =
     found.changed === null
       ? ["holds other data", "save what you need from that directory, and then rename or remove"]
@@ -59,7 +72,7 @@ export async function prepareDestination(
     `${path} of ${fs} at ${site} ${content}, which mirroring would overwrite or delete`,
     {
       hint: `At ${site}, ${remedy} the directory, subvolume or share. Then run this command again.`,
-      data: { volume: fs, path, remote: site },
+      data,
     },
   );
 }

@@ -4,6 +4,7 @@ import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { clientRecords } from "../../access/connect/records.ts";
+import { awaitEarlierMirror } from "./earlier-mirror.ts";
 import { checkEnableRequest, familiesOf, planEnable } from "./enable-plan.ts";
 import { ensureOwnPoolPeer, ensurePoolPeer } from "./peers.ts";
 import { accessFor, remoteOf } from "./remotes.ts";
@@ -26,10 +27,9 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
   const pools = await surveyPools(asker, pool);
   const own = pools.find((one) => one.pool === pool);
   if (own === undefined) {
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `there is no pool ${pool} for images; to create it, run: microceph pool create ${pool}`,
-    );
+    throw new MicrocephError("NOT_FOUND", `this site has no RBD pool named ${pool}`, {
+      hint: `Run \`microceph pool list\` to see the pools, or create the pool with \`microceph pool create ${pool}\`.`,
+    });
   }
   const { paths } = cluster.deps.cephNode.deps;
   const rbd = here(asker);
@@ -38,21 +38,34 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
     const site = rbdAt(program, signal);
     const other = await site.pool(pool).catch((cause: unknown) => {
       if (!isRefusal(cause, "ENOENT")) throw cause;
-      const text = `the site ${request.remote} has no pool ${pool}; run this at that site: microceph pool create ${pool}`;
-      throw new MicrocephError("NOT_FOUND", text, { cause, data: { pool, remote: request.remote } });
+      throw new MicrocephError("NOT_FOUND", `the site ${request.remote} has no pool ${pool}`, {
+        cause,
+        hint: `Run \`microceph pool create ${pool}\` at ${request.remote}.`,
+        data: { pool, remote: request.remote },
+      });
     });
     const remotePools = own.images.some(({ dataPool }) => dataPool !== null)
       ? z.array(z.string()).parse(await program.json("ceph", ["osd", "pool", "ls"], call))
       : [];
     const remoteMode = other.mode === "pool" || other.mode === "image" ? other.mode : null;
+    const remoteImages = await imagesAt(site, pool);
     const plan = planEnable(request, {
       own,
       pools,
       remoteMode,
       remotePools,
-      remoteImages: image === undefined && type === "snapshot" ? await imagesAt(site, pool) : [],
+      remoteImages,
       clients: clientRecords(cluster),
     });
+    await awaitEarlierMirror(
+      {
+        pool,
+        own: { name: remote.importer, rbd, isEnabled: own.mode !== null },
+        other: { name: request.remote, rbd: site, isEnabled: remoteMode !== null },
+        namesakes: plan.images.filter((one) => one.mirroring === null && remoteImages.includes(one.image)),
+      },
+      signal,
+    );
     // An import by an earlier build did not set the name.
     await claimSiteName(asker.ceph, remote.importer, call);
     if (image === undefined) {

@@ -40,6 +40,8 @@ const module = "mirroring";
 const stateObject = "cephfs_mirror";
 const folderKey = "dir_map_";
 
+const listHint = "Run `microceph replication list cephfs` to see what is mirrored.";
+
 const peersSchema = z.record(z.string(), z.object({ site_name: z.string() }));
 type Peers = z.infer<typeof peersSchema>;
 
@@ -167,11 +169,10 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   );
   const names = z.array(z.object({ name: z.string() })).parse(there);
   if (names.every(({ name }) => name !== volume)) {
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `the site ${site} has no file system ${volume}; run this at that site: microceph fs create ${volume}`,
-      { data: { name: volume, remote: site } },
-    );
+    throw new MicrocephError("NOT_FOUND", `the site ${site} has no file system ${volume}`, {
+      hint: `Run \`microceph fs create ${volume}\` at ${site}.`,
+      data: { name: volume, remote: site },
+    });
   }
   const mirrored = await foldersOf(cluster, fileSystem, call);
   const replaced = mirrored.filter((one) => subvolumeAround(one) === path);
@@ -225,7 +226,8 @@ export async function disableFileReplication(
   if (path !== null) {
     // Earlier versions registered the directory of a subvolume's files.
     const named = paths.filter((one) => one === path || subvolumeAround(one) === path);
-    if (named.length === 0) throw new MicrocephError("NOT_FOUND", `${path} of ${volume} is not mirrored`);
+    if (named.length === 0)
+      throw new MicrocephError("NOT_FOUND", `${path} of ${volume} is not mirrored`, { hint: listHint });
     for (const one of named) await release(cluster, volume, one, call);
     return { volume };
   }
@@ -297,7 +299,10 @@ export async function fileReplicationOf(
 ): Promise<ReplicatedFileSystem> {
   const one = (await listFileReplication(cluster, signal)).find((each) => each.volume === volume);
   if (one !== undefined) return one;
-  throw new MicrocephError("NOT_FOUND", `the file system ${volume} is not mirrored`, { data: { volume } });
+  throw new MicrocephError("NOT_FOUND", `the file system ${volume} is not mirrored`, {
+    hint: listHint,
+    data: { volume },
+  });
 }
 
 const unknownOf = (path: string): FolderProgress => ({

@@ -177,10 +177,9 @@ async function readRemote(ceph: CephCommands, name: string, call: CallOptions): 
 export async function remoteOf(ceph: CephCommands, name: string, call: CallOptions): Promise<Remote> {
   const remote = await readRemote(ceph, name, call);
   if (remote === null) {
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `the site ${name} is not imported; run: microceph remote import ${name} TOKEN`,
-    );
+    throw new MicrocephError("NOT_FOUND", `the site ${name} is not imported`, {
+      hint: `Run \`microceph remote list\` to see the sites, or import the site with \`microceph remote import ${name} TOKEN --local-name NAME\`.`,
+    });
   }
   return remote;
 }

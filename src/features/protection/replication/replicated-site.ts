@@ -32,6 +32,7 @@ export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof 
   const { remote } = asked;
   if ((await mirroredWith(call, remote)).length > 0) return call.start(job, asked);
   throw new MicrocephError("NOT_FOUND", `no images are mirrored with a site named ${remote}`, {
+    hint: "Run `microceph remote list` to see the sites, and `microceph replication list rbd` to see what is mirrored.",
     data: { remote },
   });
 }

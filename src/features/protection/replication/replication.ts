@@ -50,6 +50,8 @@ const poolStatus = z.object({
 });
 const worstFirst = ["ERROR", "WARNING", "UNKNOWN", "OK"];
 
+const listHint = "Run `microceph replication list rbd` to see what is mirrored.";
+
 /** Pools that are mirrored, with their images, as this site sees them. */
 export async function listReplication(asker: Asker): Promise<ReplicatedPool[]> {
   const found: ReplicatedPool[] = [];
@@ -66,7 +68,10 @@ export async function replicationOf(asker: Asker, pool: string): Promise<Replica
 async function mirroredPool(asker: Asker, pool: string): Promise<SurveyedPool> {
   const found = (await surveyPools(asker)).find((one) => one.pool === pool);
   if (found !== undefined) return found;
-  throw new MicrocephError("NOT_FOUND", `the pool ${pool} is not mirrored`, { data: { pool } });
+  throw new MicrocephError("NOT_FOUND", `the pool ${pool} is not mirrored`, {
+    hint: listHint,
+    data: { pool },
+  });
 }
 
 function mirroredNamespaces({ namespaces }: SurveyedPool): string[] {
@@ -110,7 +115,8 @@ export const configureReplication: Handler<"configureReplication"> = async (aske
   const rbd = here(asker);
   const pools = await surveyPools(asker, asked.pool);
   const image = pools.flatMap(({ images }) => images).find((one) => specOf(one) === specOf(asked));
-  if (image === undefined) throw new MicrocephError("NOT_FOUND", `there is no image ${specOf(asked)}`);
+  if (image === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no image ${specOf(asked)}`, { hint: listHint });
   if (!image.mirroring?.isEnabled || image.mirroring.type !== "snapshot") {
     throw new MicrocephError(
       "USAGE",
@@ -147,7 +153,7 @@ async function disableImage(
   const spec = specOf({ pool: pool.pool, image: name });
   const image = pool.images.find((one) => one.image === name);
   if (image === undefined || (image.mirroring === null && !isWhollyMirrored(pool)))
-    throw new MicrocephError("NOT_FOUND", `${spec} is not mirrored`);
+    throw new MicrocephError("NOT_FOUND", `${spec} is not mirrored`, { hint: listHint });
   if (image.mirroring !== null) {
     if (!confirmed)
       throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the remote copy of ${spec} would be deleted`, {
@@ -259,6 +265,7 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
     throw new MicrocephError(
       "NOT_FOUND",
       `nothing in ${image === undefined ? pool : `${pool}/${image}`} can be resynchronized: only a mirrored image whose primary copy is at the other site can be copied again`,
+      { hint: listHint },
     );
   }
   const images = image === undefined ? copies.filter((one) => !isHealthyCopy(one)) : copies;

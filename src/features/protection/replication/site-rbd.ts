@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
@@ -26,6 +27,15 @@ export function rbdAt(site: CephProgram, signal: AbortSignal) {
     json,
     run: (...words: string[]) => site.text("rbd", words, call),
     pool: async (pool: string) => poolInfo.parse(await json("mirror", "pool", "info", pool)),
+    /** One line for each client that watches a RADOS object. A missing object has none. */
+    watchers: async (pool: string, object: string): Promise<string[]> => {
+      const text = await site.text("rados", ["-p", pool, "listwatchers", object], call).catch((error) => {
+        // `rados` exits with 1, which is the number of EPERM, after every error.
+        if (isRefusal(error, "EPERM") && error.message.includes(`${object}: (2) `)) return "";
+        throw error;
+      });
+      return text.split("\n").filter(Boolean);
+    },
   };
 }
 export type Rbd = ReturnType<typeof rbdAt>;

@@ -26,6 +26,8 @@ const mirrorProblem = z.object({
   name: z.string(),
   /** Empty if the pool or the file system has no peer. */
   site: z.string(),
+  /** The name that the other site uses for this site, if a remedy must be run there. */
+  localName: z.string().optional(),
   /** True if this site has the copy. */
   isReceived: z.boolean().optional(),
   /** True if the pool is mirrored as a whole, so that a remedy must name the pool. */

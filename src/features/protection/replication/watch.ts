@@ -10,7 +10,7 @@ import { guardReceivedDirectories, SentDirectories } from "./directory-copies.ts
 import { mirrorBySnapshots, sendParentSnapshot } from "./enable-images.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { bypassedAt, bypassNote } from "./kernel-clients.ts";
-import { importsOf } from "./remotes.ts";
+import { importsOf, listRemotes } from "./remotes.ts";
 import { isSnapshotPrimary, noteSchedule, readSchedules, type Schedules } from "./schedules.ts";
 import { type Asker, here, namespaceOf, specOf } from "./site-rbd.ts";
 import { type MirrorProblem, type MirrorState, mirrorStateEntry } from "./stored-state.ts";
@@ -103,7 +103,7 @@ export class MirrorWatch {
       this.#histories,
     );
     this.#histories = histories;
-    const problems = this.#lasting(findings, stored?.problems ?? []);
+    const problems = await withLocalNames(asker, this.#lasting(findings, stored?.problems ?? []));
     return { checkedAt: now, error: null, copies: copies.slice(0, mostCopies), problems };
   }
 
@@ -179,6 +179,20 @@ export class MirrorWatch {
     }
     this.#newImages = new Set(unmirrored.map(({ id }) => id));
   }
+}
+
+/** Adds this site's name to the problems whose remedy names it. */
+async function withLocalNames(
+  { cluster, signal }: Asker,
+  problems: MirrorProblem[],
+): Promise<MirrorProblem[]> {
+  const needsName = ({ kind }: MirrorProblem): boolean =>
+    ["directory-held", "bypassed-failover"].includes(kind);
+  const remotes = problems.some(needsName) ? await listRemotes(cluster, signal) : [];
+  return problems.map((problem) => {
+    const localName = remotes.find(({ name }) => name === problem.site)?.local_name;
+    return localName && needsName(problem) ? { ...problem, localName } : problem;
+  });
 }
 
 /** A new namespace has to be enabled at both sites, which only `replication enable` does. */

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
+import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileLoading, whileRefused } from "../../../ceph/command/while-refused.ts";
@@ -29,7 +29,8 @@ const infoSchema = z.object({ path: z.string(), bytes_used: z.number() });
 
 export interface Subvolume {
   readonly path: string;
-  readonly usedBytes: number;
+  /** Null for a copy from another site that no share has used yet. */
+  readonly usedBytes: number | null;
 }
 
 function words(verb: string, { name, fs }: Located, ...more: string[]): string[] {
@@ -42,10 +43,27 @@ export async function readSubvolume(
   share: Located,
   call: CallOptions,
 ): Promise<Subvolume | null> {
-  const answer = await ceph.run(words("info", share), call).catch(tolerate("ENOENT"));
-  if (answer === undefined) return null;
-  const { path, bytes_used: usedBytes } = parseAnswer("fs subvolume info", infoSchema, answer);
-  return { path, usedBytes };
+  try {
+    const answer = await ceph.run(words("info", share), call);
+    const { path, bytes_used: usedBytes } = parseAnswer("fs subvolume info", infoSchema, answer);
+    return { path, usedBytes };
+  } catch (error) {
+    if (isRefusal(error, "ENOENT")) return null;
+    // `info` needs the directory's layout, which mirroring does not copy. `ensureSubvolume` sets the layout.
+    if (!isRefusal(error, "ENODATA")) throw error;
+    const answer = await ceph.run(words("getpath", share), call);
+    return { path: parseAnswer("fs subvolume getpath", z.string(), answer), usedBytes: null };
+  }
+}
+
+const namesSchema = z.array(z.object({ name: z.string() }));
+
+/** The IDs of the shares that have a directory in a file system, even an empty one that is not a subvolume yet. */
+export async function subvolumeNames(ceph: Ceph, fs: string, signal: AbortSignal): Promise<string[]> {
+  const args = ["fs", "subvolume", "ls", fs, `--group_name=${group}`];
+  const list = () => ceph.run(args, { deadlineMs: changeTimeoutMs, signal });
+  const answer = await whileLoading(list, signal).catch(tolerate("ENOENT"));
+  return parseAnswer("fs subvolume ls", namesSchema, answer ?? []).map(({ name }) => name);
 }
 
 /** The file systems that hold the files of a share, even of one that was removed. Each needs a metadata server. */
@@ -55,13 +73,8 @@ export async function fileSystemsWithShares(
   shares: readonly Pick<ShareSettings, "fs">[],
   signal: AbortSignal,
 ): Promise<string[]> {
-  const holdsShares = async (fs: string): Promise<boolean> => {
-    if (shares.some((share) => share.fs === fs)) return true;
-    const args = ["fs", "subvolume", "ls", fs, `--group_name=${group}`];
-    const list = () => ceph.run(args, { deadlineMs: changeTimeoutMs, signal });
-    const answer = await whileLoading(list, signal).catch(tolerate("ENOENT"));
-    return parseAnswer("fs subvolume ls", z.array(z.unknown()), answer ?? []).length > 0;
-  };
+  const holdsShares = async (fs: string): Promise<boolean> =>
+    shares.some((share) => share.fs === fs) || (await subvolumeNames(ceph, fs, signal)).length > 0;
   const answers = await Promise.all(names.map(holdsShares));
   return names.filter((_, at) => answers[at]);
 }
@@ -118,12 +131,10 @@ function snapshotWords(verb: string, share: Located, ...more: string[]): string[
   return words(verb, share, ...more).toSpliced(2, 0, "snapshot");
 }
 
-const snapshotsSchema = z.array(z.object({ name: z.string() }));
-
 /** The names of a share's own snapshots. */
 export async function subvolumeSnapshots(ceph: Ceph, share: Located, signal: AbortSignal): Promise<string[]> {
   const answer = await ceph.run(snapshotWords("ls", share), { deadlineMs: changeTimeoutMs, signal });
-  return parseAnswer("fs subvolume snapshot ls", snapshotsSchema, answer).map(({ name }) => name);
+  return parseAnswer("fs subvolume snapshot ls", namesSchema, answer).map(({ name }) => name);
 }
 
 /** Idempotent. */

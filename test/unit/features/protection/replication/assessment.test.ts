@@ -67,6 +67,15 @@ it.each([
   ]);
 });
 
+it.each([
+  ["five minutes ago", now - 5 * minute, facts.graceMs],
+  ["ten minutes ago", now - 10 * minute, facts.settleMs],
+  ["never", 0, facts.graceMs],
+])("counts the grace period from the last report of a stopped daemon, which was %s", (_, at, delayMs) => {
+  const { findings } = check(mirrored("journal", { ...caughtUp, isUp: false, at }));
+  expect(findings).toMatchObject([{ problem: { kind: "unreported" }, delayMs }]);
+});
+
 it("reports a pool and a file system that have lost their peers", () => {
   const pools = [pool([image("a", mirrored("journal"))], { peers: [] }), pool([image("b")], { peers: [] })];
   const progress = { path: "/a", state: "unknown", last_snapshot: null, synced: 0, deleted: 0, renamed: 0 };

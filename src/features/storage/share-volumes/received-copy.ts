@@ -1,0 +1,35 @@
+// A share's subvolume can be a copy that cephfs-mirror writes from another site.
+import { type AdminPaths, runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import type { ShareSettings } from "./share-schema.ts";
+import { changeTimeoutMs, sharesDirectory, subvolumeDirectory } from "./subvolumes.ts";
+
+type Located = Pick<ShareSettings, "name" | "fs">;
+
+function runTask(paths: AdminPaths, share: Located, action: string, signal: AbortSignal): Promise<string> {
+  const task = {
+    module: "received_copy",
+    directory: import.meta.dirname,
+    request: { action, fs: share.fs, path: subvolumeDirectory(share) },
+    failure: `could not check or pause the mirroring of the share ${share.name}`,
+  };
+  return runOnAdminMount(paths, task, { deadlineMs: changeTimeoutMs, signal });
+}
+
+/** The site that mirrors the share's subvolume to this site; null if there is none. */
+export async function sendingSite(
+  paths: AdminPaths,
+  share: Located,
+  signal: AbortSignal,
+): Promise<string | null> {
+  return JSON.parse(await runTask(paths, share, "site", signal));
+}
+
+/** Keeps the other site from writing to the share's subvolume. Idempotent. */
+export async function pauseReceiving(paths: AdminPaths, share: Located, signal: AbortSignal): Promise<void> {
+  await runTask(paths, share, "pause", signal);
+}
+
+/** Whether this change in the copy of a directory shows that a share was created there, which rewrites `.meta`. */
+export function isShareFailover(directory: string, changedFile: string | null | undefined): boolean {
+  return directory.startsWith(`${sharesDirectory}/`) && changedFile === `${directory}/.meta`;
+}
