@@ -23,6 +23,19 @@ labSuite("incidents of disks and settings", () => {
     if (disk === undefined) throw new Error(`${node} has no OSD`);
     return disk;
   };
+  /** Ceph does not always start a requested scrub, so the request is repeated. */
+  const scrubUntilDamaged = async (): Promise<void> => {
+    const { pgid } = await cluster.cephJson<{ pgid: string }>("n1", "osd", "map", "data", "before");
+    await lab.waitFor(
+      `a scrub to find the damage in ${pgid}`,
+      async () => {
+        if ((await cluster.ceph("n1", "health", "detail")).includes("OSD_SCRUB_ERRORS")) return true;
+        await cluster.ceph("n1", "pg", "deep-scrub", pgid);
+        return false;
+      },
+      { ...minutes(2), everyMs: 10_000 },
+    );
+  };
   /** Follows the incidents that remain after a disk was replaced, which must have one of these codes. */
   const followRemaining = (...codes: string[]): Promise<unknown> =>
     lab.waitFor(
@@ -111,8 +124,7 @@ labSuite("incidents of disks and settings", () => {
   it("names the disk on which a scrub found an unreadable copy", async () => {
     const { osd } = await diskOn("n3");
     await cluster.ceph("n3", "daemon", `osd.${osd}`, "injectdataerr", "data", "before");
-    const { pgid } = await cluster.cephJson<{ pgid: string }>("n1", "osd", "map", "data", "before");
-    await cluster.ceph("n1", "pg", "deep-scrub", pgid);
+    await scrubUntilDamaged();
     await incidents.follow(
       "n1",
       await incidents.only("n1", "DISK_DAMAGED_DATA", `in n3 has returned damaged data (osd.${osd})`),
@@ -140,8 +152,7 @@ labSuite("incidents of disks and settings", () => {
         ),
       );
     await cluster.ceph("n2", "daemon", `osd.${osd}`, "cache", "drop");
-    const { pgid } = await cluster.cephJson<{ pgid: string }>("n1", "osd", "map", "data", "before");
-    await cluster.ceph("n1", "pg", "deep-scrub", pgid);
+    await scrubUntilDamaged();
     const { id } = await incidents.only("n1", "DISK_DAMAGED_DATA", `Disk ${basename(path)} in n2`);
     process.kill(await pidOf(lab, "n2", `osd.${osd}`), "SIGKILL");
     const title = `Disk ${basename(path)} in n2 has failed (osd.${osd}).`;
