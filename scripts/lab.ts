@@ -1,5 +1,7 @@
 // The lab's command line: npm run -s lab -- VERB …
+
 import { text } from "node:stream/consumers";
+import { cutPower, setDiskFault } from "./lab/disk-verbs.ts";
 import { enterArguments, nodeEnvironment } from "./lab/enter.ts";
 import { type LabRequest, labArguments, usage } from "./lab/lab-arguments.ts";
 import { removeClient, runningClient, shellLine, startClient } from "./lab/lab-client.ts";
@@ -58,6 +60,10 @@ async function perform(lab: LabHosts, request: Exclude<LabRequest, { verb: "help
     case "kill":
       await verbs.killNode(lab, request.node, request.target);
       return;
+    case "power-cut":
+      return cutPower(lab, request.nodes);
+    case "fault":
+      return setDiskFault(lab, request.node, request.disk, request.fault);
     case "pause":
       return verbs.pauseNode(lab, request.node, request.program);
     case "resume":

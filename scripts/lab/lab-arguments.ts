@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { type DiskFault, parseDiskFault } from "./disk-faults.ts";
 import { LabError } from "./lab-error.ts";
 import { isLabName } from "./lab-numbers.ts";
 import { isNodeName } from "./layout.ts";
@@ -13,9 +14,10 @@ Hosts of our own on this machine, for the demo, the tests and anyone who wants t
 Nodes are n1, n2, … with addresses 10.77.L.11, .12, …; L is 0 for the default lab.
 
   up [--nodes N] [--ceph 20|18|16] [--admission auto|approve|closed] [--expect N]
-     [--bare] [--state-size SIZE] [--clock] [--steps]
+     [--bare] [--state-size SIZE] [--faulty-disks] [--clock] [--steps]
                               make N hosts (3) with this release of Ceph (the newest) and start microcephd on each; complete what is missing
                               (--state-size: each state has a file system of its own, for fill;
+                              --faulty-disks: disks can be given faults, and the power can be cut;
                               --clock: daemons see a clock that can be set; --steps: and can be ended at a step)
   add NODE [--ceph 20|18|16]  one more host
   upgrade NODE --ceph 20      give a running host the programs of another release, as its packages would
@@ -25,7 +27,10 @@ Nodes are n1, n2, … with addresses 10.77.L.11, .12, …; L is 0 for the defaul
   shell NODE                  an interactive shell there
   log NODE                    path of the daemon's log
   disk NODE SIZE [--count N]  give the node N empty block devices and print their paths
-  kill NODE [daemon|ceph|all] SIGKILL the daemon, Ceph's daemons, or everything (all: power loss, the default)
+  kill NODE [daemon|ceph|all] SIGKILL the daemon, Ceph's daemons, or everything (the default)
+  power-cut NODE…             end these hosts together, and discard what they had not written to their disks
+  fault NODE DISK FAULT       DISK is system or /dev/loopN; FAULT is none, hang, dead, hard-disk, read-errors FROM TO
+                              (in bytes) or slow-flushes MIN_MS MAX_MS PERCENT
   start NODE                  start the daemon, as a boot does
   pause NODE [PROGRAM]        SIGSTOP of daemon, etcd and ceph child, or of the processes of one program
                               (daemon, etcd, ceph-mon, …); nothing else stops
@@ -53,6 +58,7 @@ export type LabRequest =
       expect: number | undefined;
       bare: boolean;
       stateBytes: number | undefined;
+      faultyDisks: boolean | undefined;
       clock: boolean | undefined;
       steps: boolean | undefined;
     }
@@ -71,6 +77,8 @@ export type LabRequest =
   | { verb: "heal"; node: string | undefined }
   | { verb: "disk"; node: string; size: string; count: number }
   | { verb: "kill"; node: string; target: KillTarget }
+  | { verb: "power-cut"; nodes: string[] }
+  | { verb: "fault"; node: string; disk: string; fault: DiskFault }
   | { verb: "partition"; groups: string[][] }
   | { verb: "renumber"; node: string; address: string };
 
@@ -86,13 +94,14 @@ const options = {
   count: { type: "string" },
   all: { type: "boolean" },
   "state-size": { type: "string" },
+  "faulty-disks": { type: "boolean" },
   clock: { type: "boolean" },
   steps: { type: "boolean" },
 } as const;
 
 /** Flags that each verb takes besides --name. */
 const flagsOf: Readonly<Record<string, readonly string[]>> = {
-  up: ["nodes", "ceph", "admission", "expect", "bare", "state-size", "clock", "steps"],
+  up: ["nodes", "ceph", "admission", "expect", "bare", "state-size", "faulty-disks", "clock", "steps"],
   add: ["bare", "ceph"],
   upgrade: ["ceph"],
   status: ["json"],
@@ -208,6 +217,7 @@ function request(verb: string, rest: string[], values: Values, command: string[]
         expect: whole(values.expect, "--expect", 2, 1000),
         bare: values.bare ?? false,
         stateBytes: values["state-size"] === undefined ? undefined : diskBytes(values["state-size"]),
+        faultyDisks: values["faulty-disks"],
         clock: values.clock,
         steps: values.steps,
       };
@@ -288,6 +298,12 @@ function request(verb: string, rest: string[], values: Values, command: string[]
         return fail(`kill takes daemon, ceph or all, not "${target}"`);
       }
       return { verb, node: nodeName(rest[0], verb), target };
+    }
+    case "power-cut":
+      return { verb, nodes: [nodeName(rest[0], verb), ...rest.slice(1).map((node) => nodeName(node, verb))] };
+    case "fault": {
+      const disk = rest[1] ?? fail("fault needs a disk: fault n1 system hang");
+      return { verb, node: nodeName(rest[0], verb), disk, fault: parseDiskFault(rest.slice(2).join(" ")) };
     }
     case "partition": {
       const groups = rest.map((group) => group.split(",").map((node) => nodeName(node, verb)));

@@ -1,6 +1,7 @@
-import { appendFileSync, existsSync, mkdirSync, rmSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { DebianMachine } from "../vm/debian-machine.ts";
+import { attachFaultyDisk, failDisks, stopDiskServers } from "./disk-faults.ts";
 import { createHolder, ensureMountPoints, holderOf, killHolders, removeMountPoints } from "./holder.ts";
 import { LabError } from "./lab-error.ts";
 import { locked, takeLock } from "./lab-lock.ts";
@@ -20,11 +21,13 @@ import { endMachine } from "./machine.ts";
 import { clockEnvironment } from "./node-clock.ts";
 import { delaysEnvironment, findDaemon, startDaemon, waitForApi } from "./node-daemon.ts";
 import { attachLoop, detachLoops, isUdev, showDisk, startUdev } from "./node-disks.ts";
-import { makeStateImage } from "./node-space.ts";
+import { makeStateImage, stateImage } from "./node-space.ts";
 import { stepsEnvironment } from "./node-steps.ts";
 import { processesOf, signal } from "./processes.ts";
 import { run } from "./run.ts";
 import { type CephRelease, ownRelease, treeOf } from "./trees.ts";
+
+const defaultSystemDiskBytes = 2 ** 31;
 
 /** Called with one line for each thing done. */
 export type Progress = (line: string) => void;
@@ -42,6 +45,8 @@ export interface UpOptions {
   readonly deadlineMs?: number | undefined;
   /** Bytes of a file system of its own for each node's state. */
   readonly stateBytes?: number | undefined;
+  /** Lets each node's block devices and system disk be given faults, and its power be cut. */
+  readonly faultyDisks?: boolean | undefined;
   /** Let the daemons see a clock that can be set. */
   readonly clock?: boolean | undefined;
   /** Let the daemons write their steps down, and be ended at one. */
@@ -106,6 +111,11 @@ export class LabHosts {
     return { record: node, files, holder };
   }
 
+  /** Attaches a disk's image to a loop device, unless it is attached already. Returns the device's number. */
+  attach(image: string, record: LabRecord = this.record()): Promise<number> {
+    return record.faultyDisks ? attachFaultyDisk(image) : attachLoop(image);
+  }
+
   /** Run `work` while no other command changes this lab. */
   locked<T>(work: () => Promise<T>): Promise<T> {
     return locked(join(this.root, `.lock-${this.name}`), work);
@@ -152,8 +162,13 @@ export class LabHosts {
   /** Start a node's daemon, as a boot does; returns when its API answers. */
   async start(name: string, deadlineMs?: number): Promise<void> {
     const node = await this.locked(async () => {
-      const found = this.node(name);
-      await this.#startNode(this.record(), found);
+      const record = this.record();
+      // After a power cut, the host's namespaces have to be created again.
+      const found =
+        record.nodes.some((one) => one.name === name) && record.faultyDisks
+          ? await this.#completeNode(record, name)
+          : this.node(name);
+      await this.#startNode(record, found);
       return found;
     });
     await this.#waitForAll([node], deadlineMs);
@@ -165,6 +180,7 @@ export class LabHosts {
     const lock = await takeLock(join(this.root, `.lock-${this.name}`));
     try {
       await new DebianMachine(clientDirectory(this.dir)).powerOff();
+      failDisks(this.dir);
       await killHolders(this.dir);
       const numbers = await switchesOf(this.dir);
       const recorded = readLabRecord(this.dir)?.number;
@@ -173,6 +189,7 @@ export class LabHosts {
         numbers.push(recorded);
       for (const number of numbers) await new LabSwitch(number).remove();
       await detachLoops(this.dir);
+      stopDiskServers(this.dir);
       rmSync(this.dir, { recursive: true, force: true });
     } finally {
       lock.release({ remove: true });
@@ -190,13 +207,16 @@ export class LabHosts {
     if (list) appendFileSync(list, `${this.dir}\n`);
     const number = await reserveNumber(this.root, this.name);
     const old = readLabRecord(this.dir);
+    // The disks of an existing lab are attached already, so this choice cannot change.
+    const faultyDisks = old?.faultyDisks ?? options.faultyDisks ?? false;
     const record: LabRecord = {
       name: this.name,
       number,
       admission: options.admission ?? old?.admission,
       expect: options.expect ?? old?.expect,
       nodes: old?.nodes ?? [],
-      stateBytes: options.stateBytes ?? old?.stateBytes,
+      stateBytes: options.stateBytes ?? old?.stateBytes ?? (faultyDisks ? defaultSystemDiskBytes : undefined),
+      faultyDisks,
       clock: options.clock ?? old?.clock ?? false,
       steps: options.steps ?? old?.steps ?? false,
     };
@@ -221,7 +241,13 @@ export class LabHosts {
     const ip = node.address.split("/")[0] ?? "";
     let holder = holderOf(files);
     if (holder === undefined) {
-      if (record.stateBytes !== undefined) await makeStateImage(files, record.stateBytes);
+      if (record.stateBytes !== undefined)
+        await makeStateImage(files, record.stateBytes, record.faultyDisks === true);
+      if (record.faultyDisks)
+        writeFileSync(
+          join(files.dir, "state.device"),
+          `/dev/loop${await attachFaultyDisk(stateImage(files))}`,
+        );
       holder = await createHolder(files, name, ip, treeOf(node.ceph ?? ownRelease()));
       this.#say(`${name}: host ${ip} made`);
     }
@@ -231,7 +257,7 @@ export class LabHosts {
     }
     const disks = [];
     for (const disk of node.disks) {
-      const shown = { file: disk.file, loop: await attachLoop(disk.file) };
+      const shown = { file: disk.file, loop: await this.attach(disk.file, record) };
       await showDisk(holder, shown);
       disks.push(shown);
     }

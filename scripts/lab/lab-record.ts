@@ -29,6 +29,8 @@ export interface LabRecord {
   readonly nodes: readonly NodeRecord[];
   /** Bytes of the file system that each new node's state has for itself; undefined: it is the machine's. */
   readonly stateBytes?: number | undefined;
+  /** Each node's block devices and system disk can be given faults. */
+  readonly faultyDisks?: boolean;
   /** Daemons see a clock that can be set. */
   readonly clock?: boolean;
   /** Daemons write their steps down and can be ended at one. */

@@ -114,13 +114,20 @@ export class LabSwitch {
     await this.#batch([`link set ${node} down`]);
   }
 
+  /** Deletes a node's port. The kernel would do that too, but only some time after the node has ended. */
+  async unplug(node: string): Promise<void> {
+    await this.#ip(["link", "delete", node]);
+  }
+
   /** Put the cables of `nodes` back in; returns when their links carry. */
   async uncut(nodes: readonly string[]): Promise<void> {
-    await this.#batch(nodes.map((node) => `link set ${node} up`));
+    // A node without power has no port.
+    const plugged = (await this.ports()).map(({ node }) => node).filter((node) => nodes.includes(node));
+    await this.#batch(plugged.map((node) => `link set ${node} up`));
     // The kernel reports a carrier up to a second late, and nothing is sent before.
     for (let look = 0; look < 100; look += 1) {
       const ports = await this.ports();
-      if (nodes.every((node) => ports.some((port) => port.node === node && port.carrier))) return;
+      if (plugged.every((node) => ports.some((port) => port.node === node && port.carrier))) return;
       await delay(20);
     }
   }

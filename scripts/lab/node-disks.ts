@@ -65,16 +65,21 @@ function unescapeRaw(text: string): string {
   return text.replace(/\\x([0-9a-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
 }
 
-/** Attach the file to a free loop device; its number. */
-export async function attachLoop(file: string): Promise<number> {
+/** Throws NEEDS_ROOT. */
+export function refuseRootless(): void {
+  if (!isRootless()) return;
+  throw new LabError(
+    "NEEDS_ROOT",
+    "block devices are loop devices of this machine, which need root; OSDs in loop files do not: microceph disk add loop,1G",
+  );
+}
+
+/** Attaches the file, as the process `viewer` sees it, to a free loop device. Returns the device's number. */
+export async function attachLoop(file: string, viewer: number = process.pid): Promise<number> {
   const known = (await loopDevices(file))[0];
   if (known !== undefined) return known.loop;
-  if (isRootless()) {
-    throw new LabError(
-      "NEEDS_ROOT",
-      "block devices are loop devices of this machine, which need root; OSDs in loop files do not: microceph disk add loop,1G",
-    );
-  }
+  refuseRootless();
+  const inView = ["--target", String(viewer), "--mount"];
   let refusal = "";
   for (let attempt = 0; attempt < 20; attempt += 1) {
     const free = await capture("losetup", ["--find"]);
@@ -89,7 +94,7 @@ export async function attachLoop(file: string): Promise<number> {
     if (!existsSync(`/dev/loop${loop}`)) await capture("mknod", [`/dev/loop${loop}`, "b", "7", loop]);
     await forgetPartitions(Number(loop));
     // Somebody else may take the same one first; then ask for another.
-    const taken = await capture("losetup", [`/dev/loop${loop}`, file]);
+    const taken = await capture("nsenter", [...inView, "losetup", `/dev/loop${loop}`, file]);
     if (taken.exitCode === 0) return Number(loop);
     refusal = taken.stderr.trim();
   }

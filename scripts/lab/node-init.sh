@@ -29,7 +29,11 @@ for folder in /sys/block /sys/class/block; do
 done
 
 # A state directory with a disk of its own; the host's loop devices are still in sight.
-if [ -e "$dir/state.img" ]; then mount -o loop "$dir/state.img" "$dir/state"; fi
+if [ -e "$dir/state.device" ]; then
+  mount "$(cat "$dir/state.device")" "$dir/state"
+elif [ -e "$dir/state.img" ]; then
+  mount -o loop "$dir/state.img" "$dir/state"
+fi
 
 # Made beside the host's, because in a user namespace no device can be made: there the host's are shown.
 mkdir -p "$dir/dev"

@@ -14,13 +14,13 @@ export function stateImage(files: NodeFiles): string {
 }
 
 /** Make the file system of its own for the node's state, once; the node is down. */
-export async function makeStateImage(files: NodeFiles, bytes: number): Promise<void> {
+export async function makeStateImage(files: NodeFiles, bytes: number, hasJournal: boolean): Promise<void> {
   const image = stateImage(files);
   if (existsSync(image)) return;
   writeFileSync(image, "", { flag: "wx", mode: 0o600 });
   truncateSync(image, bytes);
   // Nothing is kept back for root: full is full.
-  await run("mkfs.ext4", ["-q", "-m", "0", "-O", "^has_journal", image]);
+  await run("mkfs.ext4", ["-q", "-m", "0", "-O", hasJournal ? "has_journal" : "^has_journal", image]);
 }
 
 async function inNode(holder: number, script: string): Promise<void> {

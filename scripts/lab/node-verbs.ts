@@ -8,7 +8,7 @@ import { nodeFiles } from "./layout.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { setClock } from "./node-clock.ts";
 import { cephProcesses, findDaemon, killChosen, pausedProcesses, processesOfProgram } from "./node-daemon.ts";
-import { attachLoop, createBackingFile, diskBytes, diskPath, showDisk, startUdev } from "./node-disks.ts";
+import { createBackingFile, diskBytes, diskPath, showDisk, startUdev } from "./node-disks.ts";
 import { drainState, fillState } from "./node-space.ts";
 import { crashAtStep } from "./node-steps.ts";
 import { processesOf, signal } from "./processes.ts";
@@ -25,7 +25,7 @@ export async function addDisks(lab: LabHosts, name: string, size: string, count:
     for (let made = 0; made < count; made += 1) {
       const node = lab.node(name);
       const file = createBackingFile(node.files, bytes);
-      const disk: DiskRecord = { file, loop: await attachLoop(file) };
+      const disk: DiskRecord = { file, loop: await lab.attach(file) };
       await showDisk(node.holder, disk);
       const disks = [...node.record.disks, disk];
       await writeLabRecord(lab.dir, withNode(lab.record(), { ...node.record, disks }));

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type ApiReply, callDaemon } from "../../../scripts/lab/control-socket.ts";
+import type { DiskFault } from "../../../scripts/lab/disk-faults.ts";
+import { cutPower, setDiskFault } from "../../../scripts/lab/disk-verbs.ts";
 import { startClient } from "../../../scripts/lab/lab-client.ts";
 import { LabHosts, type UpOptions } from "../../../scripts/lab/lab-hosts.ts";
 import { type LabStatus, labStatus, type NodeStatus } from "../../../scripts/lab/lab-status.ts";
@@ -87,6 +89,16 @@ export class Lab {
 
   kill(name: string, target: verbs.KillTarget): Promise<number> {
     return verbs.killNode(this.hosts, name, target);
+  }
+
+  /** Needs `faultyDisks`. `disk` is `system` or a path that `disk()` has returned. */
+  fault(name: string, disk: string, fault: DiskFault): Promise<void> {
+    return setDiskFault(this.hosts, name, disk, fault);
+  }
+
+  /** Needs `faultyDisks`. Unlike `kill`, it discards the hosts' page caches. */
+  cutPower(...names: string[]): Promise<void> {
+    return cutPower(this.hosts, names);
   }
 
   pause(name: string, program?: string): Promise<void> {
