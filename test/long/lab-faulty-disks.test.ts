@@ -1,13 +1,13 @@
 // The lab's faulty disks and power cuts, on which other tests rely. The daemon is a stand-in here.
 import { join } from "node:path";
-import { afterAll, expect } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { loopDevices } from "../../scripts/lab/node-disks.ts";
 import { allPids, commandLine, processesOf } from "../../scripts/lab/processes.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { rootSuite } from "../lab/support/lab-suite.ts";
 
-labSuite("a lab with faulty disks", () => {
+rootSuite("a lab with faulty disks", "block devices", () => {
   let lab: Lab;
   let disk = "";
   const shell = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script]);
@@ -21,15 +21,17 @@ labSuite("a lab with faulty disks", () => {
       { deadlineMs: 30_000 },
     );
 
+  beforeAll(async () => {
+    process.env.MICROCEPH_LAB_DAEMON = join(checkout, "test", "lab", "support", "microcephd-stand-in");
+    lab = await Lab.up("faulty", { nodes: 1, faultyDisks: true, stateBytes: 64 * 2 ** 20 });
+    [disk = ""] = await lab.disk("n1", "16M");
+  });
   afterAll(async () => {
     await lab?.down();
     delete process.env.MICROCEPH_LAB_DAEMON;
   });
 
-  rootTest("stores data, and fails the requests that a fault names", "block devices", async () => {
-    process.env.MICROCEPH_LAB_DAEMON = join(checkout, "test", "lab", "support", "microcephd-stand-in");
-    lab = await Lab.up("faulty", { nodes: 1, faultyDisks: true, stateBytes: 64 * 2 ** 20 });
-    [disk = ""] = await lab.disk("n1", "16M");
+  it("stores data, and fails the requests that a fault names", async () => {
     await shell(`echo stored | dd of=${disk} conv=fsync`);
     await lab.fault("n1", disk, "read-errors 4096 8192");
     expect((await read(0)).stdout).toMatch(/^stored/);
@@ -44,7 +46,7 @@ labSuite("a lab with faulty disks", () => {
     expect((await read(0)).stdout).toMatch(/^slowly/);
   });
 
-  rootTest("holds a request until the disk no longer hangs", "block devices", async () => {
+  it("holds a request until the disk no longer hangs", async () => {
     await lab.fault("n1", disk, "hang");
     const reading = read(0);
     await untilBlocked();
@@ -52,7 +54,7 @@ labSuite("a lab with faulty disks", () => {
     expect((await reading).stdout).toMatch(/^slowly/);
   });
 
-  rootTest("keeps a synced file across a power cut, and loses an unsynced one", "block devices", async () => {
+  it("keeps a synced file across a power cut, and loses an unsynced one", async () => {
     await shell("cd $MICROCEPH_STATE_DIR; echo kept >synced; sync synced .; echo lost >unsynced");
     await lab.cutPower("n1");
     await lab.heal();
@@ -61,7 +63,7 @@ labSuite("a lab with faulty disks", () => {
     expect((await read(0)).stdout).toMatch(/^slowly/);
   });
 
-  rootTest("leaves no trace, even if a disk hangs", "block devices", async () => {
+  it("leaves no trace, even if a disk hangs", async () => {
     await lab.fault("n1", disk, "hang");
     const reading = read(0);
     await untilBlocked();
