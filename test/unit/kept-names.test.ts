@@ -123,7 +123,7 @@ it("the features' entries keep their keys", () => {
       ...["mon", "mgr", "mds", "rgw", "nfs", "smb", "ingress", "rbd-mirror", "cephfs-mirror"],
       ...["dashboard", "prometheus", "ui", "placement", "first-monitor", "lan-name", "lan-name.renamed"],
       ...["share.", "user.", "nfs-export.", "connect.", "remote."],
-      ...["snapshot-policy.", "snapshot-problem.", "snapshot-outage", "snapshot-hold."],
+      ...["snapshot-policy.", "snapshot-problem.", "snapshot-outage", "snapshot-hold.", "snapshot-future."],
       ...["target", "runner", "state", "removed", "restoring", "restored"].map((name) => `backup.${name}.`),
     ],
   );

@@ -3,7 +3,7 @@ import { type CertificatePair, certificatePair } from "../../../control/services
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say, thisNode } from "../../../health/text.ts";
 import type { Json } from "../../../ids/json.ts";
-import { nearExpiry, validityOf, warningMs } from "./expiry.ts";
+import { isNotYetValid, nearExpiry, validityOf, warningMs } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
 
 const expires = defineCondition<{ day: string; hasExpired: boolean }>({
@@ -21,7 +21,10 @@ export interface CertificateStore {
 }
 
 const storeKey = "ui/certificate";
-/** Holds the self-signed certificate while the operator's has expired, which may be due to a wrong clock. */
+/**
+ * Holds a self-signed certificate while the operator's has expired, or while the node's own is not yet valid. Both may
+ * be due to a wrong clock.
+ */
 const substituteKey = "ui/substitute-certificate";
 
 export function keepCertificate(store: CertificateStore, { certificate, key }: CertificatePair): void {
@@ -47,7 +50,9 @@ export async function certificateOf(
 ): Promise<CertificatePair> {
   const stored = certificatePair.safeParse(store.get(storeKey)).data;
   if (stored !== undefined && isUsable(stored, hostNames.required, now)) return stored;
-  const key = stored !== undefined && isInstalled(stored) ? substituteKey : storeKey;
+  const isKept =
+    stored !== undefined && (isInstalled(stored) || isNotYetValid(validityOf(stored.certificate), now));
+  const key = isKept ? substituteKey : storeKey;
   const substitute = certificatePair.safeParse(store.get(key)).data;
   if (substitute !== undefined && isUsable(substitute, hostNames.required, now)) return substitute;
   const hosts = new Set(["localhost", ...hostNames.all, ...hostNames.required, ...addresses()]);
@@ -77,6 +82,8 @@ export function isInstalled({ certificate }: CertificatePair): boolean {
 
 function isUsable(pair: CertificatePair, names: readonly string[], now: number): boolean {
   const certificate = new X509Certificate(pair.certificate);
-  if (validityOf(certificate).to <= now) return false;
-  return isInstalled(pair) || names.every((name) => certificate.checkHost(name));
+  const validity = validityOf(certificate);
+  if (validity.to <= now) return false;
+  if (isInstalled(pair)) return true;
+  return !isNotYetValid(validity, now) && names.every((name) => certificate.checkHost(name));
 }

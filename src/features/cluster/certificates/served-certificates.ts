@@ -3,7 +3,7 @@ import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { nextVersion } from "../../../state/secret-store/merging.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
-import { covers } from "./authority.ts";
+import { backdateAuthority, covers } from "./authority.ts";
 import { isRenewalDue, validityOf } from "./expiry.ts";
 import { issueServerCertificate } from "./issue.ts";
 import { type CertificateStore, certificateOf, type HostNames, isInstalled } from "./own-certificate.ts";
@@ -66,6 +66,7 @@ export class ServedCertificates {
     const { replica, sharedHosts, now, steadyNow } = this.#deps;
     await this.#loadOwn();
     if (!replica.isCurrent) return;
+    await backdateAuthority(replica, now());
     const { authority, certificates } = replica.state;
     await this.#reconcileAddresses(authority);
     // A cluster that uses neither feature keeps the certificates that browsers have accepted.
@@ -124,8 +125,7 @@ async function certificateFor(
   const previous = existing.find((one) => one.host === host);
   const signer = authority !== null && covers(authority, host) ? authority : null;
   const issuer = signer?.id ?? null;
-  if (previous?.issuer === issuer && !isRenewalDue(validityOf(previous.certificate), signer, now))
-    return previous;
+  if (previous?.issuer === issuer && !isRenewalDue(validityOf(previous.certificate), now)) return previous;
   return {
     ...(await issueServerCertificate([host], signer, now)),
     host,

@@ -1,4 +1,4 @@
-import { dayMs, newestOfPeriods } from "../../storage/snapshots/periods.ts";
+import { dayMs, isInFuture, newestOfPeriods } from "../../storage/snapshots/periods.ts";
 
 export const keepRule = {
   pattern: /^[1-9]\d{0,3}(?:h|d|w|mo|y)(?:,[1-9]\d{0,3}(?:h|d|w|mo|y))*$/,
@@ -94,12 +94,14 @@ export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: 
   const catalogs = catalogsOf(own);
   const [newest] = catalogs;
   if (newest === undefined) return [];
+  // A backup from a clock that was ahead is kept as a recent one, and must not displace another backup.
+  const counted = catalogs.filter(({ time }) => !isInFuture(time, now));
   // Complete backups are also counted separately, so that weeks of failures do not displace them.
-  const complete = catalogs.filter((one) => !one.tags.includes(tags.incomplete));
+  const complete = counted.filter((one) => !one.tags.includes(tags.incomplete));
   const kept = new Set([
     newest,
     ...catalogs.filter(({ time }) => time > now - dayMs),
-    ...keptByRule(catalogs, keep),
+    ...keptByRule(counted, keep),
     ...keptByRule(complete, keep),
   ]);
   const keptTags = new Set([...kept].flatMap((one) => one.tags));

@@ -1,8 +1,16 @@
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
+import { counted } from "../../../ids/counted.ts";
 import { allHolds, isRunning, type KnowsHolds } from "./holds.ts";
-import { findProblem, keepInEffect, policiesOf, policyRow } from "./stored-policies.ts";
+import {
+  type FutureSnapshots,
+  findFuture,
+  findProblem,
+  keepInEffect,
+  policiesOf,
+  policyRow,
+} from "./stored-policies.ts";
 import { parseTarget, targetTitle } from "./target.ts";
 
 const stopped = { code: "SNAPSHOTS_STOPPED", severity: "warning" } as const;
@@ -37,6 +45,15 @@ const scheduleSlowed = defineCondition<{ title: string; every: string; others: n
   advice: say`repair or replace the node or disk that is offline. No snapshot is deleted early, and the usual schedule returns by itself`,
 });
 
+const inFuture = defineCondition<FutureSnapshots & { name: string; title: string }>({
+  code: "SNAPSHOTS_IN_FUTURE",
+  severity: "warning",
+  problem: ({ title, count, newest }) =>
+    say`${title} has ${counted(count, "snapshot")} with a date in the future, up to ${newest}, so a clock was wrong or is wrong now`,
+  advice: ({ name }) =>
+    say`Check the date on every {host|node}. If the date is right, remove the snapshots from the future, because the policy neither counts nor removes them. To see the snapshots, ${run("listSnapshots", { name })}`,
+});
+
 const restoreIncomplete = defineCondition<{ title: string; snapshot: string; safety: string }>({
   code: "RESTORE_INCOMPLETE",
   severity: "warning",
@@ -52,11 +69,16 @@ export function scheduleConditions(services: DesiredServices, olderLeader: strin
   return policies.flatMap(({ target: text }) => {
     const target = parseTarget(text);
     const problem = findProblem(services, target);
-    if (problem === undefined) return [];
-    const args = { name: text, title: targetTitle(target), reason: problem.reason };
-    return problem.isPaused
+    const named = { name: text, title: targetTitle(target) };
+    const future = findFuture(services, target);
+    const others =
+      future === undefined || problem?.isMissing ? [] : [inFuture.raise({ ...named, ...future })];
+    if (problem === undefined) return others;
+    const args = { ...named, reason: problem.reason };
+    const stop = problem.isPaused
       ? schedulePaused.raise(args)
       : scheduleStopped.raise({ ...args, isMissing: problem.isMissing === true });
+    return [stop, ...others];
   });
 }
 

@@ -14,13 +14,13 @@ import { Scheduler } from "./scheduler.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
 import { waitsForCopies } from "./source-pools.ts";
 import { outageEntry } from "./stored-outage.ts";
-import { policiesOf, policyEntry, policyRow, problemEntry } from "./stored-policies.ts";
+import { futureEntry, policiesOf, policyEntry, policyRow, problemEntry } from "./stored-policies.ts";
 import { parseTarget, targetText } from "./target.ts";
 
 /** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */
 export const feature: Feature<typeof snapshotEndpoints> = {
   endpoints: snapshotEndpoints,
-  entries: [policyEntry, problemEntry, outageEntry, holdEntry],
+  entries: [policyEntry, problemEntry, outageEntry, holdEntry, futureEntry],
   jobs: [restoreJob, purgeJob],
   onStorageRemoved: endPoliciesOn,
   reconcilers: (member) => {

@@ -25,3 +25,8 @@ export function newestOfPeriods<Item extends { readonly time: number }>(
   const periods = Map.groupBy(newestFirst, ({ time }) => periodOf[unit](time));
   return [...periods.values()].flatMap((group) => group.slice(0, 1));
 }
+
+/** Whether a time is further ahead than a small difference between the members' clocks explains. */
+export function isInFuture(time: number, now: number): boolean {
+  return time > now + 5 * minuteMs;
+}

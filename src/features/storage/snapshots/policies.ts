@@ -50,7 +50,7 @@ function store(cluster: Writer, target: Target, policy: Omit<Policy, "target">):
 
 /** Throws NOT_FOUND, SNAPSHOT_LIMIT, DATA_LOSS_UNCONFIRMED, SNAPSHOT_SCHEDULE_CONFLICT, REPLICATION_CONFLICT. */
 export async function setPolicy(
-  cluster: Writer & KnowsPools,
+  cluster: Writer & KnowsPools & HasClocks,
   requested: Target,
   request: { readonly keep: string; readonly confirmed: boolean },
   signal: AbortSignal,
@@ -62,7 +62,7 @@ export async function setPolicy(
   else await refuseReadOnlyCopy(cluster.deps.cephNode, source, signal);
   if (!request.confirmed) {
     const names = await snapshotStore(cluster.deps.cephNode, source).names(signal);
-    refuseLoss(names, findPolicy(cluster.document.view().services, target), keep);
+    refuseLoss(names, findPolicy(cluster.document.view().services, target), keep, cluster.deps.now());
   }
   // In a full cluster, the scheduler reports a conflict later.
   if (source.kind === "files" && !(await areSchedulesBlocked(cluster, source.fs, signal))) {

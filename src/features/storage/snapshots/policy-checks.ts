@@ -2,15 +2,32 @@ import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 import { defaultKeep } from "./default-keep.ts";
-import { expiredSnapshots, type Keep, maxRetained, parseKeep, totalRetained } from "./retention.ts";
+import {
+  expiredSnapshots,
+  futureSnapshots,
+  type Keep,
+  maxRetained,
+  parseKeep,
+  totalRetained,
+} from "./retention.ts";
 import type { FileSource } from "./sources.ts";
 import { type Policy, policiesOf } from "./stored-policies.ts";
 import { parseTarget } from "./target.ts";
 
 /** Throws DATA_LOSS_UNCONFIRMED if a new policy would remove existing snapshots that the current one keeps. */
-export function refuseLoss(names: readonly string[], current: Policy | undefined, keep: Keep): void {
-  const expiredAlready = current?.keep ? expiredSnapshots(names, parseKeep(current.keep)) : [];
-  const lost = expiredSnapshots(names, keep).filter((name) => !expiredAlready.includes(name));
+export function refuseLoss(
+  names: readonly string[],
+  current: Policy | undefined,
+  keep: Keep,
+  now: number,
+): void {
+  const future = futureSnapshots(names, now);
+  const past = names.filter((name) => !future.includes(name));
+  // Snapshots from the future displace no others. They count too, because this clock may be the wrong one.
+  const expiredBy = (rule: Keep): string[] =>
+    [future, past].flatMap((group) => expiredSnapshots(group, rule));
+  const expiredAlready = current?.keep ? expiredBy(parseKeep(current.keep)) : [];
+  const lost = expiredBy(keep).filter((name) => !expiredAlready.includes(name));
   if (lost.length === 0) return;
   const replaced = current?.keep ? `replacing the current policy (${current.keep}) ` : "it ";
   throw new MicrocephError(

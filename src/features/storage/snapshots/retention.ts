@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { defaultKeep } from "./default-keep.ts";
-import { dayMs, hourMs, minuteMs, newestOfPeriods } from "./periods.ts";
+import { dayMs, hourMs, isInFuture, minuteMs, newestOfPeriods } from "./periods.ts";
 
 /** The units of a policy from the shortest to the longest, with Ceph's letter. */
 const units = [
@@ -102,6 +102,11 @@ export function scheduledTime(name: string): number | undefined {
   const [, day, time] = /^scheduled-(\d{4}-\d\d-\d\d)-(\d\d_\d\d_\d\d)_UTC$/.exec(name) ?? [];
   const ms = Date.parse(`${day}T${time?.replaceAll("_", ":")}Z`);
   return Number.isNaN(ms) ? undefined : ms;
+}
+
+/** The scheduled snapshots that are dated in the future, oldest first. Either their clock was wrong, or this one is. */
+export function futureSnapshots(names: readonly string[], now: number): string[] {
+  return names.filter((name) => isInFuture(scheduledTime(name) ?? 0, now)).sort();
 }
 
 /**

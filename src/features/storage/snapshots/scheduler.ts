@@ -9,15 +9,17 @@ import { followRenames } from "./follow-renames.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "./holds.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import { retainedByOthers } from "./policy-checks.ts";
-import { parseKeep } from "./retention.ts";
+import { futureSnapshots, parseKeep } from "./retention.ts";
 import { dueSlot, dueSnapshot, runSlot, type Schedule } from "./slots.ts";
 import { areSchedulesBlocked, dataPoolsOf, fullPools, type KnowsPools } from "./source-pools.ts";
 import { cephOf, hasFileSystem, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import { slowedTo } from "./stored-outage.ts";
 import {
+  findFuture,
   findPolicy,
   findProblem,
+  futureEntry,
   keepInEffect,
   type Policy,
   type Problem,
@@ -38,6 +40,8 @@ export type SchedulerDeps = KnowsPools &
   };
 
 const retryMs = 30_000;
+/** While snapshots from the future exist, the leader checks this often whether the owner has removed them. */
+const futureCheckMs = 5 * 60_000;
 /** A failover of the manager or a metadata server is no reason for an incident. */
 const patienceMs = 5 * 60_000;
 /** These failures do not pass by themselves. */
@@ -105,6 +109,7 @@ export class Scheduler {
     const slot = schedule && [
       dueSlot(schedule, now),
       dueSlot({ ...schedule, keep: { h: 1 }, slowedTo: null }, now),
+      findFuture(services, target) && Math.floor(now / futureCheckMs),
     ];
     const full = fullPools(this.#cluster).map(({ id }) => id);
     const { maps, stamp } = this.#cluster.cephView;
@@ -160,6 +165,14 @@ export class Scheduler {
       problemEntry.put(document, problem ?? null, targetId(target));
   }
 
+  #reportFuture(target: Target, names: readonly string[]): void {
+    const { document } = this.#cluster;
+    const newest = names.at(-1);
+    const future = newest === undefined ? undefined : { count: names.length, newest };
+    if (!isDeepStrictEqual(findFuture(document.view().services, target), future))
+      futureEntry.put(document, future ?? null, targetId(target));
+  }
+
   async #apply(
     target: Target,
     policy: Policy,
@@ -178,6 +191,7 @@ export class Scheduler {
     }
     const isBlocked = policy.fs !== null && (await areSchedulesBlocked(cluster, policy.fs, signal));
     if (schedule === null) {
+      this.#reportFuture(target, []);
       const root = target.kind === "share" ? subvolumeDirectory(target) : "/";
       if (policy.fs !== null && !isBlocked)
         await removeSchedule(cephOf(node), { fs: policy.fs, root }, signal);
@@ -186,6 +200,8 @@ export class Scheduler {
     const source = await resolveSource(cluster, target, signal);
     const holds = pruningHolds(cluster, target);
     const store = snapshotStore(node, source);
+    const future = futureSnapshots(await store.names(signal), cluster.deps.now());
+    this.#reportFuture(target, future);
     const slot = async (canPrune: boolean): Promise<void> => {
       const now = cluster.deps.now();
       if (holds.length > 0) {
@@ -210,8 +226,8 @@ export class Scheduler {
       );
     }
     try {
-      // An active schedule prunes even if it has no retention.
-      const isSuspended = holds.length > 0 || schedule.slowedTo;
+      // An active schedule prunes even if it has no retention. It would keep snapshots from the future instead of new ones.
+      const isSuspended = holds.length > 0 || schedule.slowedTo || future.length > 0;
       const desired = isSuspended ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
       await applySchedule(cephOf(node), source, desired, signal);
     } catch (error) {

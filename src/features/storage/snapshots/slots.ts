@@ -1,4 +1,5 @@
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { isInFuture } from "./periods.ts";
 import {
   expiredSnapshots,
   intervalOf,
@@ -44,7 +45,8 @@ export function dueSnapshot(schedule: Schedule, names: readonly string[], now: n
   const isTaken = names
     .map(scheduledTime)
     .some((time) => time !== undefined && time >= slot && time < horizon);
-  if (isTaken || slot < schedule.notBefore) return null;
+  const isSkipped = slot < schedule.notBefore && !isInFuture(schedule.notBefore, now);
+  if (isTaken || isSkipped) return null;
   return scheduledName(schedule.isRunByCeph ? now : slot);
 }
 

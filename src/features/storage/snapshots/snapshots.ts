@@ -9,7 +9,7 @@ import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";
 import { skipCurrentSlot } from "./policies.ts";
-import { scheduledTime, timeInName } from "./retention.ts";
+import { futureSnapshots, scheduledTime, timeInName } from "./retention.ts";
 import { type ReachesSources, resolveSource, type SnapshotNode, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import { findPolicy, policyRow } from "./stored-policies.ts";
@@ -112,7 +112,11 @@ export async function removeSnapshot(
     );
   }
   const time = scheduledTime(name);
-  const isNewest = time !== undefined && names.every((other) => (scheduledTime(other) ?? 0) <= time);
+  const future = futureSnapshots(names, cluster.deps.now());
+  const isNewest =
+    time !== undefined &&
+    !future.includes(name) &&
+    names.every((other) => future.includes(other) || (scheduledTime(other) ?? 0) <= time);
   if (isNewest) skipCurrentSlot(cluster, source.target);
 
   await snapshotStore(node, source).remove(name, signal);

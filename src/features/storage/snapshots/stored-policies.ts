@@ -81,6 +81,21 @@ export const problemEntry = new EntryKind<Problem>({
   merge: "observed",
 });
 
+const futureSchema = z.object({ count: z.int(), newest: z.string() });
+/** The scheduled snapshots of a target that are dated in the future. */
+export type FutureSnapshots = z.output<typeof futureSchema>;
+
+/** Only the leader writes this entry. */
+export const futureEntry = new EntryKind<FutureSnapshots>({
+  key: "snapshot-future.",
+  schema: futureSchema,
+  merge: "observed",
+});
+
+export function findFuture(services: DesiredServices, target: Target): FutureSnapshots | undefined {
+  return futureEntry.get(services, targetId(target));
+}
+
 export function findPolicy(services: DesiredServices, target: Target): Policy | undefined {
   return policyEntry.get(services, targetId(target));
 }

@@ -227,3 +227,46 @@ it("replaces the certificates that were issued while the clock was ahead", async
     expect(Date.parse(new X509Certificate(first.for(host).certificate).validFrom), host).toBeLessThan(today);
   }
 });
+
+it("replaces self-signed certificates from a clock that was ahead", async () => {
+  const [cluster, , first] = await twoMembers();
+  const today = cluster.time;
+  for (const time of [today + 900 * 86_400_000, today]) {
+    cluster.time = time;
+    cluster.uptime += 3_600_000;
+    await first.reconcile({ hasAccounts: true });
+  }
+  for (const host of ["nas.local", "192.0.2.1"]) {
+    expect(Date.parse(new X509Certificate(first.for(host).certificate).validFrom), host).toBeLessThan(today);
+  }
+});
+
+it("keeps the certificates that browsers have accepted through a clock that was reset", async () => {
+  const [cluster, , first] = await twoMembers();
+  const servedAt = async (time: number): Promise<string[]> => {
+    cluster.time = time;
+    cluster.uptime += 3_600_000;
+    await first.reconcile({ hasAccounts: true });
+    return ["nas.local", "192.0.2.1"].map((host) => first.for(host).certificate);
+  };
+  const accepted = await servedAt(cluster.time);
+  expect(await servedAt(Date.UTC(2000, 0))).toEqual(accepted);
+});
+
+it("makes an authority from a clock that was ahead valid today, and keeps its key", async () => {
+  const [cluster, n1, first] = await twoMembers();
+  const early = await createAuthority(scope, null, cluster.time + 900 * 86_400_000);
+  await n1.replica.change({ authority: early });
+  await first.reconcile(withoutAccounts);
+  const current = n1.replica.state.authority;
+  expect(current).toMatchObject({ id: early.id, key: early.key });
+  const verifies = async (root: string, host: string): Promise<boolean> => {
+    const leaf = await issueServerCertificate([host], early, cluster.time);
+    await writeFile(join(folder, "redated.crt"), root);
+    const args = ["verify", "-attime", String(cluster.time / 1000), "-CAfile", join(folder, "redated.crt")];
+    return spawnSync("openssl", args, { input: leaf.certificate }).status === 0;
+  };
+  expect(await verifies(early.certificate, "nas.local")).toBe(false);
+  expect(await verifies(current?.certificate ?? "", "nas.local")).toBe(true);
+  expect(await verifies(current?.certificate ?? "", "bank.example")).toBe(false);
+});

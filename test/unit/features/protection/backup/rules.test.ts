@@ -83,6 +83,11 @@ describe("retention", () => {
     expect(expired([...backup(400), ...backup(401)], "1y")).toEqual([]);
   });
 
+  it("keeps a backup from the future, and does not count it", () => {
+    const snapshots = [1, 2, 2000, 4].flatMap((number, at) => backup(number, { tags: [`number:${at}`] }));
+    expect(expired(snapshots, "2d")).toEqual(["catalog-1", "data-1"]);
+  });
+
   it("keeps the last complete backup, and old data that a later catalog uses", () => {
     const failed = { tags: ["incomplete", "uses:data-1"] };
     const snapshots = [...backup(1), ...backup(2), ...backup(3, failed), ...backup(4, failed)];

@@ -102,6 +102,38 @@ describe("the schedule of a share", () => {
     expect(state.schedules).toEqual([]);
   });
 
+  it("keeps snapshots from the future out of Ceph's retention, and leaves their removal to the owner", async () => {
+    const { state, keep, advance } = cluster();
+    const future = [1, 2, 3].map((hour) => scheduledName(Date.UTC(2031, 0, 1, hour)));
+    await keep("2h");
+    state.snapshots.push(...future);
+    for (let hour = 0; hour < 3; hour++) await advance(60);
+    expect(state.schedules).toMatchObject([{ active: false }]);
+    expect(state.snapshots).toEqual([...future, ...[state.now - 3_600_000, state.now].map(scheduledName)]);
+    expect(scheduleConditions(state.services, undefined)).toMatchObject([
+      { code: "SNAPSHOTS_IN_FUTURE", text: expect.stringMatching(/3 snapshots .*2031-01-01/) },
+    ]);
+    state.snapshots.splice(0, 3);
+    await advance(5);
+    expect([state.schedules[0]?.active, scheduleConditions(state.services, undefined)]).toEqual([true, []]);
+  });
+
+  it("takes snapshots although it was stored while the clock was ahead", async () => {
+    const { state, advance } = cluster();
+    const notBefore = Date.UTC(2031, 0);
+    state.services[policyKey(target)] = { target: "photos", fs: "shares", keep: "2h", notBefore };
+    await advance(0);
+    expect(state.snapshots).toEqual([scheduledName(state.now)]);
+  });
+
+  it("needs a confirmation for a loss that snapshots from the future would conceal", async () => {
+    const { state, keep, advance } = cluster();
+    await keep("2h");
+    await advance(60);
+    state.snapshots.push(...[1, 2].map((day) => scheduledName(Date.UTC(2031, 0, day))));
+    await expect(keep("2d")).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
+  });
+
   it("prunes nothing while a restore runs", async () => {
     const { state, keep, advance } = cluster();
     await keep("1h");
