@@ -75,6 +75,10 @@ export const remedies = {
     noButton: "The page replaces a disk only with another disk.",
     command: ({ osd, path }: Osd & { readonly path: string }) => sh`microceph disk replace ${osd} ${path}`,
   },
+  growDisks: {
+    view: "disks",
+    command: ({ osds }: { readonly osds: readonly number[] }) => `microceph disk grow ${osds.join(" ")}`,
+  },
   restartSomeDisk: { ...cephTool, command: "microceph disk restart OSD" },
   replaceSomeDisk: { view: "disks", command: "microceph disk replace OSD PATH" },
   listDisks: { view: "disks", command: "microceph disk list" },

@@ -11,6 +11,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "planFailureDomain",
       "planDiskRemoval",
       "planDiskReplacement",
+      "planDiskGrowth",
     ],
     ...["planDiskClass", "planGatewayStorage", "planPoolClass", "planPool", "planConversion", "planReplicas"],
     ...["bench", "benchDisk", "benchLink", "benchListen", "checkDiskKeys", "locateDisk"],
@@ -112,5 +113,6 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     "cancelRemoval",
     "cancelDiskRemoval",
   ],
+  "needs a replacement with a larger disk, and a life replaces a disk with one of the same size": ["growDisks"],
   "is the first half of replaceDisk, or erases a disk that is no OSD": ["vacateDisk", "wipeDisk"],
 };

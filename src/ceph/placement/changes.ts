@@ -2,7 +2,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { triesNeeded } from "../plan/choose-tries.ts";
 import { type HostLocation, ourRoot } from "../plan/topology.ts";
 import { type ClassChange, withClassChange } from "./class-edit.ts";
-import { bucketWeight, withBucket, withItem, withoutItem } from "./crush-edit.ts";
+import { bucketWeight, withBucket, withItem, withoutItem, withWeight } from "./crush-edit.ts";
 import { CrushTree, classOfRule, domainsOf } from "./crush-tree.ts";
 import type { CrushMap, GroupFacts, OsdFacts, PlacementSnapshot, PoolFacts, Rule } from "./snapshot.ts";
 
@@ -32,6 +32,8 @@ export type Change =
    * host.
    */
   | { readonly kind: "replace-osd"; readonly osd: number; readonly sizeBytes: number; readonly host?: string }
+  /** The OSD gets this CRUSH weight, in units of 1/65536 TiB. */
+  | { readonly kind: "reweight-osd"; readonly osd: number; readonly weight: number }
   /**
    * Puts a host into a rack or root. The host, the rack and the root are created if necessary. An existing rack is not
    * moved.
@@ -117,6 +119,8 @@ function applyChange(snapshot: PlacementSnapshot, change: Change): PlacementSnap
         pools: pools.map((pool) => withoutCopies(pool, change.osd)),
       };
     }
+    case "reweight-osd":
+      return { ...snapshot, crush: withWeight(crush, change.osd, change.weight) };
     case "add-osd":
       return addOsd(snapshot, change);
     case "move-host":

@@ -15,6 +15,17 @@ export function withItem(map: CrushMap, parent: string, id: number, weight: numb
   return withItems(withoutItem(map, id), parent, (items) => [...items, { id, weight }]);
 }
 
+/** Sets the weight of an OSD in every bucket that contains it. */
+export function withWeight(map: CrushMap, id: number, weight: number): CrushMap {
+  return map.buckets
+    .filter(({ items }) => items.some((item) => item.id === id))
+    .reduce(
+      (edited, { name }) =>
+        withItems(edited, name, (items) => items.map((item) => (item.id === id ? { id, weight } : item))),
+      map,
+    );
+}
+
 /** Returns a function that yields the unused bucket IDs, beginning with the one closest to zero. */
 export function unusedBucketIds(map: CrushMap): () => number {
   const used = new Set(map.buckets.flatMap(({ id, classIds }) => [id, ...Object.values(classIds)]));

@@ -15,6 +15,7 @@ import { diskState } from "../model/disk-state.ts";
 import { size } from "../model/words.ts";
 import { AddDisk, UnusedDisks } from "./disk-add.tsx";
 import { DiskFacts, dataDevice, RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
+import { GrowthOffer } from "./disk-growth.tsx";
 import { Explanation } from "./explanation.tsx";
 import { useRunningJobs, Work } from "./work.tsx";
 
@@ -35,6 +36,7 @@ export function Disks(): VNode {
   return (
     <View title="Disks" lead="The cluster spreads copies of your data over these disks." actions={add}>
       <Work jobs={jobs} />
+      <GrowthOffer osds={capacity.value?.osds ?? []} />
       <Card title="Disks in use">
         <Shown answer={disks}>
           {(all) => (

@@ -1,6 +1,7 @@
 // Histories that once cost a cluster its protection. The generator reaches each of them only now and then.
 import { expect, it } from "vitest";
 import type { Capacity } from "../../../src/features/storage/capacity/contract.ts";
+import type { GrowthPlan } from "../../../src/features/storage/disks/contract.ts";
 import { diskList, diskListText } from "../../../src/features/storage/disks/disk-lists.ts";
 import type { ZoneReply } from "../../../src/features/storage/failure-domain/contract.ts";
 import { checkShortfallIsReported, shortfalls } from "../../life/checks.ts";
@@ -333,6 +334,41 @@ example("Ceph's own pool does not hold up the removal of a dead host", "-1 -1 -1
     osds: [{ host: "n1" }],
     pools: [{ name: ".mgr", minSize: 2 }, { name: "data" }],
   });
+});
+
+example("the space of a larger disk is offered, and used only with consent", "-2 -2 -2", async (cluster) => {
+  const { owner, world, refusal, codes } = cluster;
+  const writable = async (): Promise<number> => {
+    await world.settle();
+    return (await owner.read<Capacity>("capacity")).space?.writableBytes ?? 0;
+  };
+  expect(await codes()).not.toContain("DISK_SPACE_UNUSED");
+  const osds = [1, 3, 5];
+  for (const [at, osdid] of osds.entries()) {
+    const host = `n${at + 1}`;
+    const path = await world.installDisk(host, { units: 3 });
+    expect(await world.request(host, "replaceDisk", { osdid, path })).toMatchObject({
+      warnings: [expect.stringContaining(`microceph disk grow ${osdid}`)],
+    });
+    await world.settle();
+  }
+  const before = await writable();
+  expect(await codes()).toContain("DISK_SPACE_UNUSED");
+  expect(await refusal("growDisks", { osds: [99], consent: true })).toBe("NOT_FOUND");
+  expect(await refusal("growDisks", { osds })).toBe("CONSENT_NEEDED");
+  expect(await writable()).toBe(before);
+
+  const plan = (await world.request("n1", "growDisks", { osds: [...osds, 2], consent: true })) as GrowthPlan;
+  expect(plan.osds).toEqual(osds);
+  const gained = (await writable()) - before;
+  expect(gained).toBeGreaterThan(before / 2);
+  expect((plan.gains[0]?.bytes ?? 0) / gained).toBeCloseTo(1, 1);
+  expect(await codes()).not.toContain("DISK_SPACE_UNUSED");
+  expect(await world.request("n1", "growDisks", { osds })).toMatchObject({ osds: [] });
+
+  await owner.setPower("n3", false);
+  await world.settle();
+  expect(await refusal("growDisks", { osds: [5], consent: true })).toBe("NOT_READY");
 });
 
 example(

@@ -20,6 +20,7 @@ const args = {
   network: "192.0.2.0/24",
   node: "n2",
   osd: 3,
+  osds: [3, 4],
   path: "/dev/sdb",
   schedule: "5m",
   service: "rgw",

@@ -90,6 +90,8 @@ export const pageCalls = {
     accepts: ({ path }) => isDisk(path),
     confirm: ({ osdid, path, wipe }) => `replace disk ${osdid}${wipe ? ` and ${erasePhrase(path)}` : ""}`,
   }),
+  planDiskGrowth: view("osds"),
+  growDisks: change(["osds", "consent"]),
   vacateDisk: change(["osdid"], { confirm: ({ osdid }) => `replace disk ${osdid}` }),
   adoptDisks: change(["dry_run"]),
   restartOsd: change(["osdid"]),

@@ -21,6 +21,7 @@ import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import { SpaceView } from "./space.ts";
 import type { Daemons } from "./survival.ts";
 import { type HostNames, type Monitors, survivalOf, unknownSurvival } from "./survival.ts";
+import { unusedBytesOf, unusedSpaceFindings } from "./unused-space.ts";
 import { listed, percent, poolList } from "./words.ts";
 
 /** What this member knows now, which may be newer than the reading. */
@@ -113,12 +114,16 @@ export function assess(
         ? unknownSurvival(doubt ?? "there is no pool")
         : promise(promised, daemonsOf(reading, live, view.forecast)),
     space: main === undefined ? null : spaceOf(view, main),
-    osds: (hasUsage ? now.forecast.osds : []).map(({ id, sizeBytes, usedBytes, groups }) => ({
-      osd: id,
-      size_bytes: sizeBytes,
-      used_bytes: usedBytes,
-      pgs: groups,
-    })),
+    osds: (hasUsage ? now.forecast.osds : []).map((osd) => {
+      const unused = unusedBytesOf(now.tree, osd);
+      return {
+        osd: osd.id,
+        size_bytes: osd.sizeBytes,
+        used_bytes: osd.usedBytes,
+        pgs: osd.groups,
+        ...(unused > 0 && { unused_bytes: unused }),
+      };
+    }),
     pools,
     hosts: usageDoubt === null ? (settled ?? now).hosts() : [],
   };
@@ -133,6 +138,7 @@ export function assess(
     ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(report.survives, view) : []),
     ...(isWhole ? exposureFindings(report.survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),
+    ...(usageDoubt === null ? unusedSpaceFindings(now) : []),
     ...growthFindings(pools, reading.at),
     ...(reading.autoscaler === null ? [] : [autoscalerStopped.raise(reading.autoscaler)]),
   ];

@@ -5,6 +5,7 @@ import { deviceClasses } from "../pools/storage-values.ts";
 import { addCommand } from "./add-command.ts";
 import { adoptCommand } from "./adopt-command.ts";
 import { diskList, diskListText } from "./disk-lists.ts";
+import { growCommand } from "./grow-command.ts";
 import { osdClient } from "./osd-client.ts";
 import { osdNumber } from "./osd-number.ts";
 import { removeCommands } from "./remove-command.ts";
@@ -31,6 +32,7 @@ export const commands: CliCommand[] = [
   addCommand,
   adoptCommand,
   ...removeCommands,
+  growCommand,
 
   command("disk set-class", "Correct the device class of OSDs, after showing how much data moves")
     .argument("<osd...>", "the OSDs, as osd.N or N; they can be on any nodes")

@@ -147,6 +147,16 @@ export const diskClassRequest = z.strictObject({
   consent: flag("accept the data movement"),
 });
 
+export const growDisksRequest = diskClassRequest.pick({ osds: true, consent: true });
+
+const growthPlan = classPlan.extend({
+  osds: z.array(z.int()).describe("the OSDs whose weights are raised"),
+  gains: z
+    .array(z.object({ pool: z.string(), bytes: z.number() }))
+    .describe("how much more each pool could store afterwards; pools share this space"),
+});
+export type GrowthPlan = Shape<typeof growthPlan>;
+
 const osdActionRequest = z.strictObject({});
 
 export const diskEndpoints = {
@@ -188,6 +198,16 @@ export const diskEndpoints = {
   setDiskClass: {
     summary: "Change the device class of OSDs on any members. The job's result is a ClassPlan object",
     body: diskClassRequest,
+  },
+  planDiskGrowth: {
+    summary: "Estimate the effect of raising the weights of OSDs to their sizes without changing anything",
+    body: growDisksRequest,
+    reply: growthPlan,
+  },
+  growDisks: {
+    summary:
+      "Raise the CRUSH weights of OSDs on any members to the sizes of their disks. The job's result is the reply of planDiskGrowth",
+    body: growDisksRequest,
   },
   adoptDisks: {
     summary:

@@ -3,8 +3,10 @@ import type { Job } from "../../../api/contract/jobs.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
 import { isCompleteWithout } from "../../../ceph/command/served-without.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { statDisk } from "../../../ceph/disks/disks.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { formatBytes } from "../../../ids/byte-size.ts";
 import type { Json } from "../../../ids/json.ts";
 import { type Call, publicJob } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
@@ -15,6 +17,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
+import { bytesAboveWeight } from "../capacity/unused-space.ts";
 import type { AddRequestDraft } from "./add-request.ts";
 import type { DiskReport } from "./contract.ts";
 import { addDisksJob } from "./disk-jobs.ts";
@@ -115,9 +118,26 @@ export const replaceDiskJob = defineJob({
       );
     }
     await forgetTraits(commandsOf(runtimeOf(daemon)), asked.osd, call);
-    return { osd: asked.osd, path: asked.disk, ...(warnings && { warnings }) };
+    // `status` makes the same offer, so a failure to compute it must not fail the finished replacement.
+    const offer = await growthOffer(commandsOf(runtimeOf(daemon)), asked, call).catch(() => []);
+    const notes = [...(warnings ?? []), ...offer];
+    return { osd: asked.osd, path: asked.disk, ...(notes.length > 0 && { warnings: notes }) };
   },
 });
+
+/** Empty unless the new disk is larger than the weight that the OSD has kept. */
+async function growthOffer(
+  ceph: CephCommands,
+  { osd, disk }: DiskReplacementRequest,
+  call: CallOptions,
+): Promise<string[]> {
+  const weight = (await ceph.osdTree(call)).osds.find(({ id }) => id === osd)?.crushWeight ?? 0;
+  const unused = bytesAboveWeight((await statDisk(disk)).bytes, weight);
+  if (unused === 0) return [];
+  return [
+    `osd.${osd} keeps its weight, although the new disk is ${formatBytes(unused)} larger. To use the additional space, run \`microceph disk grow ${osd}\``,
+  ];
+}
 
 /** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
 export function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Job {

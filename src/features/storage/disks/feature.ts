@@ -11,6 +11,7 @@ import { diskEndpoints } from "./contract.ts";
 import { diskDecisions } from "./decisions.ts";
 import { adoptDisksJob } from "./disk-adoption.ts";
 import { previewDiskClass, setDiskClassJob } from "./disk-class.ts";
+import { growDisksJob, previewGrowth } from "./disk-growth.ts";
 import { addDisksJob, osdJobs } from "./disk-jobs.ts";
 import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
 import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacement.ts";
@@ -31,6 +32,7 @@ export const feature: Feature<typeof diskEndpoints> = {
     replaceDiskJob,
     vacateDiskJob,
     setDiskClassJob,
+    growDisksJob,
     ...Object.values(osdJobs),
   ],
   conditions: osdConditions,
@@ -61,6 +63,9 @@ export const feature: Feature<typeof diskEndpoints> = {
     planDiskClass: async (request, { cluster, signal }) =>
       (await previewDiskClass(cluster, request, { deadlineMs: 20_000, signal })).plan,
     setDiskClass: (request, { start }) => start(setDiskClassJob, request),
+    planDiskGrowth: async ({ osds }, { cluster, signal }) =>
+      (await previewGrowth(cluster, osds, { deadlineMs: 20_000, signal })).plan,
+    growDisks: (request, { start }) => start(growDisksJob, request),
     planDiskRemoval,
     planDiskReplacement,
     cancelDiskRemoval: ({ osdid }, { cluster }) => cancelDiskRemoval(cluster, osdid),

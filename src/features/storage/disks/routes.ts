@@ -10,6 +10,8 @@ export const routes: Routes<typeof diskEndpoints> = {
   planDiskReplacement: { method: "POST", path: "/1.0/disks/{osdid}/replace/plan", deadline: "ceph" },
   planDiskClass: { method: "POST", path: "/1.0/disks/class/plan", deadline: "ceph" },
   setDiskClass: { method: "POST", path: "/1.0/disks/class" },
+  planDiskGrowth: { method: "POST", path: "/1.0/disks/grow/plan", deadline: "ceph" },
+  growDisks: { method: "POST", path: "/1.0/disks/grow" },
   adoptDisks: { method: "POST", path: "/1.0/disks/adopt" },
   replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace" },
   vacateDisk: { method: "POST", path: "/1.0/disks/{osdid}/vacate" },

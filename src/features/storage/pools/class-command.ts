@@ -25,7 +25,7 @@ export async function changeClass(
   );
 }
 
-function estimateText({ outlook, warnings }: ClassPlan): string {
+export function estimateText({ outlook, warnings }: ClassPlan): string {
   const total =
     outlook.moved_bytes === 0
       ? "No data has to move."
