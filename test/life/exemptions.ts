@@ -113,6 +113,8 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     "cancelRemoval",
     "cancelDiskRemoval",
   ],
-  "needs a replacement with a larger disk, and a life replaces a disk with one of the same size": ["growDisks"],
+  "needs a replacement with a larger disk, and a life replaces a disk with one of the same size": [
+    "growDisks",
+  ],
   "is the first half of replaceDisk, or erases a disk that is no OSD": ["vacateDisk", "wipeDisk"],
 };

@@ -164,7 +164,8 @@ labSuite("OSDs that are taken out", () => {
     const [larger = ""] = await lab.disk("n2", "3G");
     const offer = `microceph disk grow ${osd}`;
     expect((await cluster.cli("n3", "disk", "replace", `osd.${osd}`, larger)).stderr).toContain(offer);
-    const isOffered = async (): Promise<boolean> => (await cluster.cli("n1", "status")).stdout.includes(offer);
+    const isOffered = async (): Promise<boolean> =>
+      (await cluster.cli("n1", "status")).stdout.includes(offer);
     await lab.waitFor("status to offer the space", isOffered, minutes(2));
     await cluster.healthy("n1");
     expect(await cluster.run("n1", "disk", "grow", String(osd), "--dry-run")).toContain("to move");

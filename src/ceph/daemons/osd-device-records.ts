@@ -10,7 +10,7 @@ const sentences = z.array(z.string().max(200)).max(8);
 const mostRecords = 8;
 
 /** A physical disk that holds an OSD's data, DB or WAL, as the OSD's node last saw that disk. */
-const deviceRecord = z.object({
+export const deviceRecord = z.object({
   role: z.enum(["data", "db", "wal"]),
   /** The kernel's name of the disk. If no physical disk is known for the OSD, this is the OSD's path instead. */
   name: label,
@@ -22,9 +22,11 @@ const deviceRecord = z.object({
   bytes: z.number(),
   /**
    * The signs of failure that SMART reports. `baseline` is the lowest defect count seen on this disk, from which new
-   * defects are counted.
+   * defects are counted. `readAt` is the time of the last report, which earlier versions did not store.
    */
-  smart: z.object({ signs: sentences, baseline: z.number() }).optional(),
+  smart: z.object({ signs: sentences, baseline: z.number(), readAt: z.number().optional() }).optional(),
+  /** Whether the SMART report is recent. Absent for a virtual device. */
+  hasSmart: z.boolean().optional(),
   ioErrors: z.object({ count: z.int(), lastAt: z.number() }).optional(),
   /** The current signs that the disk is failing. */
   signs: sentences.optional(),

@@ -70,6 +70,22 @@ export async function readDaemonFacts(
   };
 }
 
-function publishedDevice({ role, name, model, serial, bytes, signs = [] }: DeviceRecord): OsdDevice {
-  return { role, name, model, serial, bytes, ...(signs.length > 0 && { signs }) };
+function publishedDevice({
+  role,
+  name,
+  model,
+  serial,
+  bytes,
+  signs = [],
+  hasSmart,
+}: DeviceRecord): OsdDevice {
+  return {
+    role,
+    name,
+    model,
+    serial,
+    bytes,
+    ...(signs.length > 0 && { signs }),
+    ...(hasSmart !== undefined && { hasSmart }),
+  };
 }

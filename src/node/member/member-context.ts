@@ -18,7 +18,12 @@ import type { IntroducedMember } from "../../mesh/membership/context.ts";
 import type { Founded } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { Presence } from "../../mesh/presence/presence.ts";
-import type { EtcdFacts, FailedProbe, MemoryFacts } from "../../state/document/cluster-document.ts";
+import type {
+  EtcdFacts,
+  FailedProbe,
+  MemoryFacts,
+  OtherDisk,
+} from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
 import type { Declarations } from "../../state/document/key-rules.ts";
@@ -204,6 +209,8 @@ export interface ReconcilersContext {
   reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void;
   /** Publishes how this node divides its memory. */
   reportMemory(memory: MemoryFacts): void;
+  /** Publishes the health of this node's disks that hold no OSD. */
+  reportOtherDisks(disks: readonly OtherDisk[]): void;
 }
 
 /** The interface through which planners and executors access the leader. */

@@ -83,6 +83,7 @@ export class MemberReconcilers {
   #daemonsAge = 0;
   #virtualIps: readonly HeldVirtualIp[] = [];
   #memory: MemoryFacts | undefined;
+  #otherDisks: NodeFacts["otherDisks"];
   readonly #failedProbes = new Map<string, FailedProbe>();
   readonly #publishSoon = coalesceCalls(() =>
     this.#gatherFacts().catch((error) =>
@@ -237,6 +238,11 @@ export class MemberReconcilers {
     void this.settleFacts();
   }
 
+  reportOtherDisks(disks: NonNullable<NodeFacts["otherDisks"]>): void {
+    this.#otherDisks = disks;
+    this.publishFacts();
+  }
+
   reportMemory(memory: MemoryFacts): void {
     this.#memory = memory;
     if (this.#timer.isStarted) void this.#publishSoon();
@@ -288,6 +294,8 @@ export class MemberReconcilers {
       this.#daemons.facts.failing?.includes("mon") &&
       this.#memory?.daemons.some(({ source }) => source === "pending");
     const memory = isTransient ? published : (this.#memory ?? published);
+    const otherDisks =
+      this.#otherDisks ?? this.#runtime.document.view().nodes[this.#runtime.self]?.otherDisks ?? [];
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -308,6 +316,7 @@ export class MemberReconcilers {
       ...(killed.length > 0 && { killed: killed.slice(0, factLimits.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),
       ...(memory && { memory }),
+      ...(otherDisks.length > 0 && { otherDisks }),
       namesMemory: true,
       knowsOrigin: true,
       serviceKinds: cephNode.kinds.services.map(({ type }) => type),

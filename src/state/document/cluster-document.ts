@@ -34,6 +34,14 @@ export interface OsdDevice {
   readonly bytes: number;
   /** Sentences that describe signs of failure of the disk. Absent if there are none. */
   readonly signs?: readonly string[] | undefined;
+  /** Whether the node has recent SMART data of the disk. Absent for a virtual device, and in earlier versions. */
+  readonly hasSmart?: boolean | undefined;
+}
+
+/** A physical disk that holds no OSD, such as the system disk or a backup disk. */
+export interface OtherDisk extends Pick<OsdDevice, "name" | "model" | "serial" | "bytes"> {
+  readonly signs: readonly string[];
+  readonly hasSmart: boolean;
 }
 
 export interface FailedProbe {
@@ -84,6 +92,8 @@ export interface NodeFacts {
     readonly unencrypted?: readonly ("wal" | "db")[] | undefined;
     readonly devices?: readonly OsdDevice[] | undefined;
   }[];
+  /** The list may be truncated, and is omitted if it is empty. */
+  readonly otherDisks?: readonly OtherDisk[] | undefined;
   readonly services: readonly string[];
   /**
    * The services whose daemon has exited and is waiting to be restarted. Nodes that run an earlier version omit this

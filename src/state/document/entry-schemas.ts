@@ -73,6 +73,7 @@ export const factLimits = {
   virtualIps: 4,
   notAnswering: 16,
   devicesOfOsd: 8,
+  otherDisks: 16,
   /** The maximum length of a failed probe's description, in characters. */
   probeProblem: 500,
   memoryGroups: 64,
@@ -85,7 +86,9 @@ const osdDevice = z.object({
   serial: z.string().max(128),
   bytes: z.number(),
   signs: z.array(z.string().max(200)).max(8).optional(),
+  hasSmart: z.boolean().optional(),
 });
+const otherDisk = osdDevice.omit({ role: true }).required();
 
 const byteCount = z.number().min(0);
 const memoryFacts = z.object({
@@ -136,6 +139,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
       }),
     )
     .max(factLimits.osds),
+  otherDisks: z.array(otherDisk).max(factLimits.otherDisks).optional(),
   services: z.array(z.string().max(128)).max(factLimits.services),
   failing: z.array(z.string().max(128)).max(factLimits.services).optional(),
   exits: z

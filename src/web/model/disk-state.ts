@@ -1,4 +1,4 @@
-import type { DiskHealth, Incident } from "../../features/monitoring/incidents/contract.ts";
+import type { DiskHealth, Incident, OtherDiskHealth } from "../../features/monitoring/incidents/contract.ts";
 
 export type State = readonly [text: string, tone: "ok" | "warning" | "error" | "info" | "neutral"];
 
@@ -25,5 +25,12 @@ export function diskState(
   if (up === null) return ["Unknown", "neutral"];
   if (!up) return ["Offline", "error"];
   if (devices.some(({ signs }) => signs.length > 0)) return ["Failing", "warning"];
-  return reason === null && incident === undefined ? ["Working", "ok"] : ["Needs attention", "warning"];
+  if (reason !== null || incident !== undefined) return ["Needs attention", "warning"];
+  const isUnknown = devices.some(({ has_smart }) => has_smart === false);
+  return isUnknown ? ["Working, health unknown", "neutral"] : ["Working", "ok"];
+}
+
+export function otherDiskState({ signs, has_smart }: OtherDiskHealth): State {
+  if (signs.length > 0) return ["Failing", "warning"];
+  return has_smart ? ["No signs of failure", "ok"] : ["Unknown", "neutral"];
 }

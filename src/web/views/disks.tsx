@@ -17,6 +17,7 @@ import { AddDisk, UnusedDisks } from "./disk-add.tsx";
 import { DiskFacts, dataDevice, RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
 import { GrowthOffer } from "./disk-growth.tsx";
 import { Explanation } from "./explanation.tsx";
+import { OtherDisks } from "./other-disks.tsx";
 import { useRunningJobs, Work } from "./work.tsx";
 
 export function Disks(): VNode {
@@ -69,6 +70,7 @@ export function Disks(): VNode {
         </Shown>
       </Card>
       <UnusedDisks />
+      <OtherDisks />
     </View>
   );
 }

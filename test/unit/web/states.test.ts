@@ -28,6 +28,7 @@ const present = new Set(["id-n1"]);
 it.each<[string, Partial<DiskFacts>, boolean, string[]]>([
   ["Working", {}, true, []],
   ["Unknown", {}, false, []],
+  ["Working, health unknown", { devices: [{ ...device, hasSmart: false }] }, true, []],
   ["Offline", { process: "waiting" }, true, []],
   ["Being added", { process: "starting", map: null }, true, ["n1"]],
   ["Failing", { devices: [{ ...device, signs: ["SMART reports that the disk is failing."] }] }, true, []],

@@ -71,6 +71,7 @@ export const pageCalls = {
 
   disks: view(),
   diskHealth: view(),
+  otherDiskHealth: view(),
   diskInventory: view(),
   encryptionSupport: view(),
   planCapacity: view("add"),

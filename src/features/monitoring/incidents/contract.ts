@@ -69,6 +69,10 @@ const locatedDisk = z.object({
 });
 export type LocatedDisk = Shape<typeof locatedDisk>;
 
+const hasSmart = z
+  .boolean()
+  .describe("false if there is no recent SMART data, so the disk's health is unknown");
+
 const diskHealth = z.object({
   osd: z.int(),
   node: z.string(),
@@ -87,10 +91,23 @@ const diskHealth = z.object({
       serial: z.string(),
       bytes: z.number(),
       signs: z.array(text).describe("signs of failure, from SMART and from the OSD's log"),
+      has_smart: hasSmart.optional(),
     }),
   ),
 });
 export type DiskHealth = Shape<typeof diskHealth>;
+
+const otherDiskHealth = z.object({
+  node: z.string(),
+  member: z.string().describe("the ID (PeerId) of the node"),
+  name: z.string().describe("the kernel's name of the disk"),
+  model: z.string(),
+  serial: z.string(),
+  bytes: z.number(),
+  signs: z.array(text).describe("signs of failure, from SMART"),
+  has_smart: hasSmart,
+});
+export type OtherDiskHealth = Shape<typeof otherDiskHealth>;
 
 export const incidentEndpoints = {
   incidents: {
@@ -100,6 +117,10 @@ export const incidentEndpoints = {
   diskHealth: {
     summary: "All OSDs with the models, serial numbers and signs of failure of their disks",
     reply: z.array(diskHealth),
+  },
+  otherDiskHealth: {
+    summary: "The health of the members' disks that hold no OSD, such as system disks and backup disks",
+    reply: z.array(otherDiskHealth),
   },
   repairCopies: {
     summary: "Start a repair of the placement groups in which a scrub has found damaged copies",

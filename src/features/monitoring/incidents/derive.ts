@@ -23,6 +23,7 @@ import {
   shutdown,
   silentHosts,
 } from "./rules/hosts.ts";
+import { otherDisks } from "./rules/other-disks.ts";
 import { rollback } from "./rules/rollback.ts";
 import { unexplained } from "./rules/unexplained.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
@@ -39,6 +40,7 @@ const rules: readonly Rule[] = [
   rollback,
   noMonitors,
   disks,
+  otherDisks,
   daemons,
   unplacedServices,
   noDisks,

@@ -17,13 +17,14 @@ export function diskHealthOf(
     up: isStopped ? false : upInMap,
     leaving,
     reason,
-    devices: devices.map(({ role, name, model, serial, bytes, signs = [] }) => ({
+    devices: devices.map(({ role, name, model, serial, bytes, signs = [], hasSmart }) => ({
       role,
       name,
       model,
       serial,
       bytes,
       signs,
+      ...(hasSmart !== undefined && { has_smart: hasSmart }),
     })),
   };
 }

@@ -8,6 +8,7 @@ import { incidentEndpoints } from "./contract.ts";
 import { currentDiskHealth, currentIncidents } from "./current.ts";
 import { watchDevices } from "./devices/device-watch.ts";
 import { switchLeds } from "./devices/locate.ts";
+import { otherDisksOf, smartConditions } from "./devices/smart-conditions.ts";
 import { EvidenceWatch } from "./evidence-watch.ts";
 import { repairCopies } from "./repair-copies.ts";
 
@@ -16,11 +17,15 @@ export const feature: Feature<typeof incidentEndpoints> = {
   endpoints: incidentEndpoints,
   resident: EvidenceWatch,
   reconcilers: watchDevices,
-  conditions: singleHostConditions,
+  conditions: (node) => [
+    ...singleHostConditions(node),
+    ...(node.cluster ? smartConditions(node.cluster) : []),
+  ],
   incidents: currentIncidents,
   handlers: {
     incidents: (_, { daemon }) => currentIncidents(daemon),
     diskHealth: (_, { daemon }) => currentDiskHealth(daemon),
+    otherDiskHealth: (_, { cluster }) => otherDisksOf(cluster),
     repairCopies: async (_, { cluster, signal }) => ({
       groups: await repairCopies(commandsOf(cluster), { signal }),
     }),

@@ -92,7 +92,18 @@ export type HostCapacity = Shape<typeof hostCapacity>;
 
 const capacity = headroom.extend({
   osds: z
-    .array(z.object({ osd: z.int(), size_bytes: z.number(), used_bytes: z.number(), pgs: z.int(), unused_bytes: z.number().optional().describe("by how much the disk exceeds the OSD's weight (see growDisks); absent if it does not") }))
+    .array(
+      z.object({
+        osd: z.int(),
+        size_bytes: z.number(),
+        used_bytes: z.number(),
+        pgs: z.int(),
+        unused_bytes: z
+          .number()
+          .optional()
+          .describe("by how much the disk exceeds the OSD's weight (see growDisks); absent if it does not"),
+      }),
+    )
     .describe("the usage of each OSD; empty if no manager has reported usage"),
   pools: z.array(poolCapacity),
   hosts: z.array(hostCapacity).describe("the usage of each host; empty if the usage is unknown"),

@@ -1,4 +1,4 @@
-import { stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
@@ -18,21 +18,22 @@ import { readTail } from "../../../../files/tail.ts";
 import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { runProgram } from "../../../../process/run-program.ts";
+import { DiskActivity } from "./activity.ts";
 import { disksBelow } from "./identify.ts";
 import { type IoError, ioErrorsIn } from "./io-errors.ts";
+import { OtherDiskWatch, physicalDisk } from "./other-disks.ts";
 import { withIoErrors, withSigns, withSmart } from "./signs.ts";
-import { SmartReader } from "./smart.ts";
+import { SmartReader, smartIntervalMs, withoutSmart } from "./smart.ts";
 
 const logIntervalMs = policyDelayMs("osdLogScan");
-const smartIntervalMs = 3_600_000;
+const otherDisksIntervalMs = 60_000;
 /** After a crash, the dump of recent events follows the error that caused it. */
 const longestLogReadBytes = 4 * 1024 * 1024;
-/** Block devices that have no SMART data. */
-const virtualDevice = /^(?:loop|vd|xvd|nbd|rbd|zd|mmcblk)/;
 
 export interface DeviceWatchDeps {
   readonly paths: CephPaths;
   readonly smart: Pick<SmartReader, "read">;
+  readonly activity: Pick<DiskActivity, "isAwake">;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
@@ -61,7 +62,9 @@ export class DeviceWatch {
       let { logBytes = 0, smartAt = -Infinity } = this.#checked.get(osd.uuid) ?? {};
       const logged = await this.#newErrors(osd, logBytes);
       let records = before;
-      const isSmartDue = Math.abs(now() - smartAt) >= smartIntervalMs || before.length === 0;
+      const isSmartDue =
+        before.length === 0 ||
+        (Math.abs(now() - smartAt) >= smartIntervalMs && (await this.#areAwake(before)));
       if (isSmartDue || identify) {
         devices ??= listBlockDevices();
         records = await this.#examine(osd, before, await devices, isSmartDue);
@@ -74,6 +77,11 @@ export class DeviceWatch {
       hasChanged = true;
     }
     return hasChanged;
+  }
+
+  async #areAwake(records: readonly DeviceRecord[]): Promise<boolean> {
+    const names = new Set(records.map(({ name }) => name).filter((name) => physicalDisk.test(name)));
+    return (await Promise.all([...names].map((name) => this.#deps.activity.isAwake(name)))).every(Boolean);
   }
 
   async #examine(
@@ -109,10 +117,10 @@ export class DeviceWatch {
       for (const [at, disk] of (await disksBelow(device, all, systemRoots.sys)).entries()) {
         const record = { ...known[at], ...disk, role, bytes: device.bytes };
         const report =
-          !isSmartDue || virtualDevice.test(disk.name)
+          !isSmartDue || withoutSmart.test(disk.name)
             ? null
             : await this.#deps.smart.read(`/dev/${disk.name}`);
-        records.push(withSmart(record, known[at], report));
+        records.push(withSmart(record, known[at], report, this.#deps.now()));
       }
     }
     return records;
@@ -136,7 +144,12 @@ export class DeviceWatch {
 export const watchDevices: ReconcilerFactory = (member) => {
   const { deps } = member;
   const { paths } = deps.cephNode.deps;
-  const watch = new DeviceWatch({ paths, smart: new SmartReader(runProgram), now: deps.now });
+  const { now, steadyNow, store } = deps;
+  const { sys } = systemRoots;
+  const smart = new SmartReader(runProgram);
+  const watch = new DeviceWatch({ paths, smart, activity: new DiskActivity(sys, steadyNow), now });
+  const others = new OtherDiskWatch({ sys, store, smart, now, steadyNow });
+  let othersAt = -Infinity;
   let last = { at: -Infinity, running: "" };
   return [
     {
@@ -153,6 +166,21 @@ export const watchDevices: ReconcilerFactory = (member) => {
         last = { at: deps.steadyNow(), running };
         if (await watch.check((uuid) => removals[uuid] !== undefined, identify))
           member.reconcilers.publishFacts();
+      },
+    },
+    {
+      triggers: [],
+      failureMessage: "could not check this node's other disks",
+      level: "debug",
+      run: async () => {
+        const own = member.document.view().nodes[member.self];
+        if (own === undefined || steadyNow() - othersAt < otherDisksIntervalMs) return;
+        othersAt = steadyNow();
+        const hasDisks = (await readdir(sys)).some((name) => physicalDisk.test(name));
+        const ofOsds = own.osds.flatMap(({ devices = [] }) => devices);
+        const disks = await others.check(hasDisks ? await listBlockDevices() : [], ofOsds);
+        if (!isDeepStrictEqual(disks, own.otherDisks ?? [])) member.reconcilers.reportOtherDisks(disks);
+        others.save();
       },
     },
   ];

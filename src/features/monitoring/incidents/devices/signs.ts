@@ -1,31 +1,39 @@
 import type { DeviceRecord } from "../../../../ceph/daemons/osd-device-records.ts";
 import { printable } from "./identify.ts";
 import type { IoError } from "./io-errors.ts";
-import { roughCount, type SmartReport } from "./smart.ts";
+import { roughCount, type SmartReport, withoutSmart } from "./smart.ts";
 
 /** A loose cable causes I/O errors too, so they are forgotten after a day without any. */
 const ioErrorMemoryMs = 86_400_000;
 const suspiciousNewDefects = 10;
+/** Long enough for a disk that wakes only for a weekly backup. */
+const verdictLifetimeMs = 8 * 86_400_000;
 
 /** Without a report, as while the disk sleeps or hangs, the last verdict and the identity from SMART are kept. */
 export function withSmart(
   record: DeviceRecord,
   before: DeviceRecord | undefined,
   report: SmartReport | null,
+  now: number,
 ): DeviceRecord {
   if (report === null)
     return before?.smart ? { ...record, model: before.model, serial: before.serial } : record;
   const serial = printable(report.serial ?? record.serial);
-  const baseline = Math.min(
-    report.defects,
-    (before?.serial === serial ? before.smart?.baseline : undefined) ?? Infinity,
-  );
+  const known = before?.serial === serial ? before.smart : undefined;
+  // Earlier versions, which stored no time, counted no defects at all under a vendor's own attribute name.
+  const isUncounted = known?.readAt === undefined && known?.baseline === 0 && known.signs.length === 0;
+  const baseline = Math.min(report.defects, known === undefined || isUncounted ? Infinity : known.baseline);
   const grown = report.defects - baseline;
   const signs = [
     ...report.signs,
     ...(grown >= suspiciousNewDefects ? [`SMART reports ${roughCount(grown, "new defect")}.`] : []),
   ];
-  return { ...record, model: printable(report.model ?? record.model), serial, smart: { signs, baseline } };
+  return {
+    ...record,
+    model: printable(report.model ?? record.model),
+    serial,
+    smart: { signs, baseline, readAt: now },
+  };
 }
 
 /** Adds the errors that are newer than the last one on record. */
@@ -38,12 +46,15 @@ export function withIoErrors(record: DeviceRecord, errors: readonly IoError[]): 
   return { ...record, ioErrors: { count: earlier + added.length, lastAt: last.at } };
 }
 
-/** Sets the sentences that the member publishes about the disk. `now` is in milliseconds since the epoch. */
+/** Sets what the member publishes about the health of the disk. `now` is in milliseconds since the epoch. */
 export function withSigns(record: DeviceRecord, now: number): DeviceRecord {
   const { smart, ioErrors } = record;
   const isRecent = ioErrors !== undefined && now - ioErrors.lastAt < ioErrorMemoryMs;
   // Every restart on a dead disk logs more errors, so the sentence has no count.
   const logged = ioErrors?.count === 1 ? "an I/O error" : "repeated I/O errors";
   const errors = isRecent ? [`The disk's OSD has logged ${logged}, most recently within the past day.`] : [];
-  return { ...record, signs: [...(smart?.signs ?? []), ...errors] };
+  const isVirtual =
+    record.name.includes("/") || (withoutSmart.test(record.name) && !record.name.startsWith("mmcblk"));
+  const hasSmart = Math.abs(now - (smart?.readAt ?? -Infinity)) < verdictLifetimeMs;
+  return { ...record, signs: [...(smart?.signs ?? []), ...errors], ...(!isVirtual && { hasSmart }) };
 }

@@ -1,15 +1,31 @@
 import { z } from "zod";
 import { counted } from "../../../../ids/counted.ts";
 import type { runProgram } from "../../../../process/run-program.ts";
+import { printable } from "./identify.ts";
+
+export const smartIntervalMs = 3_600_000;
+/** Block devices that have no SMART data. */
+export const withoutSmart = /^(?:loop|vd|xvd|nbd|rbd|zd|mmcblk)/;
+
+const attributeSchema = z.object({
+  id: z.int(),
+  name: z.string(),
+  /** The normalised value, which falls as the disk gets worse. */
+  value: z.number().optional(),
+  when_failed: z.string().optional(),
+  raw: z.object({ value: z.number(), string: z.string().optional() }),
+});
+type Attribute = z.infer<typeof attributeSchema>;
 
 /** The parts of `smartctl --json` (format version 1) that matter here. A disk reports only its own protocol's fields. */
 const reportSchema = z.object({
   model_name: z.string().optional(),
   serial_number: z.string().optional(),
   smart_status: z.object({ passed: z.boolean() }),
-  ata_smart_attributes: z
-    .object({ table: z.array(z.object({ name: z.string(), raw: z.object({ value: z.number() }) })) })
-    .optional(),
+  in_smartctl_database: z.boolean().optional(),
+  /** Only smartctl 7.5 and later report this summary. */
+  endurance_used: z.object({ current_percent: z.number() }).optional(),
+  ata_smart_attributes: z.object({ table: z.array(attributeSchema) }).optional(),
   nvme_smart_health_information_log: z
     .object({ critical_warning: z.int(), percentage_used: z.number(), media_errors: z.number() })
     .optional(),
@@ -23,12 +39,23 @@ export interface SmartReport {
   readonly isFailing: boolean;
   /** Sentences that speak against the disk. */
   readonly signs: readonly string[];
-  /** Defects over the disk's lifetime. An old disk can have many and be stable, so only their growth counts. */
+  /** Defects over the disk's lifetime. An old disk can have some and be stable, so their growth counts. */
   readonly defects: number;
 }
 
 /** The bit of an NVMe critical warning that only reports the temperature. */
 const temperatureWarning = 0b10;
+const temperatures = [190, 194];
+const manyReallocated = 100;
+/** The names in smartmontools' drivedb.h under which attributes 197 and 198 are unused or count over the lifetime. */
+const otherMeaning = /^(?:Not_In_Use|Host_Reads|Read_Sectors|Read_Failure|Uncor_Read|ECC_Error_Count|Total_)/;
+/** The attributes whose normalised value falls to 1 or 0 as an SSD wears out. Hard disks use the numbers differently. */
+const lifeLeft: Readonly<Record<number, RegExp>> = {
+  177: /^Wear_Leveling_Count/,
+  202: /^Percent_Lifetime_Remain/,
+  231: /^SSD_Life_Left/,
+  233: /^Media_Wearout_Indicator/,
+};
 
 /** Rounds a count of ten or more down to a power of ten, so that a dying disk's growing counters rarely change the text. */
 export function roughCount(count: number, noun: string): string {
@@ -44,10 +71,12 @@ export function parseSmart(output: string): SmartReport | null {
     return null;
   }
   const nvme = report.nvme_smart_health_information_log;
-  // Vendors reuse the attribute numbers, and smartctl's names tell the meanings apart. Some use the upper bytes too.
-  const attribute = (name: string): number =>
-    (report.ata_smart_attributes?.table.find((one) => one.name === name)?.raw.value ?? 0) % 0x10000;
-  const unreadable = Math.max(attribute("Current_Pending_Sector"), attribute("Offline_Uncorrectable"));
+  const attributes = report.ata_smart_attributes?.table ?? [];
+  const reallocated = countOf(attributes.find(({ id }) => id === 5)) + (report.scsi_grown_defect_list ?? 0);
+  const unreadable = Math.max(0, ...attributes.map(unreadableSectors));
+  const atLimit = attributes.find(
+    ({ id, when_failed }) => when_failed === "now" && !temperatures.includes(id),
+  );
   const isFailing = !report.smart_status.passed && nvme?.critical_warning !== temperatureWarning;
   return {
     model: report.model_name,
@@ -56,13 +85,48 @@ export function parseSmart(output: string): SmartReport | null {
     signs: [
       ...(isFailing ? ["SMART reports that the disk is failing."] : []),
       ...(unreadable > 0 ? [`SMART reports ${roughCount(unreadable, "unreadable sector")}.`] : []),
-      ...((nvme?.percentage_used ?? 0) >= 100
-        ? ["SMART reports that the disk has used up its rated write endurance."]
+      ...(reallocated >= manyReallocated
+        ? [`SMART reports ${roughCount(reallocated, "reallocated sector")}.`]
+        : []),
+      ...(isWornOut(report) ? ["SMART reports that the disk has used up its rated write endurance."] : []),
+      ...(atLimit && !isFailing
+        ? [
+            `SMART reports that attribute ${atLimit.id} (${printable(atLimit.name)}) has reached the manufacturer's limit.`,
+          ]
         : []),
     ],
-    defects:
-      attribute("Reallocated_Sector_Ct") + (nvme?.media_errors ?? 0) + (report.scsi_grown_defect_list ?? 0),
+    defects: reallocated + (nvme?.media_errors ?? 0),
   };
+}
+
+/** The raw value as smartctl formats it for this model, which puts the count first. Some vendors use the upper bytes too. */
+function countOf(attribute: Attribute | undefined): number {
+  const count = Number(
+    /^(?:0x[\da-f]+|\d+)/.exec(attribute?.raw.string ?? "")?.[0] ?? attribute?.raw.value ?? 0,
+  );
+  return count % 0x10000;
+}
+
+function unreadableSectors(attribute: Attribute): number {
+  if (![197, 198].includes(attribute.id) || otherMeaning.test(attribute.name)) return 0;
+  const count = countOf(attribute);
+  // drivedb.h notes that this attribute flips between 0 and 1 on a Crucial MX500.
+  return attribute.name === "Current_Pending_ECC_Cnt" && count === 1 ? 0 : count;
+}
+
+function isWornOut(report: z.infer<typeof reportSchema>): boolean {
+  const attributes = report.ata_smart_attributes?.table ?? [];
+  // If the raw value reads as a percentage of life left, the normalised value and the summary made from it are doubtful.
+  const rawLife = countOf(attributes.find(({ id, name }) => id === 231 && name === "SSD_Life_Left"));
+  if (rawLife > 1 && rawLife <= 100) return false;
+  const used =
+    report.nvme_smart_health_information_log?.percentage_used ?? report.endurance_used?.current_percent;
+  if ((used ?? 0) >= 100) return true;
+  // For a model that smartctl does not know, the names of these attributes are only defaults.
+  return (
+    report.in_smartctl_database === true &&
+    attributes.some(({ id, name, value = 100 }) => value <= 1 && lifeLeft[id]?.test(name))
+  );
 }
 
 /** smartctl(8): the exit status is a bit mask of everything that it found. */

@@ -5,21 +5,33 @@ import {
   SmartReader,
 } from "../../../../../../src/features/monitoring/incidents/devices/smart.ts";
 
-const ata = (passed: boolean, attributes: Record<string, number>): string =>
+/** Each attribute is written as its number and its name in drivedb.h, with its raw value and its normalised value. */
+const ata = (
+  passed: boolean,
+  attributes: Record<
+    string,
+    number | readonly [raw: number | string, normalised: number, whenFailed?: string]
+  >,
+  more: object = {},
+): string =>
   JSON.stringify({
     json_format_version: [1, 0],
     model_name: "EXAMPLE HD4000",
     serial_number: "EX-0001",
+    in_smartctl_database: true,
     smart_status: { passed },
     ata_smart_attributes: {
       revision: 16,
-      table: Object.entries(attributes).map(([name, value]) => ({
-        name,
-        value: 100,
-        raw: { value, string: String(value) },
-      })),
+      table: Object.entries(attributes).map(([title, values]) => {
+        const [id, name] = title.split(" ");
+        const [raw, value, when_failed = ""] = typeof values === "number" ? [values, 100] : values;
+        const shown = { value: typeof raw === "number" ? raw : 12_345, string: String(raw) };
+        return { id: Number(id), name, value, when_failed, raw: shown };
+      }),
     },
+    ...more,
   });
+const worn = "SMART reports that the disk has used up its rated write endurance.";
 const nvme = (critical_warning: number, percentage_used: number): string =>
   JSON.stringify({
     smart_status: { passed: critical_warning === 0, nvme: { value: critical_warning } },
@@ -27,9 +39,51 @@ const nvme = (critical_warning: number, percentage_used: number): string =>
   });
 
 it.each<[string, string, string[] | undefined]>([
-  ["an old but stable disk", ata(true, { Reallocated_Sector_Ct: 40, Raw_Read_Error_Rate: 123_456_789 }), []],
+  [
+    "an old but stable disk",
+    ata(true, { "5 Reallocated_Sector_Ct": 40, "1 Raw_Read_Error_Rate": 123_456_789 }),
+    [],
+  ],
   ["a disk that fails its own test", ata(false, {}), ["SMART reports that the disk is failing."]],
-  ["pending sectors", ata(true, { Current_Pending_Sector: 8 }), ["SMART reports 8 unreadable sectors."]],
+  [
+    "pending sectors",
+    ata(true, { "197 Current_Pending_Sector": 8 }),
+    ["SMART reports 8 unreadable sectors."],
+  ],
+  [
+    "a worn-out SSD with the vendor's own attribute names",
+    ata(true, { "5 Reallocate_NAND_Blk_Cnt": 500, "202 Percent_Lifetime_Remain": [100, 0] }),
+    ["SMART reports at least 100 reallocated sectors.", worn],
+  ],
+  ["wear in smartctl's summary", ata(true, {}, { endurance_used: { current_percent: 100 } }), [worn]],
+  ["a wear indicator that stops at 1", ata(true, { "233 Media_Wearout_Indicator": [0, 1] }), [worn]],
+  ["a new SSD whose indicator counts up", ata(true, { "230 Media_Wearout_Indicator": [0, 1] }), []],
+  [
+    "an SSD whose raw value contradicts the summary",
+    ata(true, { "231 SSD_Life_Left": [100, 0] }, { endurance_used: { current_percent: 100 } }),
+    [],
+  ],
+  [
+    "an SSD whose attribute names are only guessed",
+    ata(true, { "233 Media_Wearout_Indicator": [0, 0] }, { in_smartctl_database: false }),
+    [],
+  ],
+  [
+    "renamed pending sectors",
+    ata(true, { "197 Pending_Sector_Count": 3 }),
+    ["SMART reports 3 unreadable sectors."],
+  ],
+  [
+    "numbers that a vendor reuses",
+    ata(true, { "198 Host_Reads_GiB": 900, "197 Current_Pending_ECC_Cnt": 1 }),
+    [],
+  ],
+  ["a raw value with two counters", ata(true, { "198 Uncorrectable_Sector_Ct": ["0/12345", 100] }), []],
+  [
+    "an attribute at its limit",
+    ata(true, { "184 End-to-End_Error": [9, 91, "now"], "190 Airflow_Temperature_Cel": [60, 40, "now"] }),
+    ["SMART reports that attribute 184 (End-to-End_Error) has reached the manufacturer's limit."],
+  ],
   ["an NVMe disk that is only hot", nvme(2, 3), []],
   ["an NVMe disk without spare blocks", nvme(1, 3), ["SMART reports that the disk is failing."]],
   [
@@ -49,12 +103,19 @@ it.each<[string, string, string[] | undefined]>([
 
 it("counts only the defects that are new, and keeps the verdict while the disk sleeps", () => {
   const found = { role: "data", name: "sdb", model: "EXAMPLE", serial: "", led: null, bytes: 1 } as const;
-  const reporting = (count: number) => parseSmart(ata(true, { Reallocated_Sector_Ct: count }));
-  const first = withSmart(found, undefined, reporting(40));
+  const reporting = (count: number) => parseSmart(ata(true, { "5 Reallocated_Sector_Ct": count }));
+  const first = withSmart(found, undefined, reporting(40), 0);
   expect(first).toMatchObject({ model: "EXAMPLE HD4000", serial: "EX-0001", smart: { signs: [] } });
-  const later = withSmart({ ...first, ...found }, first, reporting(52));
+  const later = withSmart({ ...first, ...found }, first, reporting(52), 0);
   expect(later.smart?.signs).toEqual(["SMART reports at least 10 new defects."]);
-  expect(withSmart({ ...later, ...found }, later, null)).toEqual(later);
+  expect(withSmart({ ...later, ...found }, later, null, 0)).toEqual(later);
+});
+
+it("does not call defects new that an earlier version did not recognise", () => {
+  const found = { role: "data", name: "sdb", model: "", serial: "EX-0001", led: null, bytes: 1 } as const;
+  const before = { ...found, smart: { signs: [], baseline: 0 } };
+  const report = parseSmart(ata(true, { "5 Retired_Block_Count": 30 }));
+  expect(withSmart(before, before, report, 0).smart).toMatchObject({ signs: [], baseline: 30 });
 });
 
 it("does not wake a disk, gives up on one that hangs, and does not ask that one again", async () => {
