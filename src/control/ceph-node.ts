@@ -15,6 +15,8 @@ import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
 import { type OsdReport, type ProcessReport, reportOsds } from "../ceph/daemons/osd-control.ts";
 import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";
+import { hostOf } from "../ceph/plan/moves.ts";
+import { unitNames } from "../ceph/runner/unit-directory.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
@@ -36,6 +38,8 @@ const monAddressKey = "ceph/mon-address";
 /** The local store's key for the number of the last decision that assigned an address to this node's monitor. */
 export const monDecisionKey = "ceph/mon-decision";
 const boundKey = "ceph/bound";
+/** The local store's key for a flag that is set while this node has daemons whose records were lost with the store. */
+const lostRecordsKey = "ceph/records-lost";
 /** The local store's key for the ID of the last change of Ceph's networks that this node has applied. */
 const networksKey = "ceph/networks";
 /**
@@ -120,6 +124,9 @@ export class CephNode {
   }
 
   async #configure(access: CephAccess): Promise<void> {
+    // No daemon is created before the access data is stored, so a node that has daemons now has lost its store.
+    if (this.#access === null && (await unitNames(this.deps.paths.supervisors)).length > 0)
+      this.deps.memory.put(lostRecordsKey, true);
     await ensureCephDirectories(
       this.deps.paths,
       this.kinds.services.map(({ type }) => type),
@@ -310,12 +317,34 @@ export class CephNode {
     checkSoleMonitor: () => Promise<void> = async () => undefined,
   ): Promise<void> {
     const started = this.#startAll(mayJoin, checkSoleMonitor);
-    this.#starting = started.catch(() => undefined);
+    this.#starting = Promise.allSettled([this.#starting, started]).then(() => undefined);
     return started;
   }
 
+  /** Whether the records of this node's daemons were lost. No daemon starts until `startRestored` is called. */
+  get hasLostRecords(): boolean {
+    return this.#access !== null && this.deps.memory.get(lostRecordsKey) === true;
+  }
+
+  /**
+   * Starts this node's daemons, once the caller has restored their records and deleted the removed daemons. The monitor
+   * starts with its existing store, at its address in the monitor map.
+   */
+  async startRestored(mayHaveMonitor: boolean): Promise<void> {
+    const { handle, deps } = this;
+    await this.inOrder(async () => {
+      const [endpoint] = this.#access?.monitors.find(({ name }) => name === handle)?.addresses ?? [];
+      if (!mayHaveMonitor || endpoint === undefined || this.monAddress() !== null) return;
+      if ((await storeFsid(deps, handle)) === this.#access?.fsid)
+        deps.memory.put(monAddressKey, hostOf(endpoint.address));
+    });
+    if (this.#stopped.signal.aborted) return;
+    deps.memory.delete(lostRecordsKey);
+    await this.startAll();
+  }
+
   async #startAll(mayJoin: () => Promise<boolean>, checkSoleMonitor: () => Promise<void>): Promise<void> {
-    if (this.#access === null) return;
+    if (this.#access === null || this.hasLostRecords) return;
     const { handle, deps } = this;
     // A node that was restored from a backup has the access data, but no ceph.conf yet.
     if ((await readFileIfPresent(deps.paths.cephConf)) === undefined) await this.configure(this.#access);
@@ -401,6 +430,7 @@ export class CephNode {
       clientOptionsKey,
       formerKey,
       networksKey,
+      lostRecordsKey,
     ])
       deps.memory.delete(key);
     this.#access = null;

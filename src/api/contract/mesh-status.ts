@@ -36,6 +36,10 @@ const memberStatus = z.object({
   presence,
   lastSeen: time.nullable(),
   voter: z.boolean(),
+  notVoting: z
+    .boolean()
+    .optional()
+    .describe("true if the member is an online voter whose etcd does not vote"),
   /** mon, mgr, mds, osd, rgw, nfs.<group> … */
   services: z.array(z.string()),
   zone: z.string().nullable(),

@@ -12,6 +12,8 @@ export interface Roles {
   readonly monitors: Role;
   /** The hosts of the metadata servers. `needed` is 0 while the cluster has no file system. */
   readonly metadataServers: Role;
+  /** The voters that vote, without which no gateway can move to another host. */
+  readonly voters?: Role | undefined;
   /** The rack of each host that has one, including hosts without disks. */
   readonly racks: ReadonlyMap<string, string>;
 }
@@ -32,10 +34,13 @@ export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-export function roleTolerances({ monitors, metadataServers, racks }: Roles): RoleTolerance[] {
+export function roleTolerances({ monitors, metadataServers, voters, racks }: Roles): RoleTolerance[] {
   const roles = [
     { ...monitors, effect: "Ceph's monitors lose their quorum and all I/O stops" },
     { ...metadataServers, effect: "a file system has no metadata server and stops" },
+    ...(voters
+      ? [{ ...voters, effect: "the voters lose their quorum and no service can move to another host" }]
+      : []),
   ];
   return roles
     .filter(({ needed }) => needed > 0)

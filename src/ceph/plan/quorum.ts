@@ -9,6 +9,8 @@ export interface QuorumMember {
   readonly handle: Handle;
   readonly zone: string | null;
   readonly alive: boolean;
+  /** True if the member is an online voter whose etcd does not vote. */
+  readonly isNotVoting?: boolean;
   /** The number of the decision that admitted the member. Older members are preferred. */
   readonly admitted: number;
   /** Set if the member is leaving the cluster: `moving` if it still works, and `dead` if it is permanently lost. */
@@ -173,7 +175,9 @@ function decideWithout(
     return isMajority(left.filter((name) => facts.monitorsInQuorum.includes(name)).length, left.length);
   }
   const left = facts.voters.filter((voter) => voter !== peer);
-  const alive = facts.members.filter((member) => member.alive && left.includes(member.peer));
+  const alive = facts.members.filter(
+    (member) => member.alive && !member.isNotVoting && left.includes(member.peer),
+  );
   return isMajority(alive.length, left.length);
 }
 
@@ -367,7 +371,7 @@ function voterTooMany(
   const incumbents = facts.members.filter(({ peer }) => facts.voters.includes(peer));
   const rank = (member: QuorumMember): readonly number[] => [
     Number(monitors.includes(member.handle)),
-    Number(member.alive),
+    Number(member.alive && !member.isNotVoting),
     Number(!member.maintained),
     Number(member.peer === facts.self),
     -member.admitted,

@@ -23,6 +23,7 @@ import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
+import { isStoppedVoter } from "./stopped-voters.ts";
 
 /**
  * The fields of the mesh status that describe this member's cluster. They are built from local state, without
@@ -113,6 +114,7 @@ export function memberStatuses(
     presence: presenceOf(runtime, id),
     lastSeen: timeOfDay(id === self ? deps.steadyNow() : (states.get(id)?.lastSeen ?? null)),
     voter: voters.includes(id),
+    ...(isStoppedVoter(runtime, id) && { notVoting: true }),
     services: nodes[id]?.services ?? [],
     zone: labels[id]?.zone ?? null,
     maintenance: isMaintained(runtime, handle),

@@ -256,6 +256,10 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     return this.#news.lostVoters;
   }
 
+  get stoppedVoters(): ReadonlySet<PeerId> {
+    return this.#news.stoppedVoters;
+  }
+
   /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void {
     this.deps.log.debug({ reason }, "woken");

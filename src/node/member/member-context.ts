@@ -112,6 +112,8 @@ export interface MemberContext {
   readonly reconcilers: ReconcilersContext;
   /** The voters that have reported the loss of their etcd data, until their etcd has been replaced. */
   readonly lostVoters: ReadonlySet<PeerId>;
+  /** The voters that are online but do not vote, because their etcd is lost, is not running or does not answer. */
+  readonly stoppedVoters: ReadonlySet<PeerId>;
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: number;
   /**
@@ -172,6 +174,8 @@ export interface VoterContext {
   troubles(): ReadonlyMap<EntryId, string>;
   /** Describes each open decision about a voter or a monitor whose last attempt has failed. */
   quorumTroubles(): readonly string[];
+  /** Handles a voter record that was lost with `state.db`. Call it only when the copy of the journal is current. */
+  checkRecord(): void;
   /** Whether etcd lacks the newest decision in this member's copy of the journal, as it does after a rollback. */
   lacksDecisions(signal: AbortSignal): Promise<boolean>;
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */

@@ -8,6 +8,9 @@ import type { MemberContext } from "./member-context.ts";
 /** A gossip message that only prompts the other members to refresh their view of Ceph or of the lease. */
 type Hint = "ceph" | "lease";
 
+/** A voter stops counting after this many polls in a row, because a starting daemon runs no etcd for a moment. */
+const stoppedAfterPolls = 2;
+
 /** The short notices that members gossip to each other and never store: hints, and reports of lost etcd data. */
 export class MemberNews {
   readonly #member: MemberContext;
@@ -16,6 +19,8 @@ export class MemberNews {
    * it a voter when its report arrived. A later such decision means that the member's etcd has been replaced.
    */
   readonly #losses = new Map<PeerId, EntryId | undefined>();
+  /** For each voter, the number of consecutive polls in which it did not vote. */
+  readonly #missedVotes = new Map<PeerId, number>();
   #cephEpochs: string | undefined;
   #cephChanges = 0;
 
@@ -30,6 +35,33 @@ export class MemberNews {
    */
   get lostVoters(): ReadonlySet<PeerId> {
     return new Set([...this.#losses.keys()].filter((peer) => this.#isLost(peer)));
+  }
+
+  /** The voters that are online but do not vote, because their etcd is lost, is not running or does not answer. */
+  get stoppedVoters(): ReadonlySet<PeerId> {
+    if (this.#losses.size === 0 && this.#missedVotes.size === 0) return new Set();
+    const { self, presence } = this.#member;
+    const isStopped = (peer: PeerId): boolean =>
+      (this.#isLost(peer) || (this.#missedVotes.get(peer) ?? 0) >= stoppedAfterPolls) &&
+      (peer === self || presence.stateOf(peer) === "alive");
+    return new Set(this.#member.voters().filter(isStopped));
+  }
+
+  /** Whether this member's etcd runs and answers. */
+  get isVoting(): boolean {
+    const { voter, quorum } = this.#member;
+    return voter.votes && !quorum.ownSilent;
+  }
+
+  /** Whether the last poll of this voter found that it did not vote. */
+  hasMissedVote(peer: PeerId): boolean {
+    return this.#missedVotes.has(peer);
+  }
+
+  /** Notes whether a polled member votes. */
+  votePolled(peer: PeerId, votes: boolean): void {
+    if (votes || !this.#member.voters().includes(peer)) this.#missedVotes.delete(peer);
+    else this.#missedVotes.set(peer, (this.#missedVotes.get(peer) ?? 0) + 1);
   }
 
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
@@ -54,11 +86,17 @@ export class MemberNews {
 
   /**
    * The information that this member gossips about itself: whether it has lost its etcd data, the nodes in its lobby,
-   * and the number of its newest relayed event. Other members poll this in case they have missed the gossip.
+   * and the number of its newest relayed event. Other members poll this in case they have missed the gossip. The poll
+   * also shows them whether this member votes.
    */
   own(): Json {
     const { self, lobby, relay } = this.#member;
-    return { lost: this.#losses.has(self), neighbours: lobby.answer(), eventHead: relay.head };
+    return {
+      lost: this.#losses.has(self),
+      votes: this.isVoting,
+      neighbours: lobby.answer(),
+      eventHead: relay.head,
+    };
   }
 
   hint(what: Hint): void {

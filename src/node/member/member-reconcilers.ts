@@ -31,6 +31,7 @@ import { reportFormatInUse } from "./format-switch.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { KillWatch } from "./kill-watch.ts";
 import { LinkReconciler } from "./link-reconciler.ts";
+import { healLostStore } from "./lost-store.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
 import { type Reconciler, reconcilerTask } from "./reconciler.ts";
@@ -104,9 +105,14 @@ export class MemberReconcilers {
     this.#runtime = runtime;
     this.links = new LinkReconciler(runtime);
     const { cephNode, log, reconcilers } = runtime.deps;
-    const all = [fetchAccess, dropMonitor, documentReconcilers, reportFormatInUse, ...reconcilers].flatMap(
-      (make) => make(runtime),
-    );
+    const all = [
+      fetchAccess,
+      healLostStore,
+      dropMonitor,
+      documentReconcilers,
+      reportFormatInUse,
+      ...reconcilers,
+    ].flatMap((make) => make(runtime));
     this.#rollback = new RollbackWatch(runtime);
     this.#tasks = new Map([...all, this.#rollback.task].map((one) => [one, reconcilerTask(one, log)]));
     this.#crashLoops = new CrashLoops({

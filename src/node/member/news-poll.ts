@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 import { Poller } from "../poller.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { MemberNews } from "./member-news.ts";
@@ -18,6 +18,7 @@ const mostRenewedReports = 8;
 
 const newsSchema = z.looseObject({
   lost: z.boolean(),
+  votes: z.boolean().optional(),
   neighbours: z.array(z.custom<Json>()),
   eventHead: z.int().min(0),
 });
@@ -47,11 +48,12 @@ export class NewsPoll extends Poller {
     const { self, journal, mesh, lobby } = this.#member;
     const isOther = (peer: PeerId): boolean => peer !== self && mesh.reaches(peer);
     const voters = this.#member.voters();
+    this.#news.votePolled(self, this.#news.isVoting);
     const peers = new Set([
       ...this.#nextInTurn([...journal.members().keys()].filter(isOther)),
       // Voters poll all other voters, because any of them may be the leader, which must replace a voter that
-      // has lost its data.
-      ...(voters.includes(self) ? voters.filter(isOther) : []),
+      // has lost its data. Every member polls a voter that did not vote, until it votes again.
+      ...voters.filter((peer) => isOther(peer) && (voters.includes(self) || this.#news.hasMissedVote(peer))),
       ...lobby.overdue().filter(isOther).slice(0, mostRenewedReports),
     ]);
     await Promise.all([...peers].map((peer) => this.#pull(peer, signal)));
@@ -69,15 +71,31 @@ export class NewsPoll extends Poller {
     const { mesh, lobby, relay, deps } = this.#member;
     try {
       const reply = await mesh.request(peer, methods.news, null, { deadlineMs, signal, mayArriveLate: true });
-      const { lost, neighbours, eventHead } = newsSchema.parse(reply);
+      const { lost, votes, neighbours, eventHead } = newsSchema.parse(reply);
       this.#news.voteHeard(peer, { lost });
       lobby.receive(peer, neighbours);
       relay.receive(peer, { v: 1, head: eventHead });
+      this.#news.votePolled(peer, votes ?? (await this.#confirmsQuorum(peer, signal)));
     } catch (error) {
       // A member that runs an earlier version does not support this poll, so pull only its missed events. Nothing else
       // is lost, because such a member periodically gossips its lobby report and any loss of etcd data.
-      if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) relay.onConnect(peer);
-      else deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
+      if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) {
+        relay.onConnect(peer);
+        this.#news.votePolled(peer, await this.#confirmsQuorum(peer, signal));
+      } else deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
     }
+  }
+
+  /**
+   * Whether a voter of an earlier version votes. Such a voter denies the quorum while it runs no etcd. That proves
+   * nothing while there is no quorum, so the result is true then.
+   */
+  async #confirmsQuorum(peer: PeerId, signal: AbortSignal): Promise<boolean> {
+    const { mesh, quorum } = this.#member;
+    if (!this.#member.voters().includes(peer) || !quorum.report().ok) return true;
+    return mesh.request(peer, methods.quorum, null, { deadlineMs, signal, mayArriveLate: true }).then(
+      (report) => fieldsOf(report).ok === true,
+      () => !this.#news.hasMissedVote(peer),
+    );
   }
 }

@@ -9,6 +9,7 @@ import { leavingNow, quorumSpecOf } from "./member-labels.ts";
 import type { KnowsAddresses, KnowsMembers } from "./member-roles.ts";
 import { olderMembers } from "./older-members.ts";
 import { isCondemned } from "./returned-members.ts";
+import { isStoppedVoter } from "./stopped-voters.ts";
 
 /** All members, as planners see them. */
 export function plannedMembers(
@@ -32,6 +33,7 @@ export function plannedMembers(
       handle,
       zone: labels[peer]?.zone ?? null,
       alive: peer === self || (states.get(peer)?.state === "alive" && !isCondemned(member, peer)),
+      ...(isStoppedVoter(member, peer) && { isNotVoting: true }),
       admitted: certificate.decision,
       leaving: leaving(peer),
       rolePreference: mayVote(peer) ? quorumSpecOf(labels[peer]?.seats) : "away",

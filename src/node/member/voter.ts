@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type CephAccess, kinds, laneOf, lanes, voterBody, voterPayload } from "../../control/decisions.ts";
@@ -10,6 +11,7 @@ import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
 import type { EtcdFacts } from "../../state/document/cluster-document.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
+import { EtcdDirectory } from "../../state/etcd/etcd-directory.ts";
 import type { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { saveSnapshot } from "../../state/etcd/snapshot.ts";
 import { recordKey as journalKey } from "../../state/journal/keys.ts";
@@ -245,6 +247,7 @@ export class Voter {
         }
         await this.#clear();
         await confirm();
+        await this.#prepareDirectory(`${generation} ${entry}`);
         const record: VoterRecord = { mode: "existing", members, generation, by: entry };
         store.transaction(() => {
           store.put(recordKey, record as unknown as Json);
@@ -255,6 +258,21 @@ export class Voter {
         return null;
       },
     };
+  }
+
+  /**
+   * Prepares etcd's directory for the new etcd member that a decision has added. Data that the local store does not
+   * account for is set aside, unless this same decision created it: that etcd member may have voted already.
+   */
+  async #prepareDirectory(decision: string): Promise<void> {
+    const { deps, options } = this.#runtime;
+    const directory = new EtcdDirectory(join(options.settings.stateDir, "etcd"));
+    if ((await directory.decision()) === decision) return;
+    if (this.lost !== null || deps.store.get(recordKey) === undefined) {
+      await directory.killProcess();
+      await directory.setDataAside(new Date(deps.now()));
+    }
+    await directory.recordDecision(decision);
   }
 
   /**
@@ -342,6 +360,26 @@ export class Voter {
     if (isVoter && !this.#runtime.voters().includes(self) && hasLostVoterRole(journal.entries(), self)) {
       this.#endVoting("this node's voter role was removed");
     }
+  }
+
+  /**
+   * Handles a voter record that was lost with `state.db`. Call it only when the copy of the journal is current. A voter
+   * reports the loss, so that the leader replaces its etcd member. Its data stays in place until then.
+   */
+  checkRecord(): void {
+    const { journal, self, deps, options } = this.#runtime;
+    if (options.founded !== null || this.lost !== null || deps.store.get(recordKey) !== undefined) return;
+    if (hasLostVoterRole(journal.entries(), self)) {
+      const hasData = existsSync(join(options.settings.stateDir, "etcd"));
+      if (hasData) this.#endVoting("this node's voter role was removed");
+      return;
+    }
+    const isInvited = journal.openEntries().some(({ kind, agent }) => kind === kinds.voter && agent === self);
+    if (isInvited || !this.#runtime.voters().includes(self)) return;
+    const reason = "its state.db was damaged or replaced, and has no record of the voter role";
+    deps.log.error({ reason }, "this voter's etcd cannot continue with its current data");
+    deps.store.put(lostKey, reason);
+    this.#publishLoss();
   }
 
   /** Ends the voter role, because etcd has exited permanently or is no longer needed. */

@@ -18,6 +18,8 @@ const identityFile = "etcd.pid";
  * microcephd left the file empty.
  */
 const startedFile = "started";
+/** The name of the file that identifies the decision which added this etcd member. */
+const decisionFile = "decision";
 /** How long to wait for a killed process to exit. */
 const killDeadlineMs = 3000;
 
@@ -92,8 +94,19 @@ export class EtcdDirectory {
     await syncDirectory(this.#dir);
   }
 
+  /** The decision that added this etcd member; undefined on a founder, and for a member that an earlier version added. */
+  decision(): Promise<string | undefined> {
+    return readFileIfPresent(join(this.#dir, decisionFile));
+  }
+
+  async recordDecision(decision: string): Promise<void> {
+    await mkdir(this.#dir, { recursive: true, mode: 0o700 });
+    await writeFileAtomic(join(this.#dir, decisionFile), decision);
+  }
+
   /** Moves any remaining data aside without deleting it, so that the next start is a first start. */
-  async setDataAside(suffix: string): Promise<void> {
+  async setDataAside(now: Date): Promise<void> {
+    const suffix = `lost-${now.toISOString().replaceAll(":", "")}`;
     await mkdir(this.#dir, { recursive: true, mode: 0o700 });
     await rename(join(this.#dir, dataDirectoryName), join(this.#dir, `${dataDirectoryName}.${suffix}`)).catch(
       ignoreAbsent,

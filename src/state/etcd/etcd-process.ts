@@ -196,7 +196,7 @@ export class EtcdProcess {
   /** Moves the data aside, so that the next start joins as a new member. etcd must be stopped. */
   async setDataAside(now: Date): Promise<void> {
     if (!this.#stopping) throw new Error("etcd still runs");
-    await this.#directory.setDataAside(`lost-${now.toISOString().replaceAll(":", "")}`);
+    await this.#directory.setDataAside(now);
   }
 
   #spawn(): Promise<void> {

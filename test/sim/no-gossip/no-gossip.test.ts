@@ -105,6 +105,22 @@ describe.each([3, 14])("%i members without gossip", (size) => {
     expect(all.flatMap(({ news }) => [...news.lostVoters])).toEqual([]);
   });
 
+  test.each(["this", "an earlier"])("count a voter of %s version only while it votes", async (version) => {
+    const setVoting = (votes: boolean): void => {
+      Object.assign(voter.context.voter, { votes });
+      voter.handlers.set(methods.quorum, async () => ({ holder: null, epoch: null, ok: votes }));
+    };
+    if (version !== "this") voter.handlers.delete(methods.news);
+    setVoting(false);
+    await vi.advanceTimersByTimeAsync(roundMs);
+    expect([...leader.news.stoppedVoters]).toEqual([]);
+    await vi.advanceTimersByTimeAsync(allRoundsMs + roundMs);
+    expect(all.map(({ news }) => [...news.stoppedVoters])).toEqual(all.map(() => [voter.context.self]));
+    setVoting(true);
+    await vi.advanceTimersByTimeAsync(roundMs);
+    expect(all.flatMap(({ news }) => [...news.stoppedVoters])).toEqual([]);
+  });
+
   test("do not replace a vote twice for one loss, but do for a second loss", async () => {
     const { self } = voter.context;
     leader.news.voteHeard(self, { lost: true });

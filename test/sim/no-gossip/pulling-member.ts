@@ -59,6 +59,8 @@ export class PullingMember {
       deps: { events, log: silent },
       voters: () => [...voters],
       voter: { votes: voters.includes(self) },
+      quorum: { ownSilent: false, report: () => ({ ok: true }) },
+      presence: { stateOf: () => "alive" },
       clusterEvents: { voterLost: () => undefined },
       wake: () => undefined,
       ownNews: () => this.news.own(),

@@ -148,6 +148,10 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
     const { memory } = this.#node;
     const [backends, s3, ranks, digest] = keys.slice(1).map((key) => memory.get(key));
     return this.#here.inOrder(async () => {
+      // If the local store was lost, the virtual IP must not be mistaken for an address of this node.
+      const stored = await ingressSettings(this.#node, this.#node.handle);
+      if (stored !== null && memory.get(virtualAddressesKey) === undefined)
+        memory.put(virtualAddressesKey, [stored.vip]);
       const certificate =
         typeof digest === "string" ? await ingressCertificate(this.#node, this.#node.handle, digest) : null;
       await startIngress(this.#node, this.#node.handle, {

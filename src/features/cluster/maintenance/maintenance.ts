@@ -16,6 +16,7 @@ import {
   maintainedOf,
   setMaintained,
 } from "../../../node/member/maintained.ts";
+import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import { runJobOn } from "../../../node/member-job.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
@@ -134,7 +135,9 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
       );
     }
     const voters = cluster.voters();
-    const votersLeft = voters.filter((peer) => peer !== id && !others.some((other) => other.id === peer));
+    const votersLeft = voters.filter(
+      (peer) => peer !== id && !isStoppedVoter(cluster, peer) && !others.some((other) => other.id === peer),
+    );
     if (voters.includes(id) && votersLeft.length * 2 <= voters.length) {
       warnings.push(
         `${without}, the voters have no quorum: the cluster cannot make changes while the node is down`,
@@ -249,7 +252,9 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
         monitors: monMap.monitors.map((monitor) => monitor.name),
         monitorsInQuorum: quorum,
         voters: voters.map((voter) => voter.handle),
-        votersAlive: voters.filter(({ alive }) => alive).map((voter) => voter.handle),
+        votersAlive: voters
+          .filter((voter) => voter.alive && !isStoppedVoter(cluster, voter.id))
+          .map((voter) => voter.handle),
         managers: [mgr.active, ...mgr.standbys].filter((one) => one !== null),
         metadataServers: [...mds.active, ...mds.standby],
         ranks: ranksOf(mds),

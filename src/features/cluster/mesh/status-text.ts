@@ -130,9 +130,14 @@ function windowText(mesh: MeshStatus): string {
 function tolerance(mesh: MeshStatus, paint: Paint): string {
   const voters = mesh.members.filter((member) => member.voter);
   if (voters.length === 0) return "none known yet";
-  const away = voters.filter((member) => member.presence !== "alive").length;
+  const offline = voters.filter((member) => member.presence !== "alive").length;
+  const stopped = voters.filter((member) => member.notVoting).length;
+  const away = offline + stopped;
+  const missing = [offline > 0 && `${offline} offline`, stopped > 0 && `${stopped} not voting`].filter(
+    Boolean,
+  );
   const spare = Math.floor((voters.length - 1) / 2) - away;
-  const count = `${voters.length}${away === 0 ? "" : ` (${away} offline)`}`;
+  const count = `${voters.length}${away === 0 ? "" : ` (${missing.join(", ")})`}`;
   if (spare < 0) return paint("red", `${count}: ${-spare} short of a majority`);
   if (spare === 0)
     return `${count}: ${paint("yellow", `tolerates no ${away === 0 ? "" : "further "}failure`)}`;
@@ -170,7 +175,9 @@ function memberRow(mesh: MeshStatus, member: MemberStatus): Cell[] {
     { text: member.addresses.join(" ") },
     { text: presenceText(member), style: presenceStyles[member.presence] },
     { text: lastSeen(mesh, member) },
-    { text: member.voter ? (member.id === leader ? "leads" : "yes") : "no" },
+    {
+      text: member.voter ? (member.notVoting ? "not voting" : member.id === leader ? "leads" : "yes") : "no",
+    },
     { text: serviceOrder(member.services).join(", ") },
     { text: member.zone ?? "" },
   ];

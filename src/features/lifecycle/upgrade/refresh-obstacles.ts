@@ -26,6 +26,9 @@ export function refreshObstacles(report: StatusReport): string[] {
   const { health, lease } = report;
   const obstacles: string[] = [];
   if (lease.quorum === "lost") obstacles.push("a majority of the voters is unreachable");
+  for (const { name, notVoting } of report.members) {
+    if (notVoting) obstacles.push(`the voter ${name} is not voting`);
+  }
   if (health === null) {
     if (report.disks.length > 0) obstacles.push("Ceph's monitors do not answer");
   } else {

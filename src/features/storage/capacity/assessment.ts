@@ -2,7 +2,7 @@ import { applyChanges, ruleNamed } from "../../../ceph/placement/changes.ts";
 import { domainsOf } from "../../../ceph/placement/crush-tree.ts";
 import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
 import type { Forecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
-import { hasRacks } from "../../../ceph/placement/roles.ts";
+import { hasRacks, type Role } from "../../../ceph/placement/roles.ts";
 import { rackOf } from "../../../ceph/plan/topology.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
@@ -29,6 +29,8 @@ export interface LiveFacts {
   /** Why the reading cannot be trusted; null if it can. */
   readonly doubt: string | null;
   readonly monitors: Monitors;
+  /** The voters that vote; omitted if every online voter does. */
+  readonly voters?: Role | undefined;
   readonly downOsds: readonly number[];
   /** The members, by the name of their CRUSH bucket. */
   readonly members: readonly {
@@ -152,7 +154,7 @@ function racksOf({ members }: Pick<LiveFacts, "members">): Map<string, string> {
 
 export function daemonsOf(
   { metadataServers }: Reading,
-  live: Pick<LiveFacts, "members" | "monitors">,
+  live: Pick<LiveFacts, "members" | "monitors" | "voters">,
   forecast: Forecast,
 ): Daemons {
   const isOnline = (host: string): boolean =>
@@ -162,6 +164,7 @@ export function daemonsOf(
   );
   return {
     ...live.monitors,
+    voters: live.voters,
     metadataServers: metadataServers && { ...metadataServers, hosts: metadataServers.hosts.filter(isOnline) },
     racks: hasRacks(forecast) ? new Map([...inCrush, ...racksOf(live)]) : undefined,
   };

@@ -1,10 +1,12 @@
 import { notInitialized } from "../../../api/not-initialized.ts";
+import { majorityOf, type Role } from "../../../ceph/placement/roles.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
@@ -188,10 +190,22 @@ export class MemberWatch {
         total: cephView.health?.monitors.total ?? 0,
         inQuorum: cephView.quorum.filter((monitor) => !isSilent(monitor)),
       },
+      voters: this.#votingVoters(),
       downOsds: [...(cephView.osds ?? [])].flatMap(([id, { up }]) => (up ? [] : [id])),
       members,
       ignoresRacks: level === "osd" || level === "host",
     };
+  }
+
+  #votingVoters(): Role | undefined {
+    const { cluster } = this;
+    const members = namedMembers(cluster);
+    if (!members.some(({ id }) => isStoppedVoter(cluster, id))) return undefined;
+    const voters = cluster.voters();
+    const voting = members.filter(
+      ({ id, alive }) => alive && voters.includes(id) && !isStoppedVoter(cluster, id),
+    );
+    return { hosts: voting.map(({ handle }) => handle), needed: majorityOf(voters.length) };
   }
 
   #doubt(): string | null {

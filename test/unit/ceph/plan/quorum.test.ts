@@ -298,6 +298,13 @@ describe("seats of those who leave", () => {
     );
   });
 
+  it("are not taken from the dead if the majority would need a voter that does not vote", () => {
+    const all = members(3, (n) => (n === 3 ? { leaving: "dead", alive: false } : { isNotVoting: n === 2 }));
+    const plan = planQuorum(facts({ members: all, ...seated(three), monitors: null }));
+    expect(plan.next).toBeNull();
+    expect(plan.reasons.join()).toContain("the voter n3 cannot be removed");
+  });
+
   it("stay with one that was called dead and is alive", () => {
     const alive = members(3, (n) => ({ leaving: n === 3 ? "dead" : null }));
     const plan = planQuorum(facts({ members: alive, ...seated(three) }));

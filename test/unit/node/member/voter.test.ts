@@ -1,6 +1,6 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { KindRegistry } from "../../../../src/control/services/registry.ts";
@@ -281,6 +281,24 @@ describe("a voter's seat", () => {
     writeFileSync(former, "");
     await ordered();
     expect(existsSync(former)).toBe(true);
+    await ordered(undefined, { generation: 1, revision: 12 }, "12-a");
+    expect([existsSync(former), seat.votes]).toEqual([false, true]);
+  });
+
+  it("keeps the data of the same decision after the loss of state.db, and sets other data aside", async () => {
+    const forget = async (): Promise<void> => {
+      await seat.stop();
+      store.delete("voter-seat");
+      seat = new Voter(runtime());
+    };
+    await ordered();
+    const former = join(folder, "etcd", "data", "former");
+    mkdirSync(dirname(former), { recursive: true });
+    writeFileSync(former, "");
+    await forget();
+    await ordered();
+    expect(existsSync(former)).toBe(true);
+    await forget();
     await ordered(undefined, { generation: 1, revision: 12 }, "12-a");
     expect([existsSync(former), seat.votes]).toEqual([false, true]);
   });

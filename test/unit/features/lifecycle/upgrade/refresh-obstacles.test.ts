@@ -9,12 +9,14 @@ function report(
     readonly conditions?: ConditionReport[];
     readonly quorum?: "ok" | "lost";
     readonly disks?: number;
+    readonly notVoting?: boolean;
   } = {},
 ): StatusReport {
   return {
     cluster: { id: "c", name: "microceph", fsid: null, admission: { mode: "auto", until: null } },
     lease: { holder: null, epoch: null, quorum: more.quorum ?? "ok", lastDecision: null },
     health,
+    members: [{ name: "n2", notVoting: more.notVoting }],
     conditions: more.conditions ?? [],
     disks: Array.from({ length: more.disks ?? 1 }, (_, osd) => ({ osd, location: "n1", path: "/dev/sdb" })),
   } as unknown as StatusReport;
@@ -27,6 +29,10 @@ describe("what is in the way of a refresh", () => {
     expect(refreshObstacles(report(ok))).toEqual([]);
     expect(refreshObstacles({ ...report(null), cluster: null })).toEqual([]);
     expect(refreshObstacles(report(null, { disks: 0 }))).toEqual([]);
+  });
+
+  it("is a voter that does not vote", () => {
+    expect(refreshObstacles(report(ok, { notVoting: true }))).toEqual(["the voter n2 is not voting"]);
   });
 
   it("is not a warning about what was wished so", () => {
