@@ -157,4 +157,23 @@ labSuite("OSDs that are taken out", () => {
     }
     expect(await written()).toBe("what must not be lost");
   });
+
+  it("get the weight of a larger disk once the owner accepts the offer", async () => {
+    const osd = (await osdsOf("n2"))[0]?.osd ?? -1;
+    const before = await weight(osd);
+    const [larger = ""] = await lab.disk("n2", "3G");
+    const offer = `microceph disk grow ${osd}`;
+    expect((await cluster.cli("n3", "disk", "replace", `osd.${osd}`, larger)).stderr).toContain(offer);
+    const isOffered = async (): Promise<boolean> =>
+      (await cluster.cli("n1", "status", "--format", "json")).stdout.includes(offer);
+    await lab.waitFor("status to offer the space", isOffered, minutes(2));
+    await cluster.healthy("n1");
+    expect(await cluster.run("n1", "disk", "grow", String(osd), "--dry-run")).toContain("to move");
+    expect(await weight(osd)).toBe(before);
+    await cluster.run("n1", "disk", "grow", String(osd), "--yes");
+    expect(await weight(osd)).toBeCloseTo(3 / 1024, 4);
+    await lab.waitFor("the offer to end", async () => !(await isOffered()), minutes(2));
+    await cluster.healthy("n1");
+    expect(await written()).toBe("what must not be lost");
+  });
 });
