@@ -8,7 +8,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
-import { backdateAuthority, covers } from "../../cluster/certificates/authority.ts";
+import { covers } from "../../cluster/certificates/authority.ts";
 import { Certificates } from "../../cluster/certificates/certificates.ts";
 import {
   authorityIn,
@@ -106,11 +106,9 @@ export class CertificateRenewal implements Resident {
     }
     const { leaf } = this.#known;
     const { ok, holder } = cluster.quorum.report();
-    const { replica } = this.#node.resident(Certificates);
-    const { isCurrent, state } = replica;
+    const { isCurrent, state } = this.#node.resident(Certificates).replica;
     if (leaf === null || !ok || holder !== cluster.self || !isCurrent || state.authority === null) return;
     const now = this.#node.now();
-    await backdateAuthority(replica, now);
     if (!needsRenewal(leaf, servedHosts(cluster), state.authority, now)) return;
     const pair = await issueGatewayCertificate(allHostsOf(cluster), state.authority, now);
     const certificate = await storeCertificatePair(ceph, pair, call);

@@ -2,10 +2,8 @@ import { randomBytes } from "node:crypto";
 import { isIpAddress } from "../../../ids/address.ts";
 import { type Subnet, subnetContains, subnetOf } from "../../../mesh/membership/cidr.ts";
 import { nextVersion } from "../../../state/secret-store/merging.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
-import { isNotYetValid, validityOf } from "./expiry.ts";
-import { issueAuthority, reissueAuthority, selfSignedName } from "./issue.ts";
-import type { Authority, CertificateState } from "./state.ts";
+import { issueAuthority, selfSignedName } from "./issue.ts";
+import type { Authority } from "./state.ts";
 
 /** A wider network is not a LAN, and an authority for it could vouch for other people's hosts. */
 const shortestPrefix = { 4: 8, 6: 48 } as const;
@@ -38,22 +36,6 @@ export async function createAuthority(
   };
   const pair = await issueAuthority(`${selfSignedName} authority ${id}`, constraints, now);
   return { ...pair, id, version: nextVersion(previous, now), names, networks };
-}
-
-/**
- * Makes an authority that was created by a clock that was ahead valid now. Its name and key are kept, so devices that
- * trust the authority lose nothing if today's clock is the wrong one.
- */
-export async function backdateAuthority(
-  replica: Pick<Replica<CertificateState>, "state" | "note">,
-  now: number,
-): Promise<void> {
-  const { authority } = replica.state;
-  if (authority === null || !isNotYetValid(validityOf(authority.certificate), now)) return;
-  const certificate = await reissueAuthority(authority, now);
-  // The operator may have replaced the authority meanwhile.
-  if (replica.state.authority?.version !== authority.version) return;
-  void replica.note({ authority: { ...authority, certificate, version: nextVersion(authority, now) } });
 }
 
 /** Whether the authority's name constraints permit a certificate for this DNS name or IP address. */

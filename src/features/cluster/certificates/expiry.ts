@@ -1,4 +1,5 @@
 import { X509Certificate } from "node:crypto";
+import type { Authority } from "./state.ts";
 
 const dayMs = 86_400_000;
 /** The cluster renews its own certificates this long before they expire. */
@@ -40,6 +41,8 @@ export function isNotYetValid({ from }: Validity, now: number): boolean {
 }
 
 /** Whether one of the cluster's own certificates expires soon, or was issued by a clock that was ahead. */
-export function isRenewalDue(validity: Validity, now: number): boolean {
-  return isNotYetValid(validity, now) || validity.to - now <= renewBeforeMs;
+export function isRenewalDue({ from, to }: Validity, signer: Authority | null, now: number): boolean {
+  // A clock that shows a time before the authority's creation is the one that is wrong.
+  const isFromFuture = signer !== null && now >= signer.version && from > now;
+  return isFromFuture || to - now <= renewBeforeMs;
 }

@@ -39,11 +39,11 @@ export function needsRenewal(
   authority: Authority,
   now: number,
 ): boolean {
-  // Either this clock was reset and would issue an expired certificate, or the authority must be backdated first.
-  if (now < validityOf(authority.certificate).from) return false;
+  // A clock that shows a time before the authority's creation is wrong, and would issue an expired certificate.
+  if (now < authority.version) return false;
   return (
     !leaf.verify(new X509Certificate(authority.certificate).publicKey) ||
-    isRenewalDue(validityOf(leaf), now) ||
+    isRenewalDue(validityOf(leaf), authority, now) ||
     unlistedHosts(leaf, hosts).some((host) => covers(authority, host))
   );
 }

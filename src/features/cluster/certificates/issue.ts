@@ -35,12 +35,6 @@ export async function issueAuthority(
   return writeAuthority(template(commonName, authorityDays, now), constraints);
 }
 
-/** The certificate of this authority, valid from now. */
-export async function reissueAuthority(authority: CertificatePair, now: number): Promise<string> {
-  const { writeBackdated } = await import("./writer.ts");
-  return writeBackdated(authority, new Date(now - dayMs));
-}
-
 function template(commonName: string, days: number, now: number): Template {
   // The client's clock may be behind.
   return { commonName, notBefore: new Date(now - dayMs), notAfter: new Date(now + days * dayMs) };

@@ -3,8 +3,8 @@ import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { nextVersion } from "../../../state/secret-store/merging.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
-import { backdateAuthority, covers } from "./authority.ts";
-import { isRenewalDue, validityOf } from "./expiry.ts";
+import { covers } from "./authority.ts";
+import { isNotYetValid, isRenewalDue, validityOf } from "./expiry.ts";
 import { issueServerCertificate } from "./issue.ts";
 import { type CertificateStore, certificateOf, type HostNames, isInstalled } from "./own-certificate.ts";
 import { type Authority, type CertificateState, type HostCertificate, hostCertificate } from "./state.ts";
@@ -54,7 +54,11 @@ export class ServedCertificates {
     if (own === undefined) throw new Error("the certificates have not been loaded yet");
     if (own.isInstalled) return own.pair;
     const shared = this.#deps.sharedHosts().includes(host) ? this.#deps.replica.state.certificates : [];
-    return [...shared, ...this.#byAddress].find((one) => one.host === host) ?? own.pair;
+    const issued = [...shared, ...this.#byAddress].find((one) => one.host === host);
+    // This node's clock may be the wrong one, so it leaves the cluster's certificate alone, and serves its own meanwhile.
+    if (issued === undefined || isNotYetValid(validityOf(issued.certificate), this.#deps.now()))
+      return own.pair;
+    return issued;
   }
 
   /** Issues the certificates that are missing or will expire soon. Throws DISK_FULL if this node has none at all. */
@@ -66,7 +70,6 @@ export class ServedCertificates {
     const { replica, sharedHosts, now, steadyNow } = this.#deps;
     await this.#loadOwn();
     if (!replica.isCurrent) return;
-    await backdateAuthority(replica, now());
     const { authority, certificates } = replica.state;
     await this.#reconcileAddresses(authority);
     // A cluster that uses neither feature keeps the certificates that browsers have accepted.
@@ -125,7 +128,8 @@ async function certificateFor(
   const previous = existing.find((one) => one.host === host);
   const signer = authority !== null && covers(authority, host) ? authority : null;
   const issuer = signer?.id ?? null;
-  if (previous?.issuer === issuer && !isRenewalDue(validityOf(previous.certificate), now)) return previous;
+  if (previous?.issuer === issuer && !isRenewalDue(validityOf(previous.certificate), signer, now))
+    return previous;
   return {
     ...(await issueServerCertificate([host], signer, now)),
     host,

@@ -114,24 +114,6 @@ async function write(
   };
 }
 
-/** The same self-signed certificate, with the same key, but valid from an earlier time. */
-export async function writeBackdated(
-  { certificate, key }: CertificatePair,
-  notBefore: Date,
-): Promise<string> {
-  const { subjectName, notAfter, publicKey, extensions } = new X509Certificate(certificate);
-  const backdated = await X509CertificateGenerator.create({
-    subject: subjectName,
-    issuer: subjectName,
-    notBefore,
-    notAfter,
-    publicKey: publicKey.rawData,
-    signingKey: createPrivateKey(key).toCryptoKey(ecdsa, false, ["sign"]),
-    extensions,
-  });
-  return `${backdated.toString("pem").trimEnd()}\n`;
-}
-
 function keyId(spki: ArrayBuffer): string {
   return createHash("sha256").update(Buffer.from(spki)).digest("hex").slice(0, 40);
 }

@@ -26,7 +26,7 @@ export function newestOfPeriods<Item extends { readonly time: number }>(
   return [...periods.values()].flatMap((group) => group.slice(0, 1));
 }
 
-/** Whether a time is further ahead than a small difference between the members' clocks explains. */
+/** Whether a time is further ahead than a member's drifting clock or wrong time zone explains. */
 export function isInFuture(time: number, now: number): boolean {
-  return time > now + 5 * minuteMs;
+  return time > now + dayMs;
 }

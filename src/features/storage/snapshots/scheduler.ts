@@ -200,8 +200,10 @@ export class Scheduler {
     const source = await resolveSource(cluster, target, signal);
     const holds = pruningHolds(cluster, target);
     const store = snapshotStore(node, source);
-    const future = futureSnapshots(await store.names(signal), cluster.deps.now());
-    this.#reportFuture(target, future);
+    // A failed listing must not keep a restore's hold or a longer retention from reaching Ceph. `slot` reports it.
+    const listed = await store.names(signal).catch(() => null);
+    if (listed !== null) this.#reportFuture(target, futureSnapshots(listed, cluster.deps.now()));
+    const hasFuture = findFuture(cluster.document.view().services, target) !== undefined;
     const slot = async (canPrune: boolean): Promise<void> => {
       const now = cluster.deps.now();
       if (holds.length > 0) {
@@ -227,7 +229,7 @@ export class Scheduler {
     }
     try {
       // An active schedule prunes even if it has no retention. It would keep snapshots from the future instead of new ones.
-      const isSuspended = holds.length > 0 || schedule.slowedTo || future.length > 0;
+      const isSuspended = holds.length > 0 || schedule.slowedTo || hasFuture;
       const desired = isSuspended ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
       await applySchedule(cephOf(node), source, desired, signal);
     } catch (error) {

@@ -253,20 +253,15 @@ it("keeps the certificates that browsers have accepted through a clock that was 
   expect(await servedAt(Date.UTC(2000, 0))).toEqual(accepted);
 });
 
-it("makes an authority from a clock that was ahead valid today, and keeps its key", async () => {
+it("does not change the cluster's certificates because one clock is behind", async () => {
   const [cluster, n1, first] = await twoMembers();
-  const early = await createAuthority(scope, null, cluster.time + 900 * 86_400_000);
-  await n1.replica.change({ authority: early });
-  await first.reconcile(withoutAccounts);
-  const current = n1.replica.state.authority;
-  expect(current).toMatchObject({ id: early.id, key: early.key });
-  const verifies = async (root: string, host: string): Promise<boolean> => {
-    const leaf = await issueServerCertificate([host], early, cluster.time);
-    await writeFile(join(folder, "redated.crt"), root);
-    const args = ["verify", "-attime", String(cluster.time / 1000), "-CAfile", join(folder, "redated.crt")];
-    return spawnSync("openssl", args, { input: leaf.certificate }).status === 0;
+  const today = cluster.time;
+  const stateAt = async (time: number): Promise<unknown> => {
+    cluster.time = time;
+    cluster.uptime += 3_600_000;
+    await first.reconcile({ hasAccounts: true });
+    return n1.replica.state;
   };
-  expect(await verifies(early.certificate, "nas.local")).toBe(false);
-  expect(await verifies(current?.certificate ?? "", "nas.local")).toBe(true);
-  expect(await verifies(current?.certificate ?? "", "bank.example")).toBe(false);
+  const shared = await stateAt(today + 900 * 86_400_000);
+  expect(await stateAt(today)).toEqual(shared);
 });
