@@ -27,6 +27,8 @@ import { SmartReader, smartIntervalMs, withoutSmart } from "./smart.ts";
 
 const logIntervalMs = policyDelayMs("osdLogScan");
 const otherDisksIntervalMs = 60_000;
+/** The disk of a stopped OSD does no I/O although it spins, and it may be the disk that is failing. */
+const longestSmartPauseMs = 86_400_000;
 /** After a crash, the dump of recent events follows the error that caused it. */
 const longestLogReadBytes = 4 * 1024 * 1024;
 
@@ -62,9 +64,11 @@ export class DeviceWatch {
       let { logBytes = 0, smartAt = -Infinity } = this.#checked.get(osd.uuid) ?? {};
       const logged = await this.#newErrors(osd, logBytes);
       let records = before;
+      const ageMs = Math.abs(now() - smartAt);
       const isSmartDue =
         before.length === 0 ||
-        (Math.abs(now() - smartAt) >= smartIntervalMs && (await this.#areAwake(before)));
+        ageMs >= longestSmartPauseMs ||
+        (ageMs >= smartIntervalMs && (await this.#areAwake(before)));
       if (isSmartDue || identify) {
         devices ??= listBlockDevices();
         records = await this.#examine(osd, before, await devices, isSmartDue);

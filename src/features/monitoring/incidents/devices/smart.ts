@@ -119,14 +119,12 @@ function isWornOut(report: z.infer<typeof reportSchema>): boolean {
   // If the raw value reads as a percentage of life left, the normalised value and the summary made from it are doubtful.
   const rawLife = countOf(attributes.find(({ id, name }) => id === 231 && name === "SSD_Life_Left"));
   if (rawLife > 1 && rawLife <= 100) return false;
+  // For a model that smartctl does not know, the attributes' names are only defaults, and so is the summary of wear.
+  if (attributes.length > 0 && report.in_smartctl_database !== true) return false;
   const used =
     report.nvme_smart_health_information_log?.percentage_used ?? report.endurance_used?.current_percent;
   if ((used ?? 0) >= 100) return true;
-  // For a model that smartctl does not know, the names of these attributes are only defaults.
-  return (
-    report.in_smartctl_database === true &&
-    attributes.some(({ id, name, value = 100 }) => value <= 1 && lifeLeft[id]?.test(name))
-  );
+  return attributes.some(({ id, name, value = 100 }) => value <= 1 && lifeLeft[id]?.test(name));
 }
 
 /** smartctl(8): the exit status is a bit mask of everything that it found. */

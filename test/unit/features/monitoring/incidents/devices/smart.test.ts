@@ -56,6 +56,15 @@ it.each<[string, string, string[] | undefined]>([
     ["SMART reports at least 100 reallocated sectors.", worn],
   ],
   ["wear in smartctl's summary", ata(true, {}, { endurance_used: { current_percent: 100 } }), [worn]],
+  [
+    "a summary that smartctl has guessed for an unknown model",
+    ata(
+      true,
+      { "177 Wear_Leveling_Count": [0, 0] },
+      { in_smartctl_database: false, endurance_used: { current_percent: 100 } },
+    ),
+    [],
+  ],
   ["a wear indicator that stops at 1", ata(true, { "233 Media_Wearout_Indicator": [0, 1] }), [worn]],
   ["a new SSD whose indicator counts up", ata(true, { "230 Media_Wearout_Indicator": [0, 1] }), []],
   [
