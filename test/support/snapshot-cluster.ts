@@ -44,6 +44,7 @@ export function cluster() {
     /** Every retention that Ceph had at some moment. */
     retentions: [] as object[],
     isModuleBroken: false,
+    isListingBroken: false,
     hasFileSystem: true,
     fileSystemName: "shares",
     managers: ["20.2.0"],
@@ -89,6 +90,7 @@ export function cluster() {
       return { standbys: [], filesystems: [{ id: 1, mdsmap }] };
     }
     if (group === "snap-schedule") return changeSchedule(words.slice(2));
+    if (verb === "ls" && state.isListingBroken) throw new Error("the snapshots cannot be listed");
     if (verb === "create") state.snapshots.push(name);
     if (verb === "rm") state.snapshots = state.snapshots.filter((one) => one !== name);
     return state.snapshots.map((one) => ({ name: one }));

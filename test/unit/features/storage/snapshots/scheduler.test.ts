@@ -134,6 +134,15 @@ describe("the schedule of a share", () => {
     await expect(keep("2d")).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
   });
 
+  it("suspends Ceph's schedule for a restore even if the snapshots cannot be listed", async () => {
+    const { state, keep, advance } = cluster();
+    await keep("1h");
+    state.isListingBroken = true;
+    state.services[holdKey("job")] = { target: "photos", snapshots: [], inPlace: false, member: leader };
+    await advance(60);
+    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([false, 1]);
+  });
+
   it("prunes nothing while a restore runs", async () => {
     const { state, keep, advance } = cluster();
     await keep("1h");
