@@ -253,7 +253,8 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
         ({ code }) => code === "SNAPSHOTS_STOPPED",
       );
     await run("snapshot", "policy", "set", "image:vms/disk1-old", "--keep", "1min");
-    await shell("rbd rename vms/disk1-old vms/renamed");
+    // Ceph refuses this while the policy's first snapshot is being taken.
+    await until("the image to be in the trash", () => shell("rbd trash mv vms/disk1-old").then(() => true));
     await until("the incident", async () => (await stopped()) !== undefined, minutes(2));
     await shell((await stopped())?.action.command ?? "false");
     expect(await stopped()).toBeUndefined();
