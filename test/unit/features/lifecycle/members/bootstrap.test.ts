@@ -79,7 +79,7 @@ function runtime(calls: string[], cephNode: { commands: unknown } | null = null)
     options: { cluster: { id: "c1" } },
     document: { setLabels: (_peer: string, labels: Json) => calls.push(`labels ${JSON.stringify(labels)}`) },
     journal: { entries: () => [] },
-    voter: { reasons: () => new Map() },
+    voter: { quorumTroubles: () => [] },
     whenCephAnswers: async (onWait: () => void) => {
       onWait();
       calls.push("Ceph answers");
