@@ -1,4 +1,5 @@
 // A member without a vote (n2) whose key is in other hands, against the only voter (n1).
+
 import * as Automerge from "@automerge/automerge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
@@ -18,6 +19,7 @@ import { LabCluster } from "../lab/support/cluster.ts";
 import { daemonCost } from "../lab/support/daemon-cost.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { inReleasedFormat } from "../lab/support/released.ts";
 import { meshRequest, visitHost } from "../lab/support/visit.ts";
 
 const soon = { timeout: 60_000, interval: 1000 };
@@ -34,7 +36,8 @@ labSuite("a member that asks for more than it may", () => {
   const sign = (bytes: Uint8Array): Uint8Array => rogue.privateKey.sign(bytes) as Uint8Array;
 
   beforeAll(async () => {
-    lab = await Lab.up("rogue", { nodes: 2 });
+    // The forged facts below are sent as an Automerge change, which only the released format accepts.
+    lab = await inReleasedFormat(() => Lab.up("rogue", { nodes: 2 }));
     cluster = new LabCluster(lab);
     await cluster.run("n1", "cluster", "bootstrap");
     await cluster.run("n1", "disk", "add", "loop,1G,3");
