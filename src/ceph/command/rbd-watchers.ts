@@ -37,3 +37,8 @@ export async function imageWatchers(
   const isMirror = (address: string): boolean => stdout.includes(`watcher=${address} `);
   return { clients: addresses.filter((one) => !isMirror(one)), mirrors: addresses.filter(isMirror) };
 }
+
+/** The hosts of these watchers, each listed once. */
+export function hostsOfWatchers(addresses: readonly string[]): string[] {
+  return [...new Set(addresses.map((address) => address.replace(/:\d+\/\d+$/, "")))];
+}

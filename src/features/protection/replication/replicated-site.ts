@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Draft, Shape } from "../../../api/contract/shape.ts";
-import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
+import { hostsOfWatchers, imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../../node/define-job.ts";
@@ -144,7 +144,7 @@ async function refuseOpenImages({ cluster, signal }: Asker, images: readonly Sur
     for (const spec of open.keys()) {
       const { clients } = await imageWatchers(cluster.deps.cephNode.deps.paths, spec, signal);
       if (clients.length === 0) open.delete(spec);
-      else open.set(spec, [...new Set(clients.map((address) => address.replace(/:\d+\/\d+$/, "")))]);
+      else open.set(spec, hostsOfWatchers(clients));
     }
     return open.size === 0 || undefined;
   };

@@ -57,7 +57,7 @@ export const commands: CliCommand[] = [
         await print(
           await client.createPool(request),
           (row) =>
-            `Created pool ${row.pool}${(row.storage?.data.data_shards ?? 1) > 1 ? "" : ` with ${row.size} ${row.size === 1 ? "copy" : "copies"}`}.\n${storageText(row.storage)}`,
+            `Created pool ${row.pool}${(row.storage?.data.data_shards ?? 1) > 1 ? "" : ` with ${counted(row.size, "copy", "copies")}`}.\n${storageText(row.storage)}`,
         );
         await remindOfAdmission(session);
       },

@@ -3,7 +3,7 @@ import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { runPythonTask } from "../../../ceph/command/python-task.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { withoutMirrorSchedule } from "../../../ceph/command/rbd-schedule-pause.ts";
-import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
+import { hostsOfWatchers, imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
@@ -31,11 +31,10 @@ export async function refuseMappedImage(
   signal: AbortSignal,
 ): Promise<void> {
   const { clients } = await imageWatchers(node.deps.paths, `${pool}/${name}`, signal);
-  const addresses = clients.map((address) => address.replace(/:\d+\/\d+$/, ""));
-  if (addresses.length === 0) return;
+  if (clients.length === 0) return;
   throw new MicrocephError(
     "RESTORE_REFUSED",
-    `the image ${pool}/${name} is in use on ${[...new Set(addresses)].join(", ")}`,
+    `the image ${pool}/${name} is in use on ${hostsOfWatchers(clients).join(", ")}`,
     {
       hint: "Unmap the image or stop its virtual machine and try again, or restore to a new image by leaving out --in-place.",
     },
