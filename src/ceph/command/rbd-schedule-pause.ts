@@ -7,7 +7,10 @@ import type { CephProgram } from "./rbd.ts";
  * schedule can be restored after a pause.
  */
 const scheduleNote = "microceph.mirror.schedule";
-/** An image's own schedule overrides those of its namespace and its pool. This one is first due in the year 2243. */
+/**
+ * A schedule with this interval is first due in the year 2243. It pauses an image's mirror snapshots, because the image's
+ * own schedule overrides the schedules of its namespace and its pool.
+ */
 export const pausedInterval = "99999d";
 const schedules = z.array(z.object({ interval: z.string(), start_time: z.string().nullish() })).default([]);
 

@@ -310,8 +310,8 @@ function moveWatch(deps: PlannerDeps) {
 
   return {
     /**
-     * Whether the host of any monitor no longer has any of the IP addresses that the journal records for that monitor.
-     * Also true if the host of any monitor is offline and the operator has declared it permanently lost.
+     * True if a monitor's host has lost all the IP addresses that the journal records for that monitor.
+     * Also true if a monitor's host is offline and the operator has declared it permanently lost.
      */
     hasMoved(members: readonly PlannedMember[]): boolean {
       const placed = placedMonitors(deps.entries());

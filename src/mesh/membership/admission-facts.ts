@@ -157,7 +157,7 @@ export interface PendingNode {
 export interface Conflict {
   readonly kind: "other-cluster" | "two-clusters" | "lost-membership" | "removed-node";
   readonly detail: string;
-  /** If the conflict's kind is `other-cluster`, the ID of the other cluster that was seen on the network. */
+  /** The ID of the other cluster that was seen on the network. Set only for a conflict of the kind `other-cluster`. */
   readonly cluster?: string;
 }
 

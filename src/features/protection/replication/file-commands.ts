@@ -27,7 +27,7 @@ export const fileCommands = [
       });
       await print(reply, (one) => folderTable([one]));
       tell(
-        `Mirroring to ${options.remote} is enabled. The state is unknown until a mirror daemon reports. To follow it, run \`microceph replication status cephfs ${options.volume}\`.`,
+        `Mirroring to ${options.remote} is enabled. The state is unknown until a mirror daemon reports. To see the progress, run \`microceph replication status cephfs ${options.volume}\`.`,
         line,
       );
       for (const note of reply.notes ?? []) tell(note, line);

@@ -25,7 +25,7 @@ async function fileSystems(node: SnapshotNode, signal: AbortSignal): Promise<rea
   return readFileSystems(await cephOf(node).run(["fs", "dump"], { signal })).all;
 }
 
-/** Undefined if nothing has this name. A share and an image of RBD's old format 1 have no identity. */
+/** Ceph's IDs for a target. Undefined if the target is missing, is a share, or is an image in RBD's old format 1. */
 export async function identify(
   node: SnapshotNode,
   target: Target,
