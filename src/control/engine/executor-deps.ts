@@ -39,6 +39,8 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable"
    * acknowledge a cancellation.
    */
   readonly isGone: (peer: PeerId) => boolean;
+  /** Whether the node has been offline for so long that other members take over its services. */
+  readonly hasLostServices: (peer: PeerId) => boolean;
   /** Whether the mesh is connected to the node at this moment. */
   readonly isConnected: (peer: PeerId) => boolean;
   /**

@@ -1,11 +1,13 @@
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Executor } from "../engine/controller.ts";
 import { because, done } from "../engine/done.ts";
 import type { Executors } from "../engine/executor-deps.ts";
-import { isFollowing, unconfirmed } from "./follow-virtual-ip.ts";
+import { isFollowing } from "./follow-virtual-ip.ts";
+import { unconfirmed } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";
-import { isStillDesired, whileDesired } from "./still-desired.ts";
+import { isMovable, isStillDesired, whileDesired } from "./still-desired.ts";
 
 const outdated =
   "this change was skipped, because the service's configuration changed after the change was planned";
@@ -25,6 +27,15 @@ export const daemonExecutors =
     const isAwaited = (type: string): boolean =>
       registry.services.some((kind) => kind.type === type && kind.followsVirtualIp !== undefined);
 
+    /**
+     * Whether a daemon must leave its failed host. A gateway that follows the virtual IP moves at once, and another one
+     * after the grace period. A daemon that the operator has placed on that host waits for the host.
+     */
+    const mustMove = (type: string, host: PeerId): boolean =>
+      deps.isUnreachable(host) &&
+      (isFollowing(registry, type, deps.services()) ||
+        (deps.hasLostServices(host) && isMovable(registry, type, host, deps.services())));
+
     const deploy: Executor = async (entry, signal) => {
       const body = daemonBody.parse(entry.body);
       const kind = registry.daemon(body.type);
@@ -32,13 +43,10 @@ export const daemonExecutors =
       // If the desired state no longer includes this deployment, the decision is withdrawn even while its task hangs.
       // Otherwise the decision would block the next decision about the same daemon.
       const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
-      // A gateway that runs on the holder of the virtual IP must move quickly if its host fails during the deployment.
-      // The decision is then closed as done, with the result `unconfirmed`. It is not withdrawn, because a withdrawal
-      // needs the failed host's acknowledgement, and the gateway could not move until that arrived.
-      const isHostLost = (): boolean =>
-        entry.agent !== null &&
-        deps.isUnreachable(entry.agent) &&
-        isFollowing(registry, body.type, deps.services());
+      // If the host fails during the deployment, the decision is closed as done, with the result `unconfirmed`. It is
+      // not withdrawn, because a withdrawal needs the failed host's acknowledgement, and the daemon could not be removed
+      // until that arrived.
+      const isHostLost = (): boolean => entry.agent !== null && mustMove(body.type, entry.agent);
       const hostLost = done(`${body.handle} failed while ${body.type} was being started there`, unconfirmed);
       if (isHostLost()) return hostLost;
       if (!isDesired()) return withdraw(entry, outdated, signal);

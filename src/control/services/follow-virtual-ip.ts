@@ -1,21 +1,10 @@
 import type { Handle } from "../../ids/ids.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
 import type { DesiredServices } from "./daemon-kind.ts";
+import { isInDoubt } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";
 import { desiredSpec, type PlacementRound, type PlacementRules } from "./service-kind.ts";
 
 type Round = Pick<PlacementRound<unknown, unknown>, "members" | "deployed" | "entries" | "virtualIp">;
-
-/**
- * The result that the journal records for a deployment whose host failed before it replied. Nobody knows whether the
- * daemon runs on that host, so the service's planner then proposes to remove the daemon.
- */
-export const unconfirmed = { unconfirmed: true };
-
-export function isUnconfirmed({ result }: Pick<Entry, "result">): boolean {
-  return fieldsOf(result).unconfirmed === true;
-}
 
 /** Whether the cluster has a virtual IP, and the service of this type follows it. */
 export function isFollowing(registry: KindRegistry, type: string, services: DesiredServices): boolean {
@@ -32,9 +21,7 @@ export function followVirtualIp(round: Round): Pick<PlacementRules, "excluded" |
   const { members, deployed, virtualIp } = round;
   const allExcept = (host: Handle): Set<Handle> =>
     new Set(members.map(({ handle }) => handle).filter((handle) => handle !== host));
-  const doubtful = deployed.find(({ number }) =>
-    round.entries.some((entry) => entry.openedNumber === number && isUnconfirmed(entry)),
-  );
+  const doubtful = deployed.find((daemon) => isInDoubt(daemon, round.entries));
   if (doubtful !== undefined) {
     return {
       excluded: new Set(members.map(({ handle }) => handle)),

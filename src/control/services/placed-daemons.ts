@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { Handle } from "../../ids/ids.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { type DaemonBody, daemonBody, kinds } from "../decisions.ts";
 
@@ -25,6 +26,21 @@ export interface DaemonDecision {
   readonly entry: Entry;
   readonly body: DaemonBody;
   readonly removes: boolean;
+}
+
+/**
+ * The result that the journal records for a deployment whose host failed before it replied. Nobody knows whether the
+ * daemon runs on that host, so the service's planner removes the daemon or deploys it again.
+ */
+export const unconfirmed = { unconfirmed: true };
+
+export function isUnconfirmed({ result }: Pick<Entry, "result">): boolean {
+  return fieldsOf(result).unconfirmed === true;
+}
+
+/** Whether the daemon's deployment ended as `unconfirmed`. */
+export function isInDoubt({ number }: Pick<PlacedDaemon, "number">, entries: readonly Entry[]): boolean {
+  return entries.some((entry) => entry.openedNumber === number && isUnconfirmed(entry));
 }
 
 /** Entries never change, and the probes and reconcilers read them every few seconds, so each is parsed only once. */

@@ -10,7 +10,7 @@ import { defaultRuleName, isLayoutChanging } from "../crush/pool-layout.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Planner, Proposal } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
-import { deployedDaemons } from "./placed-daemons.ts";
+import { deployedDaemons, isInDoubt } from "./placed-daemons.ts";
 import { desiredFingerprint, desiredSpec, type ServiceKind } from "./service-kind.ts";
 
 const callTimeoutMs = 20_000;
@@ -34,10 +34,11 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
     const deployed = deployedDaemons(kind, entries).filter(({ handle, number }) => isHost(handle, number));
     if (spec === null && deployed.length === 0) return [];
 
-    const placed = deployed.map(({ handle, open, config }) => ({
-      handle,
-      open,
-      settings: kind.fingerprint(config),
+    const placed = deployed.map((daemon) => ({
+      handle: daemon.handle,
+      open: daemon.open,
+      // No configuration has the empty fingerprint, so a daemon in doubt is deployed again if its host returns in time.
+      settings: isInDoubt(daemon, entries) ? "" : kind.fingerprint(daemon.config),
     }));
     const isUpToDate = ({ peer, handle }: PlannedMember): boolean =>
       spec !== null &&

@@ -22,6 +22,17 @@ export function isStillDesired(
   return spec.count > 0 || host === null || spec.targets.includes(host);
 }
 
+/** Whether a service's daemon on this host may be replaced by one elsewhere, because the operator did not name the host. */
+export function isMovable(
+  registry: KindRegistry,
+  type: string,
+  host: PeerId,
+  services: DesiredServices,
+): boolean {
+  const kind = registry.services.find((one) => one.type === type);
+  return kind !== undefined && desiredSpec(kind, services)?.targets.includes(host) !== true;
+}
+
 /**
  * Returns the result of the work, or null as soon as `isDesired` becomes false. The work is then aborted and not
  * awaited.

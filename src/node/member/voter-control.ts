@@ -161,6 +161,7 @@ export class VoterControl {
           lost: lostForGood(journal.entries()),
         }),
       isUnreachable,
+      hasLostServices: (peer) => plannedMembers(runtime).some((one) => one.peer === peer && one.servicesLost),
       isConnected: (peer) => peer === runtime.self || mesh.connectionCount(peer) > 0,
       callMs,
     };

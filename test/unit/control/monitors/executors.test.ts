@@ -40,6 +40,7 @@ let services: Record<string, Json>;
 let working: Promise<void>;
 
 /** Whether the agent's host has failed, and whether the mesh reaches it. */
+let isPastGrace = false;
 let isAway: boolean;
 let isConnected: boolean;
 
@@ -101,6 +102,7 @@ beforeEach(() => {
   services = {};
   working = Promise.resolve();
   isAway = false;
+  isPastGrace = false;
   isConnected = true;
 });
 
@@ -140,6 +142,7 @@ const deps: ExecutorDeps = {
   },
   isGone: () => false,
   isUnreachable: () => isAway,
+  hasLostServices: () => isPastGrace,
   isConnected: () => isConnected,
   nextSecrets: async () => ({ adminKey: "admin", monKey: "mon" }),
   storeSecrets: async () => undefined,
@@ -573,4 +576,25 @@ it("closes the deployment of a gateway that follows the virtual IP if its host f
   await expect.poll(() => calls).toContain("handed");
   isAway = true;
   expect(await outcome).toMatchObject({ state: "done", result: { unconfirmed: true } });
+});
+
+describe("the deployment of a gateway whose host has failed", () => {
+  const settings = { cluster: "share", port: 2049, bind: null, minVersion: 1 };
+  const deploy = (placement: object) => {
+    services = { nfs: { ...settings, ...placement } };
+    isAway = true;
+    isConnected = false;
+    return run(kinds.daemon, { type: "nfs", handle: "n1", ...settings, rank: 0 });
+  };
+
+  it("ends after the grace period, so that the gateway can be removed from that host", async () => {
+    await expect(deploy({ targets: [], count: 2 })).rejects.toMatchObject({ code: "PEER_UNREACHABLE" });
+    isPastGrace = true;
+    expect(await deploy({ targets: [], count: 2 })).toMatchObject({ result: { unconfirmed: true } });
+  });
+
+  it("waits for a host that the operator has named", async () => {
+    isPastGrace = true;
+    await expect(deploy({ targets: [agent], count: 0 })).rejects.toMatchObject({ code: "PEER_UNREACHABLE" });
+  });
 });

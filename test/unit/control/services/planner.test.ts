@@ -7,7 +7,7 @@ import { addressIn } from "../../../../src/node/interface-facts.ts";
 import { registeredKinds } from "../registered.ts";
 
 /** n1 has the ingress, n2 could. The result plans at a second, with these addresses of n1. */
-function ingress(vip = "192.0.2.10") {
+function ingress(vip = "192.0.2.10", result: unknown = null) {
   const told = { vip: "192.0.2.10", prefix: 24, port: 80, tlsPort: 443 };
   const body = { type: "ingress", handle: "n1", ...told };
   const member = { zone: null, alive: true, leaving: null, servicesLost: false, admitted: 1 };
@@ -16,7 +16,7 @@ function ingress(vip = "192.0.2.10") {
     kinds: registeredKinds,
     ceph: () => ({}),
     services: () => ({ ingress: { ...told, vip, targets: [], count: 1 } }),
-    entries: () => [{ kind: kinds.daemon, state: "done", body, openedNumber: { revision: 2 } }],
+    entries: () => [{ kind: kinds.daemon, state: "done", body, result, openedNumber: { revision: 2 } }],
     members: () => [
       { ...member, peer: "n1", handle: "n1", addresses: state.addresses },
       { ...member, peer: "n2", handle: "n2", addresses: ["192.0.2.2", "198.51.100.2"] },
@@ -43,4 +43,8 @@ it("the ingress stays on a host that reports no address for less than a minute",
 
 it("a virtual IP in another network is placed at once", async () => {
   expect(await ingress("198.51.100.10")(0, "192.0.2.1")).toEqual(["ingress.n2"]);
+});
+
+it("deploys a daemon again if its host returns after an unconfirmed deployment", async () => {
+  expect(await ingress("192.0.2.10", { unconfirmed: true })(0, "192.0.2.1")).toEqual(["ingress.n1"]);
 });
