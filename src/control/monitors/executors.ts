@@ -127,7 +127,16 @@ export function cephExecutors(
 
   const voterOut: Executor = async (entry, signal) => {
     const { handle } = voterOutBody.parse(entry.body);
-    await deps.voters.removeByHandle(handle, signal);
+    try {
+      await deps.voters.removeByHandle(handle, signal);
+    } catch (error) {
+      // NOT_READY means that etcd still refused at the end of the retries, and a refused removal never enters its log.
+      // After any other error the outcome is unknown, so the decision stays open. If etcd still applies an earlier
+      // request, `lateRemovals` records that.
+      if (!isMicrocephError(error, "NOT_READY") || signal.aborted) throw error;
+      const reason = `${handle} remains a voter, because too few of the other voters are connected (${error.message})`;
+      return withdraw(entry, reason, signal);
+    }
     return done(because(`${handle} is no longer a voter`, entry));
   };
 

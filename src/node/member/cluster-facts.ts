@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
-import { bootstrapBody, kinds, voterBody } from "../../control/decisions.ts";
+import { bootstrapBody, kinds, voterBody, voterOutBody } from "../../control/decisions.ts";
 import { changedNetworks } from "../../control/monitors/networks.ts";
 import { bootstrapOf, foundKind, originOf } from "../../control/monitors/origin.ts";
 import { renumberingOf } from "../../control/monitors/renumber.ts";
@@ -204,6 +204,16 @@ export function hasLostVoterRole(entries: readonly Entry[], peer: PeerId): boole
   });
   if (last?.kind === recoveredKind) return voterNamed.safeParse(last.body).data?.peer !== peer;
   return last?.kind === kinds.voterOut || last?.state === "abandoned";
+}
+
+/** The voters whose latest decision is a withdrawn removal. */
+export function withdrawnRemovals(entries: readonly Entry[]): z.infer<typeof voterOutBody>[] {
+  const votes = voteEntries(entries);
+  if (!votes.some(({ kind, state }) => kind === kinds.voterOut && state === "abandoned")) return [];
+  return votersOf(entries).flatMap((peer) => {
+    const last = votes.findLast(({ body }) => voterNamed.safeParse(body).data?.peer === peer);
+    return last?.kind === kinds.voterOut && last.state === "abandoned" ? [voterOutBody.parse(last.body)] : [];
+  });
 }
 
 /** The voters, and the members that an open decision is making voters. */

@@ -8,6 +8,7 @@ import { cephExecutors } from "../../../../src/control/monitors/executors.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { entryId, fsid, handle, osdId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { registeredExecutors } from "../registered.ts";
 
@@ -32,6 +33,7 @@ let osds: number;
 let answers: (MicrocephError | null)[];
 /** What the agent answers to a cancellation. */
 let acknowledges: boolean | MicrocephError;
+let removalError: MicrocephError | null;
 let payloads: Json[];
 let secrets: Map<string, string>;
 /** Services that are wanted. */
@@ -89,6 +91,7 @@ beforeEach(() => {
   standbys = ["n2"];
   calls = [];
   answers = [];
+  removalError = null;
   payloads = [];
   acknowledges = true;
   maps = [{ epoch: 3, names: ["n0"], quorum: ["n0"] }];
@@ -133,7 +136,10 @@ const deps: ExecutorDeps = {
   },
   voters: {
     remove: async (member, name) => void calls.push(`remove ${member} ${name}`),
-    removeByHandle: async (name) => void calls.push(`take out ${name}`),
+    removeByHandle: async (name) => {
+      if (removalError) throw removalError;
+      calls.push(`take out ${name}`);
+    },
     addLearner: async (name) => {
       calls.push(`learner ${name}`);
       return [{ handle: name, peer: agent }];
@@ -329,6 +335,27 @@ describe("a voter", () => {
   it("that lost its data is taken out before it comes in anew", async () => {
     await run(kinds.voter, { peer: agent, handle: "n1", replaces: "77" });
     expect(calls.slice(0, 2)).toEqual(["remove 77 n1", "learner n1"]);
+  });
+});
+
+describe("the removal of a voter", () => {
+  const body = { peer: agent, handle: "n1" };
+  const refusal = gatewayError("etcdserver: unhealthy cluster", "cluster/member/remove");
+  const timeout = gatewayError("etcdserver: request timed out", "cluster/member/remove");
+
+  it("is withdrawn if etcd keeps refusing it", async () => {
+    removalError = refusal;
+    expect(await run(kinds.voterOut, body, { agent: null })).toMatchObject({
+      state: "abandoned",
+      reason: expect.stringMatching(/^n1 remains a voter, .*unhealthy cluster/),
+    });
+  });
+
+  it("stays open if its outcome is unknown, and is done once etcd no longer lists the voter", async () => {
+    removalError = timeout;
+    await expect(run(kinds.voterOut, body, { agent: null })).rejects.toBe(timeout);
+    removalError = null;
+    expect(await run(kinds.voterOut, body, { agent: null })).toMatchObject({ state: "done" });
   });
 });
 

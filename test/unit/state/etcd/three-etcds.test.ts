@@ -132,6 +132,15 @@ describe("three etcds joined by sockets", () => {
     expect(keeper(holder).held()).toBe(null);
   });
 
+  test("the removal of a running voter is refused with NOT_READY while another voter is down", async () => {
+    const [asked, other] = hosts.filter((host) => host.process.pid !== null) as [EtcdHost, EtcdHost];
+    const oneAttempt = { deadlineMs: 5_000, retryMs: 5_000 };
+    await expect(removeMember(asked.client, other.handle, oneAttempt)).rejects.toMatchObject({
+      code: "NOT_READY",
+    });
+    expect(await asked.client.memberList()).toHaveLength(3);
+  });
+
   test("a member that was removed while it was down is told so when it comes back", async () => {
     const [down, up] = [...hosts].sort((a) => (a.process.pid === null ? -1 : 1)) as [EtcdHost, EtcdHost];
     expect(down.process.pid).toBe(null);
