@@ -110,7 +110,7 @@ export function backupConditions(
     conditions.push(backupOverdue.raise({ name, lastSuccessAt }));
   const postponed = state.postponedDeletion;
   if (postponed !== null) {
-    const postponedMs = lastBackup === null ? 0 : Date.parse(lastBackup.at) - Date.parse(postponed.since);
+    const postponedMs = lastBackup === null ? 0 : Date.parse(lastBackup.at) - pastTime(postponed.since, now);
     conditions.push(
       ...notPruned.raiseAfter(postponedMs, { name, at: postponed.since, error: postponed.reason }),
     );

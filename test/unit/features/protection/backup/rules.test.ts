@@ -88,6 +88,21 @@ describe("retention", () => {
     expect(expired(snapshots, "2d")).toEqual(["catalog-1", "data-1"]);
   });
 
+  it("keeps the same real backups with and without a week of backups from the future", () => {
+    const keptAfter = (days: readonly number[]): string[] => {
+      let stored: Snapshot[] = [];
+      for (const [position, number] of days.entries()) {
+        stored.push(...backup(number, { tags: [`number:${position}`] }));
+        if (number > 1000) continue;
+        const doomed = expiredSnapshots(stored, { host: "ours", keep: "7d,4w,12mo", now: day(number) });
+        stored = stored.filter((one) => !doomed.includes(one));
+      }
+      return stored.filter(({ time }) => time < day(1000)).map(({ id }) => id);
+    };
+    const from = (first: number, length: number): number[] => Array.from({ length }, (_, n) => first + n);
+    expect(keptAfter([...from(1, 70), ...from(2000, 7), ...from(71, 10)])).toEqual(keptAfter(from(1, 80)));
+  });
+
   it("keeps the last complete backup, and old data that a later catalog uses", () => {
     const failed = { tags: ["incomplete", "uses:data-1"] };
     const snapshots = [...backup(1), ...backup(2), ...backup(3, failed), ...backup(4, failed)];

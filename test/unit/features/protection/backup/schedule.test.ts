@@ -91,6 +91,15 @@ describe("the conditions of a target", () => {
     expect(codes(unchecked, "20T03:00")).toEqual(["BACKUP_CHECK_OVERDUE warning"]);
   });
 
+  it("does not let times from a clock that was ahead hide a problem", () => {
+    const ahead = { ...succeeded("30T02:00"), lastVerify: { at: iso("30T03:00"), error: null } };
+    expect(codes(ahead, "02T12:00")).toEqual(["BACKUP_OVERDUE warning", "BACKUP_CHECK_OVERDUE warning"]);
+    const postponedDeletion = { since: iso("30T02:00"), reason: "locked" };
+    expect(codes({ ...succeeded("05T02:00"), postponedDeletion }, "05T03:00")).toEqual([
+      "BACKUP_NOT_PRUNED warning",
+    ]);
+  });
+
   it("reports scheduled backups that cannot run, before they are overdue", () => {
     const fresh = succeeded("02T02:00");
     expect(codes({ ...fresh, unreachable: "no route" }, "02T03:00")).toEqual(["BACKUP_STOPPED warning"]);
