@@ -2,8 +2,11 @@ import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { interfaceFacts, reachableAddresses } from "../../../node/interface-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { formatOf } from "../../../node/member/member-format.ts";
+import { majorityTime } from "../../../node/member/voter-clocks.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
+import { initialFormat } from "../../../version/formats.ts";
 import { allHostsOf, sharedHostsOf } from "../host-names/hosts.ts";
 import { defaultLabel, lanNameOf } from "../host-names/spec.ts";
 import { backdateAuthority, createAuthority } from "./authority.ts";
@@ -20,6 +23,7 @@ export class Certificates implements Resident {
   readonly #node: NodeContext;
   /** Two concurrent requests must not each create an authority. */
   readonly #turns = new Exclusive();
+  readonly #stopped = new AbortController();
   /** Cached, because it is needed for every connection. */
   #sharedHosts: readonly string[] = [];
 
@@ -32,6 +36,9 @@ export class Certificates implements Resident {
       addresses: () => this.addresses(),
       sharedHosts: () => this.#sharedHosts,
       hostNames: () => this.#hostNames(),
+      majorityTime: async () =>
+        node.cluster === null ? node.now() : majorityTime(node.cluster, this.#stopped.signal),
+      mayHaveOlderMembers: () => node.cluster !== null && formatOf(node.cluster) === initialFormat,
       steadyNow: () => node.steadyNow(),
       now: () => node.now(),
     });
@@ -48,7 +55,9 @@ export class Certificates implements Resident {
     );
   }
 
-  async stop(): Promise<void> {}
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+  }
 
   /** Issues and renews the certificates that this node presents. Throws DISK_FULL if the node has none at all. */
   reconcile(options: { readonly hasAccounts: boolean }): Promise<void> {

@@ -11,8 +11,10 @@ import { type Authority, type CertificateState, type HostCertificate, hostCertif
 
 const addressesKey = "ui/address-certificates";
 const maxAddresses = 16;
-/** Members whose clocks differ by years reject each other's certificates, and must not renew them in a tight loop. */
+/** A member of an earlier version renews by its own clock. If that clock is wrong, renewals must not form a tight loop. */
 const renewalPauseMs = 600_000;
+/** A member whose clock is wrong considers a renewal due all the time, and reads the voters' clocks only this often. */
+const clockCheckMs = 60_000;
 
 interface OwnCertificate {
   readonly pair: CertificatePair;
@@ -27,6 +29,10 @@ export interface ServedCertificateDeps {
   /** The cluster's names and its virtual IP, which move between members. */
   readonly sharedHosts: () => readonly string[];
   readonly hostNames: () => HostNames;
+  /** The time that most voters' clocks have reached; null if too few voters answer. */
+  readonly majorityTime: () => Promise<number | null>;
+  /** Whether a member may still run a version that renews the shared certificates by its own clock. */
+  readonly mayHaveOlderMembers: () => boolean;
   readonly now: () => number;
   readonly steadyNow: () => number;
 }
@@ -41,7 +47,8 @@ export class ServedCertificates {
   readonly #turns = new Exclusive();
   #own: OwnCertificate | undefined;
   #byAddress: readonly HostCertificate[];
-  #issuedAt = -Infinity;
+  /** By the steady clock. */
+  #noRenewalBefore = -Infinity;
 
   constructor(deps: ServedCertificateDeps) {
     this.#deps = deps;
@@ -73,14 +80,42 @@ export class ServedCertificates {
     await this.#reconcileAddresses(authority);
     // A cluster that uses neither feature keeps the certificates that browsers have accepted.
     if (!hasAccounts && authority === null) return;
-    const desired = sharedHosts().map((host) => certificateFor(host, certificates, authority, now()));
-    const renewed = (await Promise.all(desired)).filter((one) => !certificates.includes(one));
-    const isRenewal = ({ host, issuer }: HostCertificate): boolean =>
-      certificates.some((one) => one.host === host && one.issuer === issuer);
-    if (renewed.length === 0 || (renewed.every(isRenewal) && steadyNow() - this.#issuedAt < renewalPauseMs))
-      return;
-    this.#issuedAt = steadyNow();
-    void replica.note({ certificates: renewed });
+    const missing = sharedHosts().filter((host) => existingFor(host, certificates, authority) === undefined);
+    if (missing.length > 0) await this.#issueShared(missing, now());
+    if (steadyNow() >= this.#noRenewalBefore) await this.#renewShared();
+  }
+
+  /** The voters' clocks decide, so that members whose clocks differ do not replace each other's certificates. */
+  async #renewShared(): Promise<void> {
+    const { majorityTime, now, steadyNow } = this.#deps;
+    if (this.#sharedDueAt(now()).length === 0) return;
+    this.#noRenewalBefore = steadyNow() + clockCheckMs;
+    const time = await majorityTime();
+    if (time === null) return;
+    const due = this.#sharedDueAt(time);
+    if (due.length === 0) return;
+    this.#noRenewalBefore = steadyNow() + renewalPauseMs;
+    await this.#issueShared(due, time);
+  }
+
+  /** The shared hosts whose certificates need renewal at this time. */
+  #sharedDueAt(time: number): string[] {
+    const { replica, sharedHosts, mayHaveOlderMembers } = this.#deps;
+    const { authority, certificates } = replica.state;
+    return sharedHosts().filter((host) => {
+      const existing = existingFor(host, certificates, authority);
+      if (existing === undefined || !isDue(existing, time)) return false;
+      // An older member whose clock is still ahead would undo the replacement, and browsers would warn each time.
+      const isSelfSignedAhead = existing.issuer === null && isNotYetValid(validityOf(existing.certificate), time);
+      return !(isSelfSignedAhead && mayHaveOlderMembers());
+    });
+  }
+
+  async #issueShared(hosts: readonly string[], time: number): Promise<void> {
+    const { replica } = this.#deps;
+    const { authority, certificates } = replica.state;
+    const issued = await Promise.all(hosts.map((host) => certificateFor(host, certificates, authority, time)));
+    void replica.note({ certificates: issued });
   }
 
   /** Makes this node's self-signed certificate the shared one, so that the browser that is connected now sees no change. */
@@ -117,6 +152,25 @@ export class ServedCertificates {
   }
 }
 
+function signerOf(host: string, authority: Authority | null): Authority | null {
+  return authority !== null && covers(authority, host) ? authority : null;
+}
+
+/** The certificate of a host, provided that it has the right issuer. */
+function existingFor(
+  host: string,
+  existing: readonly HostCertificate[],
+  authority: Authority | null,
+): HostCertificate | undefined {
+  const issuer = signerOf(host, authority)?.id ?? null;
+  return existing.find((one) => one.host === host && one.issuer === issuer);
+}
+
+function isDue({ certificate }: HostCertificate, now: number): boolean {
+  const validity = validityOf(certificate);
+  return isNotYetValid(validity, now) || validity.to - now <= renewBeforeMs;
+}
+
 /** The existing certificate of a host if it is still right, and otherwise a new one. */
 async function certificateFor(
   host: string,
@@ -125,14 +179,9 @@ async function certificateFor(
   now: number,
 ): Promise<HostCertificate> {
   const previous = existing.find((one) => one.host === host);
-  const signer = authority !== null && covers(authority, host) ? authority : null;
+  const signer = signerOf(host, authority);
   const issuer = signer?.id ?? null;
-  if (previous?.issuer === issuer) {
-    const validity = validityOf(previous.certificate);
-    // Browsers remember a self-signed certificate, and this clock may be the wrong one. `for` serves a substitute.
-    const isReplaceable = signer !== null && isNotYetValid(validity, now);
-    if (!isReplaceable && validity.to - now > renewBeforeMs) return previous;
-  }
+  if (previous?.issuer === issuer && !isDue(previous, now)) return previous;
   return {
     ...(await issueServerCertificate([host], signer, now)),
     host,

@@ -1,6 +1,7 @@
 import { httpModules } from "../../../ceph/plan/http-modules.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { moduleEndpoints } from "./contract.ts";
+import { reconcileDashboardCertificate } from "./dashboard-certificate.ts";
 import { reconcileListenAddress } from "./listen-address.ts";
 import { moduleEntry } from "./module-entry.ts";
 import { disableModule, enableDashboard, enablePrometheus, moduleReport } from "./modules.ts";
@@ -9,7 +10,7 @@ import { disableModule, enableDashboard, enablePrometheus, moduleReport } from "
 export const feature: Feature<typeof moduleEndpoints> = {
   endpoints: moduleEndpoints,
   entries: httpModules.map(moduleEntry),
-  reconcilers: reconcileListenAddress,
+  reconcilers: (member) => [...reconcileListenAddress(member), ...reconcileDashboardCertificate(member)],
   handlers: {
     dashboard: (_, call) => moduleReport("dashboard", call),
     enableDashboard,

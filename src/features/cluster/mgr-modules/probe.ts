@@ -5,12 +5,29 @@ import { probeHttp } from "../../../control/services/probes.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsDocument } from "../../../node/member/member-roles.ts";
 
+type ModuleHost = ReadsDocument & Pick<MemberContext, "deps" | "handle">;
+
+export interface ModuleEndpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
 /** Probes the dashboard or the Prometheus endpoint, if it is enabled and this node runs the active manager. */
 export async function probeModule(
   mgrModule: HttpModule,
-  { deps, document, handle }: ReadsDocument & Pick<MemberContext, "deps" | "handle">,
+  member: ModuleHost,
   signal: AbortSignal,
 ): Promise<ProbeFailure | null> {
+  const endpoint = await localEndpoint(mgrModule, member, signal);
+  return endpoint === null ? null : probeHttp({ ...endpoint, tls: mgrModule === "dashboard" }, signal);
+}
+
+/** Where a module listens on this node; null unless the module is enabled and this node runs the active manager. */
+export async function localEndpoint(
+  mgrModule: HttpModule,
+  { deps, document, handle }: ModuleHost,
+  signal: AbortSignal,
+): Promise<ModuleEndpoint | null> {
   const { access, deps: node } = deps.cephNode;
   const port = httpModulePorts(document.view().services)[mgrModule];
   if (port === undefined || access === null) return null;
@@ -24,5 +41,5 @@ export async function probeModule(
     () => false,
   );
   const host = isActive ? node.addressIn(access.publicNetwork) : null;
-  return host === null ? null : probeHttp({ host, port, tls: mgrModule === "dashboard" }, signal);
+  return host === null ? null : { host, port };
 }

@@ -3,7 +3,7 @@ import { createHash, X509Certificate } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
 import { covers, createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
 import { renewBeforeMs } from "../../../../../src/features/cluster/certificates/expiry.ts";
@@ -126,11 +126,19 @@ it("encodes an authority as the release does, whose members sign with it too", a
   expect(described(created)).toBe(described(released));
 });
 
-async function twoMembers(): Promise<[TestCluster, TestMember, ServedCertificates, ServedCertificates]> {
+interface Clocks {
+  /** How far each member's clock is ahead of the cluster's time. */
+  offsets?: Record<string, number>;
+  /** The default is the cluster's time. */
+  majorityTime?: () => number | null;
+  hasOlderMembers?: boolean;
+}
+
+async function twoMembers(clocks: Clocks = {}): Promise<[TestCluster, TestMember, ServedCertificates, ServedCertificates]> {
   const cluster = new TestCluster();
   const [n1, n2] = [await cluster.add("n1"), await cluster.add("n2")];
   const served = async (
-    { store, replica, now }: TestMember,
+    { name, store, replica, now }: TestMember,
     address: string,
   ): Promise<ServedCertificates> => {
     await replica.current();
@@ -139,7 +147,9 @@ async function twoMembers(): Promise<[TestCluster, TestMember, ServedCertificate
     return new ServedCertificates({
       store,
       replica,
-      now,
+      now: () => now() + (clocks.offsets?.[name] ?? 0),
+      majorityTime: async () => (clocks.majorityTime ?? now)(),
+      mayHaveOlderMembers: () => clocks.hasOlderMembers ?? false,
       steadyNow: () => cluster.uptime,
       sharedHosts,
       addresses: () => [address],
@@ -271,15 +281,71 @@ it("keeps the certificates that browsers have accepted through a clock that was 
   expect(await servedAt(Date.UTC(2000, 0))).toEqual(accepted);
 });
 
-it("does not change the cluster's certificates because one clock is behind", async () => {
-  const [cluster, n1, first] = await twoMembers();
-  const today = cluster.time;
-  const stateAt = async (time: number): Promise<unknown> => {
-    cluster.time = time;
-    cluster.uptime += 3_600_000;
-    await first.reconcile({ hasAccounts: true });
-    return n1.replica.state;
-  };
-  const shared = await stateAt(today + 900 * 86_400_000);
-  expect(await stateAt(today)).toEqual(shared);
+describe("a shared self-signed certificate", () => {
+  const aheadMs = 900 * 86_400_000;
+
+  /** Two members whose shared certificates were issued at the cluster's time plus `issuedAheadMs`. */
+  async function sharing(issuedAheadMs: number) {
+    const clocks: Clocks = {};
+    const [cluster, n1, first, second] = await twoMembers(clocks);
+    /** Lets both members reconcile an hour later, and returns the stored certificates after each has done so. */
+    const round = async (): Promise<string[]> => {
+      const stored: string[] = [];
+      cluster.uptime += 3_600_000;
+      for (const one of [first, second]) {
+        await one.reconcile({ hasAccounts: true });
+        for (const { replica } of cluster.members) await replica.spread(replica.state);
+        stored.push(n1.replica.state.certificates.map(({ certificate }) => certificate).join());
+      }
+      return stored;
+    };
+    cluster.time += issuedAheadMs;
+    const [, issued] = await round();
+    cluster.time -= issuedAheadMs;
+    return { clocks, cluster, first, second, round, issued };
+  }
+
+  it("is replaced after the clock was ahead, so that all members present the same one again", async () => {
+    const { cluster, first, second, round } = await sharing(aheadMs);
+    await round();
+    for (const host of ["nas.local", "192.0.2.100"]) {
+      const { certificate } = first.for(host);
+      expect(second.for(host).certificate, host).toBe(certificate);
+      expect(Date.parse(new X509Certificate(certificate).validFrom), host).toBeLessThan(cluster.time);
+    }
+  });
+
+  it.each(["n1", "n2"])("is replaced only once if the clock of %s stays ahead", async (name) => {
+    const { clocks, round, issued } = await sharing(aheadMs);
+    clocks.offsets = { [name]: aheadMs };
+    const [, replaced] = await round();
+    expect(replaced).not.toBe(issued);
+    expect(new Set([...(await round()), ...(await round())])).toEqual(new Set([replaced]));
+  });
+
+  it.each([
+    ["behind", -aheadMs],
+    ["ahead", aheadMs],
+  ])("is kept if only one clock is %s", async (_, offset) => {
+    const { clocks, cluster, round, issued } = await sharing(aheadMs);
+    cluster.time += aheadMs;
+    clocks.offsets = { n1: offset };
+    expect(await round()).toEqual([issued, issued]);
+  });
+
+  it.each<[string, Clocks]>([
+    ["too few voters answer", { majorityTime: () => null }],
+    ["an older member could undo the replacement", { hasOlderMembers: true }],
+  ])("is kept while %s", async (_, obstacle) => {
+    const { clocks, round, issued } = await sharing(aheadMs);
+    Object.assign(clocks, obstacle);
+    expect(await round()).toEqual([issued, issued]);
+  });
+
+  it("is renewed before it expires, also beside an older member", async () => {
+    const { clocks, cluster, round, issued } = await sharing(0);
+    clocks.hasOlderMembers = true;
+    cluster.time += 800 * 86_400_000;
+    expect(await round()).not.toContain(issued);
+  });
 });
