@@ -50,7 +50,7 @@ export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdenti
   if (copy === undefined || copied === undefined) {
     throw new MicrocephError("STATE_CORRUPT", `neither ${path} nor its copy contains a valid node key`, {
       data: { path },
-      hint: `No backup of the cluster contains this key. If you have a copy of the file, put it back. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. The host then starts as a new node, like a reinstalled host, and its data disks are not changed.`,
+      hint: `No backup of the cluster contains this key. If you have a copy of the file, put it back. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. The host then starts as a new node, like a reinstalled host, and its data disks are not changed. To use them again, admit the node, and run \`microceph cluster take-back NODE\` on another member.`,
     });
   }
   await replaceFile(path, copy, text);

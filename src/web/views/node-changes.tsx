@@ -138,7 +138,7 @@ export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
     >
       <p class="quiet">
         {dead
-          ? `Remove ${name} only if it is permanently lost. The cluster stops using the copies on the node's disks, and the node cannot return without being set up again.`
+          ? `If only the system disk of ${name} has failed, reinstall the node and take it back, which keeps the data on its disks. Remove ${name} only if it is permanently lost. The cluster stops using the copies on the node's disks, and the node cannot return without being set up again.`
           : `The cluster moves the data of ${name} to the other nodes, and then erases the node's disks.`}
       </p>
       {isSelf && (

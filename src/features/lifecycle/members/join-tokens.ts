@@ -70,7 +70,7 @@ export function issueToken(
   };
   const member = namedMembers(cluster).find((one) => one.name === name || one.handle === name);
   if (member?.alive === false) {
-    const text = `an offline member is already named ${name}: if that host was reinstalled and still has its disks, admit it under another name, and \`microceph status\` then offers to take it back; to replace it with another host, first run \`microceph cluster remove ${shellWord(name)} --dead\``;
+    const text = `an offline member is already named ${name}: if that host was reinstalled and still has its disks, admit it under another name, and then run \`microceph cluster take-back ${shellWord(name)}\`; to replace it with another host, first run \`microceph cluster remove ${shellWord(name)} --dead\``;
     throw new MicrocephError("NAME_TAKEN", text, { data: { name } });
   }
   for (const [id, { expiresAt }] of openTokens(cluster.document, name, now)) {

@@ -29,6 +29,7 @@ import type { Leavers } from "../../storage/disks/removal-verdict.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
+import { lostMemberAdvice } from "./lost-member-advice.ts";
 import { movedDisks } from "./reinstalled-hosts.ts";
 import { revoke, revokeSetting, withRevokedClients } from "./revocation.ts";
 import { recordUnrotated } from "./unrotated-keys.ts";
@@ -371,10 +372,7 @@ async function progressOf(
   signal: AbortSignal,
 ): Promise<[number, string]> {
   if (leaving === "moving" && peer !== cluster.self && isOffline(cluster.presence.stateOf(peer))) {
-    return [
-      10,
-      `${name} is unreachable; if it is permanently lost, run: microceph cluster remove ${shellWord(name)} --dead`,
-    ];
+    return [10, `${name} is unreachable; ${lostMemberAdvice(name)}`];
   }
   const facts = cluster.document.view().nodes[peer];
   const osds = (facts?.osds ?? []).map(({ osd }) => `osd.${osd}`);

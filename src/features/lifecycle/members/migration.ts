@@ -14,6 +14,7 @@ import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-ro
 import { daemonLimit } from "../../../node/member/voter-control.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { type MigrationReply, migrationRequest } from "./contract.ts";
+import { lostMemberAdvice } from "./lost-member-advice.ts";
 
 /** Milliseconds that a migration has; after them its request is taken back. */
 const migrationMs = 900_000;
@@ -46,7 +47,7 @@ export function checkMigration(cluster: KnowsMembers, asked: Shape<typeof migrat
     }
     const state = presenceOf(cluster, id);
     if (state !== "alive") {
-      const hint = `${name} is ${state}: its roles move after the grace period, or when you run \`microceph cluster remove NODE --dead\``;
+      const hint = `${name} is ${state}: its roles move after the grace period; ${lostMemberAdvice(name)}`;
       throw new MicrocephError("MEMBER_DEAD", hint, { data: { node: name } });
     }
   }

@@ -1,5 +1,6 @@
 import type { MeshStatus, MonitorCounts } from "../../../api/contract/mesh-status.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { reinstallAndTakeBack } from "../../../health/reinstall-advice.ts";
 import { run, say } from "../../../health/text.ts";
 
 /** Milliseconds in which a monitor that is started is in quorum. */
@@ -18,7 +19,7 @@ const monitorsFew = defineCondition<MonitorCounts & { dead: MemberRef | undefine
   advice: ({ dead }) =>
     dead === undefined
       ? say`for details, ${run("explain", { subject: "mon" })}`
-      : say`if ${dead.name} is permanently lost, ${run("removeNode", { member: dead })}`,
+      : say`if only the system disk of ${dead.name} has failed, ${reinstallAndTakeBack(dead)}; only if ${dead.name} is permanently lost, ${run("removeNode", { member: dead })}`,
 });
 
 const inMaintenance = defineCondition<MemberRef>({

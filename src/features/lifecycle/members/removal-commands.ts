@@ -31,7 +31,7 @@ export const removalCommands = [
     .argument("<node>", nodeHelp)
     .option(
       "--dead",
-      "the member has failed permanently; remove it, and give up any data that only its disks hold",
+      "the member has failed permanently and `cluster take-back` cannot keep its disks; remove it, and give up any data that only its disks hold",
     )
     .option(
       "-f, --force",

@@ -136,5 +136,5 @@ function planText({ survivor, refused, members, steps }: RecoveryPlan): string {
 
 function replyText({ survivor, ceph }: RecoveryReply): string {
   const monitors = ceph ? "Ceph's monitors answer." : "Ceph's monitors do not answer yet.";
-  return `${survivor} is now the only voter. ${monitors}\nBring other members back, or remove the lost ones with: microceph cluster remove NODE --dead\n`;
+  return `${survivor} is now the only voter. ${monitors}\nBring the other members back. If a lost host still has its data disks, reinstall it without erasing them, admit it, and run: microceph cluster take-back NODE\nRemove only the permanently lost members, with: microceph cluster remove NODE --dead\n`;
 }

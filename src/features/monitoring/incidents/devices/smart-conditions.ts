@@ -13,7 +13,7 @@ const otherDiskFailing = defineCondition<OtherDiskHealth>({
     const identity = [model || [], serial ? `serial ${serial}` : []].flat().join(", ");
     return say`disk ${name} in ${node}${identity && ` (${identity})`} is failing: ${signs.join(" ").replace(/\.$/, "")}`;
   },
-  advice: say`Replace or unplug this disk. If it is the system disk, put the node into maintenance and reinstall the node on a new disk. If it holds backups, make a backup to another disk first`,
+  advice: say`Replace or unplug this disk. If it is the system disk, put the node into maintenance, reinstall it on a new disk without erasing its data disks, and take it back. If it holds backups, make a backup to another disk first`,
 });
 
 /** The disks of all members that hold no OSD. */

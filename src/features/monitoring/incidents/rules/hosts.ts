@@ -1,6 +1,7 @@
 import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
 import { slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
 import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
+import { reinstallAndTakeBack } from "../../../../health/reinstall-advice.ts";
 import { clause, mayRun, recommend, run, say, type Text, worded } from "../../../../health/text.ts";
 import { isElecting } from "../../../cluster/mesh/election.ts";
 import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
@@ -180,8 +181,8 @@ export const silentHosts: Rule = (situation) =>
 
 /** The guard has taken the running host out of service, which affects the cluster as if the host were down. */
 function systemDiskFailed(situation: Situation, member: MemberStatus, fault: SystemDiskFault): Cause {
-  const { name } = member;
-  const replace = say`replace its system disk and install MicroCeph Mesh again. Do not erase its data disks.`;
+  const { id, name } = member;
+  const replace = say`replace its system disk, ${reinstallAndTakeBack({ id, name })}.`;
   const cause = hostDown(situation, member);
   // A monitor aborts when it cannot write its store.
   const crashes = withCodes(situation.symptoms, "RECENT_CRASH").filter(
@@ -217,7 +218,7 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
     title: say`{Host|Node} ${name} does not answer.`,
     data: situation.data(),
     automatic: moved.length === 0 ? healing : healing === null ? takeover : say`${healing} ${takeover}`,
-    advice: say`Check the power and the network of ${name}, and start the {host|node}. If its system disk has failed, install MicroCeph Mesh on a new one, and do not erase the data disks. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
+    advice: say`Check the power and the network of ${name}, and start the {host|node}. If its system disk has failed, ${reinstallAndTakeBack({ id, name })}. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
     nodes: [member],
     ...outageOf(situation, [member]),
   };

@@ -266,7 +266,7 @@ describe("join tokens", () => {
     expect(honour(one, peer(7), secretOf(token))).toBe(false);
     presence = "failed";
     expect(() => make("n2")).toThrow(
-      /offline member is already named n2: .*microceph cluster remove n2 --dead/,
+      /offline member is already named n2: .*microceph cluster take-back n2.*microceph cluster remove n2 --dead/,
     );
     expect(make("n1").name).toBe("n1");
   });

@@ -60,7 +60,7 @@ describe("conditions of seats", () => {
     const four = { wanted: 5, total: 5, inQuorum: 4, missing: ["n5"] };
     const [condition] = quorumConditions(mesh(four, member("n5", { presence: "failed" })), monitorStartMs);
     expect(condition?.text).toBe(
-      "4 of 5 monitors are in quorum (n5 missing), and Ceph tolerates the failure of 1 more; if n5 is permanently lost, run: microceph cluster remove n5 --dead",
+      "4 of 5 monitors are in quorum (n5 missing), and Ceph tolerates the failure of 1 more; if only the system disk of n5 has failed, install MicroCeph Mesh on a new disk without erasing the data disks, admit the host, and run `microceph cluster take-back n5`; only if n5 is permanently lost, run: microceph cluster remove n5 --dead",
     );
   });
 
