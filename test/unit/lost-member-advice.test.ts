@@ -8,7 +8,8 @@ const takeBack = /cluster take-back|reinstallAndTakeBack/;
 
 /** The files that name only the removal, and why. */
 const exceptions = {
-  "ceph/plan/quorum-survivor.ts": "no monitor answers until the removal, and taking a host back needs a monitor",
+  "ceph/plan/quorum-survivor.ts":
+    "no monitor answers until the removal, and taking a host back needs a monitor",
   "cli/help-footer.ts": "an example of the syntax",
   "features/lifecycle/members/sql-tables.ts": "names the command that changes a table",
   "features/protection/state-backup/commands.ts": "the earlier lines keep the disks with `disk adopt`",

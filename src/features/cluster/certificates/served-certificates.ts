@@ -106,7 +106,8 @@ export class ServedCertificates {
       const existing = existingFor(host, certificates, authority);
       if (existing === undefined || !isDue(existing, time)) return false;
       // An older member whose clock is still ahead would undo the replacement, and browsers would warn each time.
-      const isSelfSignedAhead = existing.issuer === null && isNotYetValid(validityOf(existing.certificate), time);
+      const isSelfSignedAhead =
+        existing.issuer === null && isNotYetValid(validityOf(existing.certificate), time);
       return !(isSelfSignedAhead && mayHaveOlderMembers());
     });
   }
@@ -114,7 +115,9 @@ export class ServedCertificates {
   async #issueShared(hosts: readonly string[], time: number): Promise<void> {
     const { replica } = this.#deps;
     const { authority, certificates } = replica.state;
-    const issued = await Promise.all(hosts.map((host) => certificateFor(host, certificates, authority, time)));
+    const issued = await Promise.all(
+      hosts.map((host) => certificateFor(host, certificates, authority, time)),
+    );
     void replica.note({ certificates: issued });
   }
 

@@ -134,7 +134,9 @@ interface Clocks {
   hasOlderMembers?: boolean;
 }
 
-async function twoMembers(clocks: Clocks = {}): Promise<[TestCluster, TestMember, ServedCertificates, ServedCertificates]> {
+async function twoMembers(
+  clocks: Clocks = {},
+): Promise<[TestCluster, TestMember, ServedCertificates, ServedCertificates]> {
   const cluster = new TestCluster();
   const [n1, n2] = [await cluster.add("n1"), await cluster.add("n2")];
   const served = async (

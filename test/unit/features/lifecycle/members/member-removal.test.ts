@@ -273,7 +273,9 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
   await expect(removal).rejects.toBe(end);
   expect(steps).toEqual([
     "moving the data of osd.2 to other disks",
-    expect.stringMatching(/^n3 is unreachable; .*`microceph cluster take-back n3`.*`microceph cluster remove n3 --dead`$/),
+    expect.stringMatching(
+      /^n3 is unreachable; .*`microceph cluster take-back n3`.*`microceph cluster remove n3 --dead`$/,
+    ),
   ]);
 });
 
