@@ -222,6 +222,21 @@ rootSuite("a share on bad disks", "block devices", () => {
     await expectAllFiles();
   });
 
+  it("keeps the share online while the system disk of its host is full", async () => {
+    const [host = ""] = await holders();
+    await cluster.settled(host);
+    await lab.fill(host);
+    try {
+      await untilWritable("The full disk", minutes(1.5));
+      await writeFor(10);
+      await expectAllFiles();
+      expect(await holders()).toHaveLength(1);
+    } finally {
+      await lab.drain(host);
+    }
+    await cluster.settled(host);
+  }, 600_000);
+
   it("keeps every acknowledged file when all hosts lose power", async () => {
     const enough = acknowledged.length + 20;
     let hasPower = true;

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { z } from "zod";
+import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { ClusterId } from "../../ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
@@ -34,6 +35,8 @@ interface Indexed extends Observation {
   readonly bucket: string;
 }
 
+type Items = ReadonlyMap<string, Indexed>;
+
 /**
  * Stores the observations, such as the members' facts and the progress of backups. The map is durable and has no
  * history: for each key, the write with the highest timestamp wins. The keys are hashed into 256 buckets, so that two
@@ -42,7 +45,9 @@ interface Indexed extends Observation {
 export class Observations {
   readonly #store: LocalStore;
   readonly #cluster: ClusterId;
-  #items = new Map<string, Indexed>();
+  #items: Items;
+  /** The observations that are on disk. */
+  #saved: Items;
   #digests: Record<string, string> | undefined;
   /** True if a stored row was damaged. The row is dropped, and is fetched again from another member. */
   readonly wasDamaged: boolean;
@@ -56,12 +61,15 @@ export class Observations {
       query.setReadBigInts(true);
       return query.all(cluster);
     });
+    const items = new Map<string, Indexed>();
     const damaged = rows.filter((row) => {
       const item = observationSchema.safeParse({ ...row, stamp: Number(row.stamp) }).data;
       if (item === undefined || checksumOf(item) !== Number(row.checksum)) return true;
-      this.#items.set(item.key, indexed(item));
+      items.set(item.key, indexed(item));
       return false;
     });
+    this.#items = items;
+    this.#saved = items;
     this.wasDamaged = damaged.length > 0;
     for (const { key } of damaged) withStoreErrors(store.path, () => this.#delete(String(key)));
   }
@@ -106,6 +114,26 @@ export class Observations {
    * database transaction. Returns whether any observation changed. If the method throws DISK_FULL, nothing has changed.
    */
   merge(items: readonly Observation[], alongside?: () => void): boolean {
+    const next = this.#mergedWith(items);
+    if (next !== this.#items || alongside !== undefined) this.#save(next, alongside);
+    return this.#adopt(next);
+  }
+
+  /**
+   * Like `merge`, for observations that can be collected or fetched again after a crash. While the disk is full, they
+   * are kept in memory, and the next successful write stores them.
+   */
+  mergeRecoverable(items: readonly Observation[]): boolean {
+    try {
+      return this.merge(items);
+    } catch (error) {
+      if (!isMicrocephError(error, "DISK_FULL")) throw error;
+      return this.#adopt(this.#mergedWith(items));
+    }
+  }
+
+  /** Returns the current map itself if nothing changes. */
+  #mergedWith(items: readonly Observation[]): Items {
     const next = new Map(this.#items);
     for (const item of items.map(indexed)) {
       const known = next.get(item.key);
@@ -114,19 +142,26 @@ export class Observations {
     const removals = [...next.values()].filter(({ text }) => text === null);
     if (removals.length > maxRemovals)
       for (const { key } of removals.sort(newestFirst).slice(maxRemovals)) next.delete(key);
-    const written = [...next.values()].filter((item) => this.#items.get(item.key) !== item);
-    const dropped = this.keys().filter((key) => !next.has(key));
-    const hasChanged = written.length + dropped.length > 0;
-    if (!hasChanged && alongside === undefined) return false;
+    const isSame = next.size === this.#items.size && newIn(next, this.#items).length === 0;
+    return isSame ? this.#items : next;
+  }
+
+  #save(next: Items, alongside?: () => void): void {
     this.#store.transaction(() => {
       const put = this.#store.db.prepare("INSERT OR REPLACE INTO observation VALUES (?, ?, ?, ?, ?)");
-      for (const item of written) put.run(this.#cluster, item.key, item.stamp, item.text, checksumOf(item));
-      for (const key of dropped) this.#delete(key);
+      for (const item of newIn(next, this.#saved))
+        put.run(this.#cluster, item.key, item.stamp, item.text, checksumOf(item));
+      for (const key of this.#saved.keys()) if (!next.has(key)) this.#delete(key);
       alongside?.();
     });
+    this.#saved = next;
+  }
+
+  #adopt(next: Items): boolean {
+    if (next === this.#items) return false;
     this.#items = next;
     this.#digests = undefined;
-    return hasChanged;
+    return true;
   }
 
   #delete(key: string): void {
@@ -140,6 +175,10 @@ export function bucketOf(key: string): string {
 
 function indexed(item: Observation): Indexed {
   return { ...item, hash: hash("sha256", textOf(item)), bucket: bucketOf(item.key) };
+}
+
+function newIn(next: Items, before: Items): Indexed[] {
+  return [...next.values()].filter((item) => before.get(item.key) !== item);
 }
 
 function newestFirst(a: Indexed, b: Indexed): number {

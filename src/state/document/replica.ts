@@ -125,7 +125,7 @@ export class Replica implements EntrySource {
     return this.automerge.hasHeads(heads.filter((head) => !this.#digests.includes(head)));
   }
 
-  /** The edits are on disk when this returns. Throws DISK_FULL. */
+  /** The edits are on disk when this returns, except this member's facts on a full disk. Throws DISK_FULL. */
   change(edits: readonly Edit[]): void {
     if (!this.hasVersions) return void this.automerge.change(edits);
     const { rules } = this.#options;
@@ -139,12 +139,16 @@ export class Replica implements EntrySource {
       this.automerge.change(settings);
     }
     const observed = edits.flatMap((edit) => (isObserved(edit) ? this.#stamped(edit) : []));
-    if (observed.length > 0 && this.observations.merge(observed)) this.#deps.onChange(true);
+    if (observed.length === 0) return;
+    // A member with a full disk must still be able to report that it has given up the virtual IP.
+    const areOwnFacts = observed.every(({ key }) => key === keyOf.node(this.#options.self));
+    if (areOwnFacts ? this.observations.mergeRecoverable(observed) : this.observations.merge(observed))
+      this.#deps.onChange(true);
   }
 
-  /** Merges another member's observations. Throws DISK_FULL. */
+  /** Merges another member's observations. */
   observe(items: readonly Observation[]): void {
-    if (items.length > 0 && this.observations.merge(items)) this.#deps.onChange(false);
+    if (items.length > 0 && this.observations.mergeRecoverable(items)) this.#deps.onChange(false);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, rm } from "node:fs/promises";
+import { constants, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { z } from "zod";
@@ -201,9 +201,13 @@ export async function waitIngressServing(deps: Pick<DaemonDeps, "paths">, wait: 
   });
 }
 
-/** Sets whether this node keeps the virtual IP if another host holds it too. keepalived watches the file. */
+/**
+ * Sets whether this node keeps the virtual IP if another host holds it too. keepalived watches the file. The value is
+ * overwritten in place, in one write of constant length, so that a host with a full disk can still give the address up.
+ */
 export function setPrecedence(deps: Pick<DaemonDeps, "paths">, change: PriorityChange): Promise<void> {
-  return writeFileAtomic(precedenceFileOf(deps.paths), `${change}\n`);
+  const flag = constants.O_WRONLY | constants.O_CREAT;
+  return writeFile(precedenceFileOf(deps.paths), `${String(change).padEnd(2)}\n`, { flag, mode: 0o600 });
 }
 
 /** Whether haproxy answers a command on its socket. */

@@ -1,3 +1,4 @@
+import { statfs } from "node:fs/promises";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
@@ -8,6 +9,9 @@ import { hasPackage } from "../../../node/services/service-packages.ts";
 import { hasWorkingStorage } from "../../cluster/services/probes.ts";
 import { haproxyAnswers } from "./daemons.ts";
 import { type GatewayObservation, SilentGateway } from "./silent-gateway.ts";
+
+/** A gateway writes its configuration when it starts, and Samba writes its databases for every connection. */
+const gatewayBytes = 16 * 2 ** 20;
 
 /** Why this host could not start a gateway that follows the virtual IP; undefined if it could start all of them. */
 export async function findObstacle(
@@ -20,6 +24,8 @@ export async function findObstacle(
     if (spec === null || !isFollowing(kinds, kind.type, services) || daemons.of(kind).isHere) continue;
     const missing = kind.packages.filter((one) => !hasPackage(one)).map(({ name }) => name);
     if (missing.length > 0) return `the ${kind.title} needs these packages: ${missing.join(", ")}`;
+    const { bfree, bsize } = await statfs(member.deps.cephNode.deps.paths.run);
+    if (bfree * bsize < gatewayBytes) return `its system disk has no space for the ${kind.title}`;
     for (const port of kind.listensAt?.(kind.configFor(spec, member.self)).ports ?? []) {
       // Binding the port could make a starting gateway fail. The gateway may also have started during the check.
       if ((await listens({ host: "127.0.0.1", port })) && !daemons.of(kind).isHere)

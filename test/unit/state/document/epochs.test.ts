@@ -40,6 +40,26 @@ const settingsOf = ({ document }: TestNode) => document.view().settings;
 const lostOn = ({ document }: TestNode) => document.lostEdits().map(({ text }) => text);
 
 describe("observations", () => {
+  test("reach and leave a member with a full disk, and are stored once it has space", async () => {
+    const [full, other] = await converted();
+    const large = { disks: "x".repeat(30_000) };
+    const limitTo = (pages: unknown) => full.store.db.exec(`PRAGMA max_page_count = ${pages}`);
+    full.store.db.exec("VACUUM");
+    limitTo(full.store.db.prepare("PRAGMA page_count").get()?.page_count);
+    full.document.setFacts(facts("full", large));
+    other.document.setFacts(facts("other", large));
+    // A hold on a restore is an observation too, and its writer relies on it being on disk.
+    expect(() => run.put(full.document, 1, "hold")).toThrow(expect.objectContaining({ code: "DISK_FULL" }));
+    await synchronise(full, other);
+    const names = ({ document }: TestNode) => Object.values(document.view().nodes).map(({ name }) => name);
+    expect([names(full).sort(), names(other).sort()]).toEqual(Array(2).fill(["full", "other"]));
+
+    limitTo(1_000_000);
+    run.put(full.document, 1, "hold");
+    full.restart();
+    expect(names(full).sort()).toEqual(["full", "other"]);
+  });
+
   test("leave no history, and are durable and replicated", async () => {
     const [a, b] = await converted();
     const { changes } = a.document.size();
