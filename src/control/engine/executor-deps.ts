@@ -11,7 +11,8 @@ import type { PlannerDeps } from "./planner-deps.ts";
 /** Ceph's secrets, which are stored in etcd. */
 export type CephSecrets = Readonly<z.infer<typeof bootstrapPayload>>;
 
-export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable" | "removals" | "services"> {
+export interface ExecutorDeps
+  extends Pick<PlannerDeps, "ceph" | "isUnreachable" | "members" | "removals" | "services"> {
   /**
    * Returns Ceph's secrets, and creates them at the first call. The write to etcd succeeds only while this node holds
    * the lease.
@@ -39,8 +40,6 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isUnreachable"
    * acknowledge a cancellation.
    */
   readonly isGone: (peer: PeerId) => boolean;
-  /** Whether the node has been offline for so long that other members take over its services. */
-  readonly hasLostServices: (peer: PeerId) => boolean;
   /** Whether the mesh is connected to the node at this moment. */
   readonly isConnected: (peer: PeerId) => boolean;
   /**

@@ -34,7 +34,18 @@ export const daemonExecutors =
     const mustMove = (type: string, host: PeerId): boolean =>
       deps.isUnreachable(host) &&
       (isFollowing(registry, type, deps.services()) ||
-        (deps.hasLostServices(host) && isMovable(registry, type, host, deps.services())));
+        (deps.members().some(({ peer, servicesLost }) => peer === host && servicesLost) &&
+          isMovable(registry, type, host, deps.services())));
+
+    /** Whether a gateway follows the virtual IP, and the address has moved from this host to another. */
+    const isLeftBehind = (type: string, host: PeerId | null): boolean => {
+      const holders = deps.members().filter(({ alive, virtualIps = [] }) => alive && virtualIps.length > 0);
+      return (
+        holders.length > 0 &&
+        holders.every(({ peer }) => peer !== host) &&
+        isFollowing(registry, type, deps.services())
+      );
+    };
 
     const deploy: Executor = async (entry, signal) => {
       const body = daemonBody.parse(entry.body);
@@ -67,7 +78,11 @@ export const daemonExecutors =
         if (reply === null) return withdraw(entry, outdated, signal);
       } catch (error) {
         if (!signal.aborted && !isDesired()) return withdraw(entry, outdated, signal);
-        if (!permanentErrors.some((code) => isMicrocephError(error, code))) throw error;
+        if (!permanentErrors.some((code) => isMicrocephError(error, code))) {
+          // A host with a full disk can neither start the gateway nor record a withdrawal.
+          if (!signal.aborted && isLeftBehind(body.type, entry.agent)) return hostLost;
+          throw error;
+        }
         // Retrying on this host would fail again, so withdraw the decision. The job that requested the daemon shows the
         // error to the operator, and the planner may choose another host.
         return withdraw(entry, messageOf(error), signal);

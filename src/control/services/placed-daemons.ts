@@ -30,7 +30,7 @@ export interface DaemonDecision {
 
 /**
  * The result that the journal records for a deployment whose host failed before it replied. Nobody knows whether the
- * daemon runs on that host, so the service's planner removes the daemon or deploys it again.
+ * daemon runs on that host, so the service's planner then proposes to remove the daemon.
  */
 export const unconfirmed = { unconfirmed: true };
 

@@ -34,12 +34,12 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
     const deployed = deployedDaemons(kind, entries).filter(({ handle, number }) => isHost(handle, number));
     if (spec === null && deployed.length === 0) return [];
 
-    const placed = deployed.map((daemon) => ({
-      handle: daemon.handle,
-      open: daemon.open,
-      // No configuration has the empty fingerprint, so a daemon in doubt is deployed again if its host returns in time.
-      settings: isInDoubt(daemon, entries) ? "" : kind.fingerprint(daemon.config),
+    const placed = deployed.map(({ handle, open, config }) => ({
+      handle,
+      open,
+      settings: kind.fingerprint(config),
     }));
+    const inDoubt = new Set(deployed.flatMap((daemon) => (isInDoubt(daemon, entries) ? daemon.handle : [])));
     const isUpToDate = ({ peer, handle }: PlannedMember): boolean =>
       spec !== null &&
       placed.some((one) => one.handle === handle && one.settings === desiredFingerprint(kind, spec, peer));
@@ -64,7 +64,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
           handle,
           zone,
           alive,
-          leaving: leaving !== null || rules.excluded?.has(handle) === true,
+          leaving: leaving !== null || inDoubt.has(handle) || rules.excluded?.has(handle) === true,
           lost: servicesLost || rules.lost?.has(handle) === true,
           refusals: refusals(handle),
           memoryShortfall,

@@ -162,7 +162,7 @@ export class VoterControl {
           lost: lostForGood(journal.entries()),
         }),
       isUnreachable,
-      hasLostServices: (peer) => plannedMembers(runtime).some((one) => one.peer === peer && one.servicesLost),
+      members: () => plannedMembers(runtime),
       isConnected: (peer) => peer === runtime.self || mesh.connectionCount(peer) > 0,
       callMs,
     };

@@ -115,7 +115,7 @@ export class Observations {
    */
   merge(items: readonly Observation[], alongside?: () => void): boolean {
     const next = this.#mergedWith(items);
-    if (next !== this.#items || alongside !== undefined) this.#save(next, alongside);
+    if (next !== this.#saved || alongside !== undefined) this.#save(next, alongside);
     return this.#adopt(next);
   }
 

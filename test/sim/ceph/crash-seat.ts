@@ -131,7 +131,7 @@ export function sitDown(parts: VoterParts): Seat {
     isGone: (peer) =>
       isGoneForGood(peer, { members: members(), removed: runtime.journal.tombstones(), lost: new Set() }),
     isUnreachable,
-    hasLostServices: () => false,
+    members,
     isConnected: (peer) => !isUnreachable(peer),
     nextSecrets: async (entry) =>
       (await decider.ensureSecret(`ceph-after-${entry.id}`, makeSecrets)) as unknown as CephSecrets,

@@ -43,6 +43,7 @@ let working: Promise<void>;
 
 /** Whether the agent's host has failed, and whether the mesh reaches it. */
 let isPastGrace = false;
+let holder: string | undefined;
 let isAway: boolean;
 let isConnected: boolean;
 
@@ -106,6 +107,7 @@ beforeEach(() => {
   working = Promise.resolve();
   isAway = false;
   isPastGrace = false;
+  holder = undefined;
   isConnected = true;
 });
 
@@ -148,7 +150,11 @@ const deps: ExecutorDeps = {
   },
   isGone: () => false,
   isUnreachable: () => isAway,
-  hasLostServices: () => isPastGrace,
+  members: () =>
+    [agent, "other"].map((peer) => ({
+      ...{ peer, alive: true, servicesLost: isPastGrace },
+      virtualIps: peer === holder ? [{}] : [],
+    })) as never,
   isConnected: () => isConnected,
   nextSecrets: async () => ({ adminKey: "admin", monKey: "mon" }),
   storeSecrets: async () => undefined,
@@ -624,4 +630,20 @@ describe("the deployment of a gateway whose host has failed", () => {
     isPastGrace = true;
     await expect(deploy({ targets: [agent], count: 0 })).rejects.toMatchObject({ code: "PEER_UNREACHABLE" });
   });
+});
+
+it("ends a failing deployment once the virtual IP has left its host", async () => {
+  const settings = { cluster: "share", port: 2049, bind: null, minVersion: 1 };
+  services = {
+    nfs: { ...settings, targets: [], count: 1, followsVip: true },
+    ingress: { vip: "192.0.2.10", prefix: 24, port: 80, targets: [], count: 2 },
+  };
+  const deploy = () => {
+    answers.push(new MicrocephError("DISK_FULL", "no free space"));
+    return run(kinds.daemon, { type: "nfs", handle: "n1", ...settings, rank: 0 });
+  };
+  holder = agent;
+  await expect(deploy()).rejects.toMatchObject({ code: "DISK_FULL" });
+  holder = "other";
+  expect(await deploy()).toMatchObject({ state: "done", result: { unconfirmed: true } });
 });

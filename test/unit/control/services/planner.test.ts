@@ -45,6 +45,6 @@ it("a virtual IP in another network is placed at once", async () => {
   expect(await ingress("198.51.100.10")(0, "192.0.2.1")).toEqual(["ingress.n2"]);
 });
 
-it("deploys a daemon again if its host returns after an unconfirmed deployment", async () => {
-  expect(await ingress("192.0.2.10", { unconfirmed: true })(0, "192.0.2.1")).toEqual(["ingress.n1"]);
+it("replaces a daemon whose deployment is unconfirmed, even if its host has returned", async () => {
+  expect(await ingress("192.0.2.10", { unconfirmed: true })(0, "192.0.2.1")).toEqual(["ingress.n2"]);
 });
