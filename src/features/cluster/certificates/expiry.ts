@@ -9,6 +9,12 @@ export const warningMs = 14 * dayMs;
 /** This software did not exist earlier, so a clock that shows an earlier time has been reset. */
 export const earliestRealTime = Date.UTC(2026, 0);
 
+/**
+ * A host without a battery for its clock starts with an old date. In a cluster with one voter, no other clock outvotes
+ * it, so a self-signed certificate that is not yet valid is kept for this long after microcephd has started.
+ */
+export const clockSettleMs = 900_000;
+
 /** The first and the last moment at which a certificate is valid, in epoch milliseconds. */
 export interface Validity {
   readonly from: number;

@@ -4,7 +4,7 @@ import type { CertificatePair } from "../../../control/services/given-certificat
 import { nextVersion } from "../../../state/secret-store/merging.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
 import { covers } from "./authority.ts";
-import { isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
+import { clockSettleMs, earliestRealTime, isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
 import { issueServerCertificate } from "./issue.ts";
 import { type CertificateStore, certificateOf, type HostNames, isInstalled } from "./own-certificate.ts";
 import { type Authority, type CertificateState, type HostCertificate, hostCertificate } from "./state.ts";
@@ -49,6 +49,8 @@ export class ServedCertificates {
   #byAddress: readonly HostCertificate[];
   /** By the steady clock. */
   #noRenewalBefore = -Infinity;
+  /** The first reconciliation, by the steady clock. */
+  #startedAt = Infinity;
 
   constructor(deps: ServedCertificateDeps) {
     this.#deps = deps;
@@ -74,6 +76,7 @@ export class ServedCertificates {
 
   async #reconcile(hasAccounts: boolean): Promise<void> {
     const { replica, sharedHosts, now, steadyNow } = this.#deps;
+    this.#startedAt = Math.min(this.#startedAt, steadyNow());
     await this.#loadOwn();
     if (!replica.isCurrent) return;
     const { authority, certificates } = replica.state;
@@ -88,27 +91,30 @@ export class ServedCertificates {
   /** The voters' clocks decide, so that members whose clocks differ do not replace each other's certificates. */
   async #renewShared(): Promise<void> {
     const { majorityTime, now, steadyNow } = this.#deps;
-    if (this.#sharedDueAt(now()).length === 0) return;
+    if (this.#sharedDueAt(now(), true).length === 0) return;
     this.#noRenewalBefore = steadyNow() + clockCheckMs;
-    const time = await majorityTime();
-    if (time === null) return;
-    const due = this.#sharedDueAt(time);
+    const agreed = await majorityTime();
+    const isAgreed = agreed !== null && agreed >= earliestRealTime;
+    // Without the voters' time, this member still renews a certificate that is about to expire by its own clock.
+    const time = isAgreed ? agreed : now();
+    const due = this.#sharedDueAt(time, isAgreed);
     if (due.length === 0) return;
     this.#noRenewalBefore = steadyNow() + renewalPauseMs;
     await this.#issueShared(due, time);
   }
 
   /** The shared hosts whose certificates need renewal at this time. */
-  #sharedDueAt(time: number): string[] {
-    const { replica, sharedHosts, mayHaveOlderMembers } = this.#deps;
+  #sharedDueAt(time: number, isAgreed: boolean): string[] {
+    const { replica, sharedHosts, mayHaveOlderMembers, steadyNow } = this.#deps;
     const { authority, certificates } = replica.state;
     return sharedHosts().filter((host) => {
       const existing = existingFor(host, certificates, authority);
       if (existing === undefined || !isDue(existing, time)) return false;
-      // An older member whose clock is still ahead would undo the replacement, and browsers would warn each time.
-      const isSelfSignedAhead =
-        existing.issuer === null && isNotYetValid(validityOf(existing.certificate), time);
-      return !(isSelfSignedAhead && mayHaveOlderMembers());
+      if (!isNotYetValid(validityOf(existing.certificate), time)) return true;
+      // Browsers warn after each replacement of a self-signed certificate. An older member whose clock is still ahead
+      // would undo the replacement.
+      const isSettled = steadyNow() - this.#startedAt >= clockSettleMs && !mayHaveOlderMembers();
+      return isAgreed && (existing.issuer !== null || isSettled);
     });
   }
 

@@ -3,7 +3,7 @@ import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { managers } from "../../../control/services/fail-over.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { majorityTime } from "../../../node/member/voter-clocks.ts";
-import { isNotYetValid, validityOf } from "../certificates/expiry.ts";
+import { clockSettleMs, isNotYetValid, validityOf } from "../certificates/expiry.ts";
 import { localEndpoint, type ModuleEndpoint } from "./probe.ts";
 
 const checkIntervalMs = 300_000;
@@ -31,19 +31,21 @@ export interface DashboardCertificateDeps {
  */
 export class DashboardCertificate {
   readonly #deps: DashboardCertificateDeps;
-  #checkedAt = -Infinity;
+  /** By the steady clock. */
+  #nextCheckAt: number;
   /** The fingerprint of the last replaced certificate. It stays in use if the operator has set it for one manager. */
   #replaced: string | null = null;
 
   constructor(deps: DashboardCertificateDeps) {
     this.#deps = deps;
+    this.#nextCheckAt = deps.steadyNow() + clockSettleMs;
   }
 
   async reconcile(signal: AbortSignal): Promise<void> {
     const deps = this.#deps;
     const ceph = deps.ceph();
-    if (ceph === null || deps.steadyNow() - this.#checkedAt < checkIntervalMs) return;
-    this.#checkedAt = deps.steadyNow();
+    if (ceph === null || deps.steadyNow() < this.#nextCheckAt) return;
+    this.#nextCheckAt = deps.steadyNow() + checkIntervalMs;
     const endpoint = await deps.endpoint(signal);
     const served = endpoint && (await presentedCertificate(endpoint));
     if (served === null || !isGenerated(served) || served.fingerprint256 === this.#replaced) return;

@@ -344,6 +344,24 @@ describe("a shared self-signed certificate", () => {
     expect(await round()).toEqual([issued, issued]);
   });
 
+  it("is kept while the only voter has just started with an old date", async () => {
+    const [cluster, n1, first] = await twoMembers();
+    cluster.time += aheadMs;
+    await first.reconcile({ hasAccounts: true });
+    const issued = n1.replica.state;
+    cluster.time -= aheadMs;
+    cluster.uptime += 300_000;
+    await first.reconcile({ hasAccounts: true });
+    expect(n1.replica.state).toEqual(issued);
+  });
+
+  it.each([null, 0])("is renewed before it expires, although the voters' time is %s", async (time) => {
+    const { clocks, cluster, round, issued } = await sharing(0);
+    clocks.majorityTime = () => time;
+    cluster.time += 800 * 86_400_000;
+    expect(await round()).not.toContain(issued);
+  });
+
   it("is renewed before it expires, also beside an older member", async () => {
     const { clocks, cluster, round, issued } = await sharing(0);
     clocks.hasOlderMembers = true;

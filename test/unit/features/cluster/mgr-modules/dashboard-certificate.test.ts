@@ -54,8 +54,8 @@ async function dashboard(change: Partial<typeof correctedClocks> = {}) {
     steadyNow: () => uptime,
   });
   /** Returns the commands with which this run has changed Ceph. */
-  const reconcile = async (): Promise<string[]> => {
-    uptime += 3_600_000;
+  const reconcile = async (afterMs = 3_600_000): Promise<string[]> => {
+    uptime += afterMs;
     await certificate.reconcile(new AbortController().signal);
     return commands.splice(0);
   };
@@ -66,6 +66,10 @@ it("replaces a generated certificate that is not yet valid, and does not repeat 
   const { reconcile } = await dashboard();
   expect(await reconcile()).toEqual(replacement);
   expect(await reconcile()).toEqual([]);
+});
+
+it("gives a host that has just started time to set its clock", async () => {
+  expect(await (await dashboard()).reconcile(60_000)).toEqual([]);
 });
 
 it("completes a replacement that was interrupted before the dashboard loaded the certificate", async () => {
