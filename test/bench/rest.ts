@@ -1,7 +1,7 @@
 // What three voters with OSDs take while nothing happens, beside three bare libp2p hosts and three bare etcds.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -87,6 +87,12 @@ export const bench: Bench = {
         processesOfProgram(processesOf(lab.hosts.node(node).holder), program).map(({ pid }) => pid),
       );
     const daemons = pidsOf("daemon");
+    // The guard runs as `ceph --version`, so only its process name identifies it.
+    const guards = pidsOf("ceph").filter((pid) =>
+      readFileSync(`/proc/${pid}/comm`, "utf8").startsWith("disk-guard-"),
+    );
+    if (guards.length !== nodes.length)
+      throw new Error(`found ${guards.length} guards on ${nodes.length} nodes`);
     const reference = "a bare libp2p host";
     const comparisons: Comparison[] = [
       {
@@ -100,6 +106,14 @@ export const bench: Bench = {
         ...{ title: "largest daemon, resident memory", unit: "MB", reference, aim: 1.1 },
         ours: async () => Math.max(...daemons.map(residentMB)),
         theirs: async () => Math.max(...hosts.map(residentMB)),
+      },
+      {
+        ...{ title: "guard of the system disk, processor time", unit: "s/min", reference: "" },
+        ours: (signal) => load(guards, signal),
+      },
+      {
+        ...{ title: "largest guard of the system disk, resident memory", unit: "MB", reference: "" },
+        ours: async () => Math.max(...guards.map(residentMB)),
       },
     ];
     const kept = stack.move();

@@ -49,8 +49,11 @@ const tunables: ReadonlyMap<string, Tunable> = new Map(
   }),
 );
 
-/** Estimates for the processes that have no memory target. `ownBytes` covers microcephd, its etcd and its Ceph client. */
-const ownBytes = 256 * mib;
+/**
+ * Estimates for the processes that have no memory target. `ownBytes` covers microcephd, its etcd, its Ceph client, and
+ * 24 MiB for the guard of the system disk.
+ */
+const ownBytes = 280 * mib;
 const managerBytes = 384 * mib;
 const serviceBytes = 256 * mib;
 

@@ -22,8 +22,8 @@ it.each([
 
 it.each([
   [2048, "overcommitted", [896, 896, 640, 384, 128, 256]],
-  [4096, "tight", [917, 917, 642, 384, 135, 256]],
-  [8192, "ok", [2097, 2097, 799, 384, 598, 256]],
+  [4096, "tight", [909, 909, 641, 384, 132, 256]],
+  [8192, "ok", [2093, 2093, 796, 384, 591, 256]],
   [32_768, "ok", [4096, 4096, 2048, 384, 4096, 256]],
 ])("finds a host with %i MiB, two OSDs and every other daemon %s", (total, state, targets) => {
   expect(planMemory(defaultBudget(total * mib), fullHost)).toMatchObject({
@@ -33,9 +33,9 @@ it.each([
 });
 
 it("gives the other daemons what remains beside an operator's value", () => {
-  // Of 6144 MiB, microcephd takes 256 and the first OSD 3600. The second OSD needs 1.2 times its target.
+  // Of 6144 MiB, microcephd takes 280 and the first OSD 3600. The second OSD needs 1.2 times its target.
   const { targets } = planMemory(6144 * mib, [{ type: "osd", fixedBytes: 3000 * mib }, { type: "osd" }]);
-  expect(targets).toEqual([3000 * mib, 1906 * mib]);
+  expect(targets).toEqual([3000 * mib, 1886 * mib]);
 });
 
 it("plans again from published facts without freezing the budget's own targets", () => {

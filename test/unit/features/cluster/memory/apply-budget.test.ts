@@ -73,7 +73,7 @@ it("writes to a daemon only when its target has to change", async () => {
   expect(osd.injections).toBe(0);
   await round(2000, ["osd.0"]);
   await round(2000, ["osd.0"]);
-  expect(osd).toMatchObject({ defaultMib: 1453, injections: 1 });
+  expect(osd).toMatchObject({ defaultMib: 1433, injections: 1 });
   await round(16_000, ["osd.0"]);
   expect(osd).toMatchObject({ defaultMib: 4096, injections: 2 });
 });
@@ -83,7 +83,7 @@ it("keeps counting the operator's value of a daemon that has stopped answering",
   fixed.operatorMib = 3000;
   const other = startDaemon("osd.1", "osd_memory_target", 4096);
   const first = await round(6144, ["osd.0", "osd.1"]);
-  expect([first.isComplete, fixed.injections, other.defaultMib]).toEqual([true, 0, 1906]);
+  expect([first.isComplete, fixed.injections, other.defaultMib]).toEqual([true, 0, 1886]);
   rmSync(join(directory, "osd.0"));
   expect(await round(6144, ["osd.0", "osd.1"], first.operatorValues)).toEqual({
     ...first,
@@ -98,7 +98,7 @@ it("holds a monitor's target back until the monitor would honour it", async () =
     { type: "mon", count: 1, bytes: 2048 * mib, source: "pending" },
   ]);
   monitor.tunesCache = true;
-  expect([(await round(1024, ["mon.n1"])).isComplete, monitor.defaultMib]).toEqual([true, 1024]);
+  expect([(await round(1024, ["mon.n1"])).isComplete, monitor.defaultMib]).toEqual([true, 1000]);
 });
 
 it("counts a service with several units once, by its own estimate", async () => {

@@ -8,11 +8,11 @@ const host = { budgetBytes: 5000 * mib, daemons: [monitor] };
 it("warns first that the caches are small, then that the next OSD is too many, and then of overcommitment", () => {
   expect(newOsdWarnings(host, 1)).toEqual([]);
   expect(newOsdWarnings(host, 2).join()).toMatch(
-    /short of memory: 5\.55 GiB is recommended.*are small\. Run/,
+    /short of memory: 5\.57 GiB is recommended.*are small\. Run/,
   );
   expect(newOsdWarnings(host, 4).join()).toContain("The node does not have enough memory for another OSD.");
   expect(newOsdWarnings(host, 5).join()).toMatch(
-    /^with 5 OSDs, this node is overcommitted.* at least 5\.8\d GiB/,
+    /^with 5 OSDs, this node is overcommitted.* at least 5\.90 GiB/,
   );
 });
 
