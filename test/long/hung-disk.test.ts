@@ -161,6 +161,20 @@ rootSuite("a disk that hangs", "block devices", () => {
     await recovered();
   }, 600_000);
 
+  it("is taken down although the manager and microcephd have restarted since it began to hang", async () => {
+    // A microcephd that starts reads the placement groups within seconds. Both writes block for ten seconds.
+    await lab.kill("n2", "daemon");
+    await lab.start("n2");
+    await lab.fault("n2", diskOf("n2"), "hang");
+    expect([await write(), await write()]).toEqual([false, false]);
+    await lab.kill("n2", "daemon");
+    await cluster.ceph("n1", "mgr", "fail");
+    await lab.start("n2");
+    await writesResume();
+    await reported([diskOf("n2")], /was taken down/);
+    await recovered();
+  }, 600_000);
+
   it("is named if it holds only a DB", async () => {
     await lab.fault("n3", dbDisk, "hang");
     await writesResume();

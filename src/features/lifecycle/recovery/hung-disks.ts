@@ -9,13 +9,16 @@ import { GroupHistory } from "../../../ceph/placement/group-history.ts";
 import { isServedWithout } from "../../../ceph/placement/hung-osds.ts";
 import type { Placement } from "../../../ceph/placement/placement-model.ts";
 import { readReported } from "../../../ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { type HungOsd, isHung } from "../../../health/osd-faults.ts";
 import type { OsdId } from "../../../ids/ids.ts";
+import type { Json } from "../../../ids/json.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
+import type { LocalStore } from "../../../state/store/local-store.ts";
 
 const sampleIntervalMs = 2_000;
 /**
@@ -34,6 +37,7 @@ const historyIntervalMs = 600_000;
 const urgentHistoryIntervalMs = 60_000;
 const retryMs = 6_000;
 const callTimeoutMs = 10_000;
+const historyKey = "hung-disks/groups";
 
 const links = { data: "block", db: "block.db", wal: "block.wal" } as const;
 
@@ -55,6 +59,7 @@ export interface HungDiskDeps {
   /** Whether the last OSD map that this node has seen lists the OSD as down. */
   readonly isDown: (osd: OsdId) => boolean;
   readonly report: (hung: readonly HungOsd[]) => void;
+  readonly store: Pick<LocalStore, "get" | "put">;
   /** Sends SIGKILL. */
   readonly kill: (pid: number) => void;
   readonly steadyNow: () => number;
@@ -67,8 +72,7 @@ export interface HungDiskDeps {
  * heartbeats, so Ceph leaves it up, and every write to it waits.
  *
  * The OSD is killed and marked down. Its process cannot exit while it waits for the disk, but it never runs again, so it
- * cannot rejoin. When the disk answers, the process exits and its supervisor restarts it. Nothing is stored, and nothing
- * has to be undone.
+ * cannot rejoin. When the disk answers, the process exits and its supervisor restarts it. Nothing has to be undone.
  */
 export class HungDiskWatch {
   readonly #deps: HungDiskDeps;
@@ -81,7 +85,7 @@ export class HungDiskWatch {
    */
   readonly #probing = new Map<string, number>();
   readonly #failedProbes = new Map<string, { readonly at: number; readonly error: string }>();
-  readonly #history = new GroupHistory();
+  #history: GroupHistory | null = null;
   #historyRead = { at: -Infinity, hasSucceeded: false };
   #hasSampled = false;
   #judgedAt = -Infinity;
@@ -140,15 +144,21 @@ export class HungDiskWatch {
     return hung.length > 0;
   }
 
-  /** Reads the placement groups if that is due, so that their state is known even after a manager failover. */
+  /**
+   * Reads the placement groups if that is due, and stores them. Their state is then known even after both the
+   * manager and microcephd have restarted.
+   */
   async recordGroups(call: CallOptions): Promise<void> {
     const at = this.#deps.steadyNow();
     const isUrgent = !this.#historyRead.hasSucceeded || this.#stalls(retryMs).length > 0;
     const intervalMs = isUrgent ? urgentHistoryIntervalMs : historyIntervalMs;
     if (this.#parts.length === 0 || at - this.#historyRead.at < intervalMs) return;
     this.#historyRead = { at, hasSucceeded: false };
-    this.#history.record(await this.#deps.placement.read(call));
+    const { placement, store } = this.#deps;
+    const groups = this.#record(await placement.read(call)).toStored();
     this.#historyRead = { at, hasSucceeded: true };
+    const stored = { osds: this.#parts.map(({ uuid }) => uuid), groups };
+    if (!isDeepStrictEqual(stored, store.get(historyKey))) store.put(historyKey, stored);
   }
 
   /** Takes down each OSD whose disk has hung for long enough, if the other OSDs can serve its data. */
@@ -165,8 +175,7 @@ export class HungDiskWatch {
       ...this.#stalls(hungAfterMs).map(({ osd }) => osd),
     ];
     const snapshot = await readReported(placement, call, hung());
-    const history = this.#history;
-    history.record(snapshot);
+    const history = this.#record(snapshot);
     const { osds } = await ceph.osdDump(call);
     // The uuid is compared too, because another OSD may have been given the number of a purged one.
     for (const { id: osd, uuid } of osds.filter(({ up }) => up)) {
@@ -177,6 +186,18 @@ export class HungDiskWatch {
       if (isSafe) await this.#killAndMarkDown(osd, uuid, ceph, call);
       else this.#needed.add(uuid);
     }
+  }
+
+  #record(snapshot: PlacementSnapshot): GroupHistory {
+    this.#history ??= this.#storedHistory();
+    this.#history.record(snapshot);
+    return this.#history;
+  }
+
+  /** The stored readings belong to this Ceph cluster only if this node still has one of the OSDs that it had then. */
+  #storedHistory(): GroupHistory {
+    const { osds = [], groups } = this.#deps.store.get<{ osds: string[]; groups: Json }>(historyKey) ?? {};
+    return new GroupHistory(this.#parts.some(({ uuid }) => osds.includes(uuid)) ? groups : undefined);
   }
 
   /** If microcephd dies between the two steps, the killed OSD misses its heartbeats, and Ceph marks it down. */
@@ -236,7 +257,7 @@ export class HungDiskWatch {
 
 /** The watch of a member, and the reconciler that runs it. */
 export function watchHungDisks(member: MemberContext): { watch: HungDiskWatch; reconciler: Reconciler } {
-  const { cephNode, steadyNow, now, log } = member.deps;
+  const { cephNode, store, steadyNow, now, log } = member.deps;
   const watch = new HungDiskWatch({
     daemons: cephNode.deps,
     placement: cephNode.placement,
@@ -244,6 +265,7 @@ export function watchHungDisks(member: MemberContext): { watch: HungDiskWatch; r
     hungOsds: () => hungOsds(member),
     isDown: (osd) => member.cephView.osds?.get(osd)?.up === false,
     report: (hung) => member.reconcilers.reportHungDisks(hung),
+    store,
     kill: (pid) => process.kill(pid, "SIGKILL"),
     steadyNow,
     now,
@@ -265,7 +287,7 @@ export function watchHungDisks(member: MemberContext): { watch: HungDiskWatch; r
   );
   const recording = new PeriodicTask(
     (signal) => watch.recordGroups({ deadlineMs: callTimeoutMs, signal }),
-    (error) => log.debug({ error: messageOf(error) }, "could not read the placement groups"),
+    (error) => log.debug({ error: messageOf(error) }, "could not record the placement groups"),
   );
   const tasks = [sampling, takingDown, recording];
   const run = async (signal: AbortSignal): Promise<void> => {

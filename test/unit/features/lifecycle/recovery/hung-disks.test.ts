@@ -7,6 +7,7 @@ import type { UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
 import { HungDiskWatch } from "../../../../../src/features/lifecycle/recovery/hung-disks.ts";
 import type { HungOsd } from "../../../../../src/health/osd-faults.ts";
 import type { runProgram } from "../../../../../src/process/run-program.ts";
+import { LocalStore } from "../../../../../src/state/store/local-store.ts";
 import { placementOf, snapshotOf } from "../../../../support/placement.ts";
 import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 
@@ -24,6 +25,7 @@ let actions: string[];
 let probe: "hangs" | "answers" | "fails" | "never starts";
 let probed: (string | undefined)[];
 let current: typeof snapshot;
+let store: LocalStore;
 
 const run: typeof runProgram = async (_program, _args, { env, onLine }) => {
   probed.push(env?.MICROCEPH_PROBED_DEVICE);
@@ -76,6 +78,15 @@ beforeEach(async () => {
   await writeFile(join(home, "ready"), "");
   await writeFile(join(home, "fsid"), "own\n");
   for (const link of ["block", "block.db"]) await symlink("/dev/null", join(home, link));
+  store = LocalStore.open(join(node.deps.paths.data, "state.db"));
+  await startWatch();
+});
+afterEach(() => {
+  store.close();
+  return node.remove();
+});
+
+async function startWatch(): Promise<void> {
   const status = async (): Promise<UnitStatus> => ({ pid: 4242 }) as UnitStatus;
   watch = new HungDiskWatch({
     daemons: { ...node.deps, run, runner: { ...node.deps.runner, status } },
@@ -90,13 +101,13 @@ beforeEach(async () => {
     report: (hung) => {
       reported = hung;
     },
+    store,
     kill: (pid) => actions.push(`kill ${pid}`),
     steadyNow: () => world.now,
     now: () => world.now,
   });
   await watch.findDevices();
-});
-afterEach(() => node.remove());
+}
 
 describe("a disk that hangs", () => {
   it.each([
@@ -130,8 +141,30 @@ describe("a disk that hangs", () => {
     expect(warn).toHaveBeenCalledTimes(outcome === "fails" ? 1 : 0);
   });
 
-  it.each([true, false])("is judged by an earlier reading after a manager failover: %s", async (wasRead) => {
-    if (wasRead) await watch.recordGroups({});
+  const readAndRestart = async (meanwhile?: () => Promise<void>): Promise<void> => {
+    await watch.recordGroups({});
+    await meanwhile?.();
+    await startWatch();
+  };
+  const replaceOsd = async (): Promise<void> => {
+    world.uuid = "new";
+    await writeFile(join(node.deps.paths.dataDir("osd", 3), "fsid"), "new\n");
+  };
+
+  it("stores a reading only if it has changed", async () => {
+    const put = vi.spyOn(store, "put");
+    await readAndRestart();
+    await watch.recordGroups({});
+    expect(put).toHaveBeenCalledOnce();
+  });
+
+  it.each<[string, () => Promise<void>, string[]]>([
+    ["no reading", async () => undefined, []],
+    ["an earlier reading", () => watch.recordGroups({}), takenDown],
+    ["a reading from before microcephd restarted", readAndRestart, takenDown],
+    ["a reading that may be of another cluster", () => readAndRestart(replaceOsd), []],
+  ])("is judged after a manager failover, with %s", async (_, prepare, expected) => {
+    await prepare();
     const forgotten = { state: "unknown", up: [], acting: [], complete: [] };
     current = {
       ...snapshot,
@@ -141,9 +174,10 @@ describe("a disk that hangs", () => {
         groups: pool.groups.map((group) => ({ ...group, ...forgotten })),
       })),
     };
+    await watch.recordGroups({});
     await count(dataStack, 0, 1);
     await pass(46);
-    expect(actions).toEqual(wasRead ? takenDown : []);
+    expect(actions).toEqual(expected);
   });
 
   it("keeps its OSD up for as long as another host's disk hangs", async () => {
