@@ -5,7 +5,7 @@ import type { Condition } from "../health/condition.ts";
  * The codes of incidents that Ceph's own health checks cannot detect, and for which microcephd may raise no health
  * condition either.
  */
-const unseenByCeph = new Set(["DISK_FAILING", "SERVICE_DOWN", "VOTERS_STALLED"]);
+const unseenByCeph = new Set(["DISK_FAILING", "SERVICE_DOWN", "SYSTEM_DISK_FAILED", "VOTERS_STALLED"]);
 
 /** The fields of an incident that affect the reported health. */
 export interface IncidentSummary {

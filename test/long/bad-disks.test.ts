@@ -205,6 +205,31 @@ rootSuite("a share on bad disks", "block devices", () => {
     expect(trio.map((host) => monitorOf(host))).toEqual(monitors);
   });
 
+  it("names a system disk that hangs while the quorum needs its host", async () => {
+    const monitor = monitorOf("n2");
+    await lab.cutPower("n3");
+    await lab.fault("n2", "system", "hang");
+    try {
+      const { headroom } = await lab.waitFor(
+        "an incident to name the system disk",
+        async (note) => {
+          const status = await lab.cephStatus("n1");
+          note(status.incidents);
+          return status.incidents?.some(({ title }) => title.startsWith("The system disk of n2")) && status;
+        },
+        minutes(1.5),
+      );
+      expect(headroom?.survives.text).toMatch(/^unknown/);
+      expect(monitorOf("n2")).toBe(monitor);
+    } finally {
+      await lab.fault("n2", "system", "none");
+      await lab.start("n3");
+    }
+    await cluster.formed(trio);
+    await untilWritable("The return of the disk and the host", minutes(3));
+    await incidents.none("n1");
+  }, 600_000);
+
   it("leaves the share on a host without microcephd, until its system disk dies too", async () => {
     const [host = ""] = await holders();
     await lab.kill(host, "daemon");

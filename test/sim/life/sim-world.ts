@@ -9,6 +9,7 @@ import { kinds } from "../../../src/control/decisions.ts";
 import { firstSettings } from "../../../src/control/monitors/first-settings.ts";
 import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
 import { gatewayPools } from "../../../src/features/access/s3/gateway-pools.ts";
+import { SystemDiskWatch } from "../../../src/features/cluster/services/system-disk/watch.ts";
 import { features } from "../../../src/features/features.ts";
 import { lostSettingConditions } from "../../../src/features/lifecycle/members/host-settings.ts";
 import { giveBack } from "../../../src/features/protection/state-backup/give-back.ts";
@@ -490,8 +491,10 @@ export class SimWorld implements World {
         for (const feature of features) feature.onStorageRemoved?.(cluster as never, storage);
       },
       diskTurns: { run: (_keys: unknown, act: () => unknown) => act() },
-      resident: (kind: unknown) =>
-        kind === CapacityWatch ? watch : { reconcile: async () => ({ ...memory, daemons: [] }) },
+      resident: (kind: unknown) => {
+        if (kind === SystemDiskWatch) return { faults: { voters: new Map() } };
+        return kind === CapacityWatch ? watch : { reconcile: async () => ({ ...memory, daemons: [] }) };
+      },
     } as unknown as NodeContext;
     this.#schedulers.set(self, new Scheduler(cluster as never));
     const watch: CapacityWatch = new CapacityWatch(daemon);

@@ -32,6 +32,7 @@ export function currentIncidents(
   const { member } = node.resident(EvidenceWatch);
   const cluster = member?.capacity.cluster;
   const disks = member && cluster ? diskFacts(cluster, member.evidence) : [];
+  const { faults } = node.resident(SystemDiskWatch);
   const hasSuspects = disks.some(
     ({ reason, devices }) => reason !== null || devices.some(({ signs }) => signs?.length),
   );
@@ -52,7 +53,8 @@ export function currentIncidents(
     // Parsing every member's inventory is the most expensive part, and a healthy cluster does not need it.
     spares: cluster && (hasSuspects || health?.status !== "HEALTH_OK") ? spares(cluster) : [],
     exits: cluster ? exits(cluster) : [],
-    systemDiskFaults: node.resident(SystemDiskWatch).faults,
+    systemDiskFaults: faults.silent,
+    voterDiskFaults: faults.voters,
     services: cluster ? placedServices(cluster) : [],
     delays: {
       markOut: member?.evidence.markOutSeconds ?? null,

@@ -24,6 +24,7 @@ import {
   oldSystems,
   outdatedHosts,
   silentHosts,
+  votersWithFailedDisks,
 } from "./rules/hosts.ts";
 import { otherDisks } from "./rules/other-disks.ts";
 import { rollback } from "./rules/rollback.ts";
@@ -40,6 +41,7 @@ const rules: readonly Rule[] = [
   oldSystems,
   maintenance,
   silentHosts,
+  votersWithFailedDisks,
   disconnectedHosts,
   noLeader,
   rollback,
@@ -58,8 +60,14 @@ const rules: readonly Rule[] = [
   damagedGroups,
   missingCopies,
 ];
-/** A failed disk stays failed while its host is off. */
-const lastingCodes = new Set(["DISK_FAILED", "DISK_MISSING", "DISK_FAILING", "DISK_DAMAGED_DATA"]);
+/** A failed disk stays failed while its host is off, is in maintenance, or belongs to a lost majority. */
+const lastingCodes = new Set([
+  "DISK_FAILED",
+  "DISK_MISSING",
+  "DISK_FAILING",
+  "DISK_DAMAGED_DATA",
+  "SYSTEM_DISK_FAILED",
+]);
 
 /**
  * Groups symptoms by their root cause, the most severe cause first. Every warning or error among the symptoms belongs

@@ -82,6 +82,8 @@ export interface IncidentFacts {
   readonly exits: readonly DaemonExit[];
   /** What the hosts of silent members report about their system disks, by the member's ID. */
   readonly systemDiskFaults: ReadonlyMap<string, SystemDiskFault>;
+  /** The same for voters that have stayed online although their system disks have failed. */
+  readonly voterDiskFaults: ReadonlyMap<string, SystemDiskFault>;
   readonly services: readonly ServiceFacts[];
   /** Seconds until Ceph marks a down OSD out (null if unknown), and until a service of a lost member is moved. */
   readonly delays: { readonly markOut: number | null; readonly moveService: number };

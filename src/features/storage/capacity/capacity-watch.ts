@@ -10,6 +10,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
 import { dependableVoters } from "./dependable-voters.ts";
@@ -47,7 +48,7 @@ export class CapacityWatch implements Resident {
     const { cluster } = this.#node;
     if (this.#current?.cluster !== cluster) {
       void this.#current?.stop();
-      this.#current = cluster && new MemberWatch(cluster);
+      this.#current = cluster && new MemberWatch(cluster, (id) => this.#hasFailedDisk(id));
     }
     return this.#current;
   }
@@ -58,6 +59,10 @@ export class CapacityWatch implements Resident {
 
   async stop(): Promise<void> {
     await this.#current?.stop();
+  }
+
+  #hasFailedDisk(voter: string): boolean {
+    return this.#node.resident(SystemDiskWatch).faults.voters.has(voter);
   }
 }
 
@@ -77,6 +82,7 @@ export function headroomOf(node: NodeContext): { headroom?: Headroom } {
 /** The readings of one membership. */
 export class MemberWatch {
   readonly cluster: MemberContext;
+  readonly #hasFailedDisk: (voter: string) => boolean;
   readonly #stop = new AbortController();
   #isStarted = false;
   #history: UsageHistory | null = null;
@@ -88,8 +94,9 @@ export class MemberWatch {
   #nextReading = Promise.withResolvers<void>();
   #memo: { readonly reading: Reading; readonly live: string; readonly assessment: Assessment } | null = null;
 
-  constructor(cluster: MemberContext) {
+  constructor(cluster: MemberContext, hasFailedDisk: (voter: string) => boolean) {
     this.cluster = cluster;
+    this.#hasFailedDisk = hasFailedDisk;
   }
 
   start(): void {
@@ -204,9 +211,12 @@ export class MemberWatch {
     const { cluster } = this;
     const ids = cluster.voters();
     const voters = namedMembers(cluster).flatMap(({ id, handle, alive }) =>
-      ids.includes(id) ? { handle, alive, isStopped: isStoppedVoter(cluster, id) } : [],
+      ids.includes(id)
+        ? { handle, alive, isStopped: isStoppedVoter(cluster, id), hasFailedDisk: this.#hasFailedDisk(id) }
+        : [],
     );
-    return dependableVoters(voters, cluster.cephView.health?.checks ?? []);
+    const dependable = dependableVoters(voters, cluster.cephView.health?.checks ?? []);
+    return dependable.hosts.length < voters.filter(({ alive }) => alive).length ? dependable : undefined;
   }
 
   #doubt(): string | null {

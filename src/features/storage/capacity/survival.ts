@@ -2,6 +2,7 @@ import type { PoolForecast, Tolerance } from "../../../ceph/placement/forecast.t
 import { majorityOf, type Role, type RoleTolerance, roleTolerances } from "../../../ceph/placement/roles.ts";
 import { zoneOfRack } from "../../../ceph/plan/topology.ts";
 import type { Survival } from "./contract.ts";
+import { lacksMajority } from "./dependable-voters.ts";
 import { countOf, listed, poolList } from "./words.ts";
 
 export interface Monitors {
@@ -49,9 +50,9 @@ export function survivalOf(
   if (running.length < needed) {
     return { ...blocked, reasons: ["a file system has no metadata server"] };
   }
-  if (daemons?.voters !== undefined && daemons.voters.hosts.length < daemons.voters.needed)
+  if (daemons?.voters !== undefined && lacksMajority(daemons.voters))
     return unknownSurvival(
-      "too few voters are voting and have free space, so no service can move to another host",
+      "too few voters are voting and can write to their system disks, so no service can move to another host",
     );
   const roles = daemons === null ? [] : tolerancesOf(daemons);
   const all = [...roles, ...pools.map(({ tolerates }) => tolerates)];

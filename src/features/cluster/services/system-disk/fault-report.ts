@@ -9,7 +9,7 @@ export type SystemDiskFault = "hang" | "errors";
 
 /**
  * The fault that a host's guard reports; null if it reports none or does not answer. The report is not authenticated,
- * so it may only explain why a member is silent.
+ * so it may be shown to the operator, but must not trigger an action.
  */
 export function readFault(host: string, port = reportPort): Promise<SystemDiskFault | null> {
   const { promise, resolve } = Promise.withResolvers<SystemDiskFault | null>();

@@ -3,32 +3,29 @@ import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
 import { UnitDirectory } from "../../../../ceph/runner/unit-directory.ts";
 import { placedDaemons } from "../../../../control/services/placed-daemons.ts";
 import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { isAlive, namedMembers } from "../../../../node/member/cluster-report.ts";
+import { namedMembers, presenceOf } from "../../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../../node/node-context.ts";
 import { virtualIpOf } from "../../../../node/services/placed-report.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
 import { DiskGuard, type GuardPlan } from "./disk-guard.ts";
-import { readFault, type SystemDiskFault } from "./fault-report.ts";
+import { readFault } from "./fault-report.ts";
 import { guardPlan } from "./guard-plan.ts";
+import { type AskedMember, ReportedFaults } from "./reported-faults.ts";
 
 const planIntervalMs = 5_000;
 const faultIntervalMs = 2_000;
 
-/** Runs the guard of this member's system disk, and asks the guards of silent members whether their disks have failed. */
+/** Runs the guard of this member's system disk, and asks the guards of the members whether their disks have failed. */
 export class SystemDiskWatch implements Resident {
-  /** The silent members whose hosts run, but report a failed system disk. */
-  faults: ReadonlyMap<string, SystemDiskFault> = new Map();
+  readonly faults = new ReportedFaults(readFault);
   readonly #node: NodeContext;
   readonly #guard: DiskGuard;
   readonly #planTask: PeriodicTask;
   readonly #faultTask = new PeriodicTask(
     () => this.#readFaults(),
     (error) =>
-      this.#node.log.warn(
-        { error: messageOf(error) },
-        "could not ask silent members about their system disks",
-      ),
+      this.#node.log.warn({ error: messageOf(error) }, "could not ask the members about their system disks"),
   );
   #isStopped = false;
 
@@ -65,15 +62,7 @@ export class SystemDiskWatch implements Resident {
 
   async #readFaults(): Promise<void> {
     const member = this.#node.cluster;
-    const faults = new Map<string, SystemDiskFault>();
-    await Promise.all(
-      [...(member?.journal.members().keys() ?? [])].map(async (peer) => {
-        const address = member === null || isAlive(member, peer) ? null : member.publicAddress(peer);
-        const fault = address === null ? null : await readFault(address);
-        if (fault !== null) faults.set(peer, fault);
-      }),
-    );
-    this.faults = faults;
+    await this.faults.update(member === null ? [] : membersToAsk(member), this.#node.steadyNow());
   }
 
   /**
@@ -91,6 +80,18 @@ export class SystemDiskWatch implements Resident {
       process.exit(1);
     }
   }
+}
+
+function membersToAsk(member: MemberContext): AskedMember[] {
+  const ids = [...member.journal.members().keys()];
+  // A single member runs no guard.
+  if (ids.length < 2) return [];
+  const voters = member.voters();
+  return ids.flatMap((id) => {
+    const [presence, isVoter] = [presenceOf(member, id), voters.includes(id)];
+    const address = isVoter || presence !== "alive" ? member.publicAddress(id) : null;
+    return address === null ? [] : { id, address, presence, isVoter };
+  });
 }
 
 async function planOf(member: MemberContext): Promise<GuardPlan> {

@@ -5,6 +5,7 @@ import { reinstallAndTakeBack } from "../../../../health/reinstall-advice.ts";
 import { clause, mayRun, recommend, run, say, type Text, worded } from "../../../../health/text.ts";
 import { isElecting } from "../../../cluster/mesh/election.ts";
 import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
+import { dependableVoters, lacksMajority } from "../../../storage/capacity/dependable-voters.ts";
 import { listed } from "../../../storage/capacity/words.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { healingOf } from "../healing.ts";
@@ -34,10 +35,16 @@ export const lostMajority: Rule = (situation) => {
   const nodes = silent.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const names = nodes.map(({ name }) => name);
   const isAlone = silent.length === mesh.members.length - 1;
-  const check =
-    down.length === 0
-      ? `Start microcephd on ${listed(names)}, where Ceph is still running.`
-      : `Check the power and the network of ${listed(names)}${isAlone ? `, and the network of ${mesh.self.name}` : ""}.`;
+  const hasFailedDisk = ({ id }: MemberStatus): boolean => situation.systemDiskFaults.has(id);
+  const broken = nodes.filter(hasFailedDisk).map(({ name }) => name);
+  const unexplained = names.filter((name) => !broken.includes(name));
+  const restart = down.every(hasFailedDisk)
+    ? `Start microcephd on ${listed(unexplained)}, where Ceph is still running.`
+    : `Check the power and the network of ${listed(unexplained)}${isAlone && broken.length === 0 ? `, and the network of ${mesh.self.name}` : ""}.`;
+  const check = [
+    ...(unexplained.length > 0 ? [restart] : []),
+    ...(broken.length > 0 ? [`Check the system disk of ${listed(broken)}.`] : []),
+  ].join(" ");
   const outdated = silent.filter((member) => member.outdated).map(({ name }) => name);
   const others = nodes.filter((member) => !member.outdated).map(({ name }) => name);
   const { explains, absorbs, services } = outageOf(situation, down);
@@ -181,23 +188,59 @@ export const silentHosts: Rule = (situation) =>
 
 /** The guard has taken the running host out of service, which affects the cluster as if the host were down. */
 function systemDiskFailed(situation: Situation, member: MemberStatus, fault: SystemDiskFault): Cause {
-  const { id, name } = member;
-  const replace = say`replace its system disk, ${reinstallAndTakeBack({ id, name })}.`;
+  const { name } = member;
   const cause = hostDown(situation, member);
-  // A monitor aborts when it cannot write its store.
-  const crashes = withCodes(situation.symptoms, "RECENT_CRASH").filter(
-    ({ subject }) => subject.daemon === `mon.${member.handle}`,
-  );
   return {
     ...cause,
-    explains: [...cause.explains, ...crashes],
+    explains: [...cause.explains, ...monitorCrashes(situation, member)],
     code: "SYSTEM_DISK_FAILED",
-    title: say`The system disk of ${name} ${fault === "hang" ? "does not respond" : "cannot be written"}, so the {host|node} is running but out of service.`,
+    title: say`${diskFaultOf(name, fault)}, so the {host|node} is running but out of service.`,
     advice:
       fault === "hang"
-        ? say`${name} rejoins by itself if the disk responds again. Otherwise, switch ${name} off, check the disk's cables, and switch it on. If the fault returns, ${replace}`
-        : say`Switch ${name} off, check the disk's cables, and switch it on. It then rejoins by itself. If the fault returns, ${replace}`,
+        ? say`${name} rejoins by itself if the disk responds again. Otherwise, switch ${name} off, check the disk's cables, and switch it on. ${replaceSystemDisk(member)}`
+        : say`Switch ${name} off, check the disk's cables, and switch it on. It then rejoins by itself. ${replaceSystemDisk(member)}`,
   };
+}
+
+/** The guard leaves a voter online while too few other voters are fit. */
+export const votersWithFailedDisks: Rule = (situation, open) =>
+  situation.mesh.members.flatMap((member): Cause[] => {
+    const { mesh, silent, voterDiskFaults } = situation;
+    const { id, name, handle } = member;
+    const fault = voterDiskFaults.get(id);
+    if (fault === undefined || silent.includes(member)) return [];
+    const absent = silent.filter(({ voter }) => voter).map((one) => one.name);
+    const first = absent.length > 0 ? `Bring ${listed(absent)} back first. Then switch` : "Switch";
+    return [
+      {
+        id: hostId(member),
+        code: "SYSTEM_DISK_FAILED",
+        severity: "error",
+        title: say`${diskFaultOf(name, fault)}.`,
+        services: [say`Changes to the cluster, and reads and writes of data, can stop at any moment.`],
+        automatic: say`${name} stays in service until enough other {voters|nodes} are working to continue without it.`,
+        advice: say`${first} ${name} off, check the disk's cables, and switch it on. ${replaceSystemDisk(member)}`,
+        nodes: [member],
+        absorbs: [`service:mon:${handle}`],
+        explains: [
+          ...monitorCrashes(situation, member),
+          ...(id === mesh.self.id ? withCodes(open, "VOTER_STOPPED", "VOTER_SILENT") : []),
+        ],
+      },
+    ];
+  });
+
+function replaceSystemDisk({ id, name }: MemberStatus): Text {
+  return say`If the fault returns, replace its system disk, ${reinstallAndTakeBack({ id, name })}.`;
+}
+
+function diskFaultOf(name: string, fault: SystemDiskFault): string {
+  return `The system disk of ${name} ${fault === "hang" ? "does not respond" : "cannot be written"}`;
+}
+
+/** A monitor aborts when it cannot write its store. */
+function monitorCrashes({ symptoms }: Situation, { handle }: MemberStatus): Condition[] {
+  return withCodes(symptoms, "RECENT_CRASH").filter(({ subject }) => subject.daemon === `mon.${handle}`);
 }
 
 function hostDown(situation: Situation, member: MemberStatus): Cause {
@@ -225,11 +268,15 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
 }
 
 /** When the services of a host that is down will run elsewhere. */
-function takeoverOf({ mesh, now, delays }: Situation, { lastSeen }: MemberStatus, services: Text): Text {
-  const voters = mesh.members.filter(({ voter }) => voter);
-  const voting = voters.filter(({ presence, notVoting }) => presence === "alive" && !notVoting);
-  if (voting.length * 2 <= voters.length)
-    return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting|nodes are working}.`;
+function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, services: Text): Text {
+  const { mesh, now, delays, health, voterDiskFaults } = situation;
+  const voters = mesh.members.flatMap(({ id, handle, voter, presence, notVoting = false }) =>
+    voter
+      ? { handle, alive: presence === "alive", isStopped: notVoting, hasFailedDisk: voterDiskFaults.has(id) }
+      : [],
+  );
+  if (lacksMajority(dependableVoters(voters, health?.checks ?? [])))
+    return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
   const secondsAway = lastSeen === null ? 0 : (now - Date.parse(lastSeen)) / 1000;
   const wait = announcedTime(delays.moveService - secondsAway);
   return wait === null

@@ -162,7 +162,17 @@ export const otherCauses: Case[] = [
       },
     })),
     "error host:n3 HOST_DOWN",
-    "No other member can take over the host's share gateway while too few voters are voting.",
+    "No other member can take over the host's share gateway while too few voters are voting and can write",
+  ],
+  [
+    "a system disk that hangs on a voter that stays online",
+    all(condition("VOTER_SILENT", "etcd does not respond"), (facts) => ({
+      ...facts,
+      voterDiskFaults: new Map([[facts.mesh.self.id, "hang"]]),
+    })),
+    "error host:n1 SYSTEM_DISK_FAILED",
+    "The system disk of n1 does not respond.",
+    "Switch n1 off",
   ],
   [
     "a dead host whose gateway has not moved in the announced time",

@@ -69,6 +69,7 @@ const healthy: IncidentFacts = {
   spares: [],
   exits: [],
   systemDiskFaults: new Map(),
+  voterDiskFaults: new Map(),
   services: [],
   delays: { markOut: 600, moveService: 600 },
 };

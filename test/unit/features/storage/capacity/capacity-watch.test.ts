@@ -33,7 +33,7 @@ class CountingWatch extends MemberWatch {
   }
 }
 
-function watchedMember() {
+function watchedMember(failedDisks: readonly string[] = []) {
   const usage = { usedBytes: 0, totalBytes: 1000 };
   const cephView = {
     stamp: "epoch 1",
@@ -52,7 +52,7 @@ function watchedMember() {
     presence: { stateOf: () => "alive" },
     voters: () => names,
   });
-  const watch = new CountingWatch(member);
+  const watch = new CountingWatch(member, (voter) => failedDisks.includes(voter));
   watch.start();
   return { watch, cephView, usage };
 }
@@ -97,6 +97,15 @@ describe("the capacity watch", () => {
     void watch.cached().then(answered);
     await vi.advanceTimersByTimeAsync(1_000);
     expect(answered).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    [["n2"], "any one disk, but not host n1 or n3"],
+    [["n2", "n3"], "unknown: too few voters are voting and can write to their system disks"],
+  ])("does not count online voters whose system disks have failed: %s", async (voters, text) => {
+    const { watch } = watchedMember(voters);
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.headroom().survives.text).toContain(text);
   });
 
   it("stops promising when readings keep failing", async () => {

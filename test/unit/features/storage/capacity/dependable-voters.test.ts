@@ -1,7 +1,12 @@
 import { expect, it } from "vitest";
 import { dependableVoters } from "../../../../../src/features/storage/capacity/dependable-voters.ts";
 
-const voters = ["n1", "n2", "n3"].map((handle) => ({ handle, alive: true, isStopped: false }));
+const voters = ["n1", "n2", "n3"].map((handle) => ({
+  handle,
+  alive: true,
+  isStopped: false,
+  hasFailedDisk: false,
+}));
 const check = (code: string, summary: string) => [{ code, severity: "HEALTH_ERR", summary }];
 
 it.each([
@@ -12,10 +17,17 @@ it.each([
 });
 
 it("relies on a voter whose system disk is only filling up", () => {
-  expect(dependableVoters(voters, check("MON_DISK_LOW", "mon n2 is low on available space"))).toBeUndefined();
+  expect(
+    dependableVoters(voters, check("MON_DISK_LOW", "mon n2 is low on available space")).hosts,
+  ).toHaveLength(3);
 });
 
 it("does not rely on a voter that is stopped or offline", () => {
-  const facts = voters.map(({ handle }) => ({ handle, isStopped: handle === "n2", alive: handle !== "n3" }));
+  const facts = voters.map((one) => ({ ...one, isStopped: one.handle === "n2", alive: one.handle !== "n3" }));
   expect(dependableVoters(facts, [])).toEqual({ hosts: ["n1"], needed: 2 });
+});
+
+it("does not rely on a voter whose system disk has failed", () => {
+  const facts = voters.map((one) => ({ ...one, hasFailedDisk: one.handle === "n2" }));
+  expect(dependableVoters(facts, [])).toEqual({ hosts: ["n1", "n3"], needed: 2 });
 });

@@ -1,0 +1,57 @@
+import { expect, it } from "vitest";
+import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { healthSummary } from "../../../../../src/features/monitoring/status/deployment-summary.ts";
+import { shownHealth } from "../../../../../src/node/shown-health.ts";
+import { textOf } from "../../../../lab/support/incidents.ts";
+import { healthyStatus } from "../../../api/stub-operations.ts";
+import {
+  type Change,
+  check,
+  factsAfter,
+  gateway,
+  hostDead,
+  quorumLost,
+  ref,
+  set,
+  silent,
+} from "./scenario.ts";
+
+const faults = new Map([[ref("n2").id, "hang" as const]]);
+
+function textsAfter(...changes: Change[]): Record<string, string> {
+  return Object.fromEntries(deriveIncidents(factsAfter(...changes)).map((one) => [one.code, textOf(one)]));
+}
+
+it("names the system disk of an online voter, and advises bringing the other voter back first", () => {
+  expect(textsAfter(hostDead(3), set({ voterDiskFaults: faults }))).toEqual({
+    HOST_DOWN: expect.stringContaining("n3 does not answer"),
+    SYSTEM_DISK_FAILED: expect.stringMatching(/disk of n2 does not respond.*Bring n3 back first/s),
+  });
+});
+
+it("names the system disk of a voter that has fallen silent with the majority", () => {
+  expect(textsAfter(hostDead(3), silent("n2"), quorumLost(60), set({ systemDiskFaults: faults }))).toEqual({
+    QUORUM_LOST: expect.stringContaining(
+      "Check the power and the network of n3. Check the system disk of n2.",
+    ),
+    SYSTEM_DISK_FAILED: expect.stringContaining("The system disk of n2 does not respond"),
+  });
+});
+
+it.each([
+  ["has failed", set({ voterDiskFaults: faults })],
+  ["is full", check("MON_DISK_CRIT!", "mon n2 is very low on available space")],
+])("announces no takeover that needs a voter whose system disk %s", (_, change) => {
+  const { HOST_DOWN } = textsAfter(gateway(["n3"], ["n3"]), hostDead(3), change);
+  expect(HOST_DOWN).toContain("No other member can take over");
+});
+
+it("does not show HEALTH_OK while Ceph has not noticed the failed disk", () => {
+  const facts = factsAfter(set({ voterDiskFaults: faults }));
+  expect(shownHealth(facts.health, [], deriveIncidents(facts))?.status).toBe("HEALTH_WARN");
+});
+
+it("names the fault in the status that scripts read", () => {
+  const incidents = deriveIncidents(factsAfter(hostDead(3), set({ voterDiskFaults: faults })));
+  expect(healthSummary({ ...healthyStatus(), incidents })).toMatch(/^Health: .*SYSTEM_DISK_FAILED/);
+});
