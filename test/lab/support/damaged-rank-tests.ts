@@ -1,8 +1,9 @@
 // `cluster recover --file-system` on a rank whose objects are overwritten. It joins the cluster of test/long/smb-gateway.test.ts.
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { nodeStateDir } from "../../../scripts/lab/layout.ts";
 import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
 import { BackupHost } from "./backup-data.ts";
+import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 import { rootTest } from "./lab-suite.ts";
 import type { SmbClient } from "./smb-client.ts";
@@ -13,6 +14,23 @@ const confirmed = `${recover} --yes-i-really-mean-it`;
 const rados = "rados -p cephfs.shares.meta";
 const header = "200.00000000";
 const objectBytes = 2 ** 22;
+const client = `import cephfs, json, os
+fs = cephfs.LibCephFS(conffile="${nodeStateDir}/conf/ceph.conf")
+fs.conf_set("client_oc", "false")
+fs.mount()
+def write(path, text):
+    fd = fs.open(path, "w", 0o644)
+    fs.write(fd, text.encode(), 0)
+    fs.fsync(fd, 0)
+    fs.close(fd)
+def read(path):
+    try:
+        fd = fs.open(path, "r")
+    except cephfs.ObjectNotFound:
+        return None
+    text = fs.read(fd, 0, 100).decode()
+    fs.close(fd)
+    return text`;
 
 /** The host n1 must have the share `photos` for the user alice. */
 export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): void {
@@ -32,6 +50,58 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
       expect(await context().smb.read("alice", "photos", file)).toBe(`text of ${file}`);
   }
 
+  const journal = async (): Promise<{ evadd: number; expos: number; wrpos: number }> =>
+    JSON.parse(await sh("ceph tell mds.shares:0 perf dump mds_log")).mds_log;
+
+  /** microcephd flushes until a flush adds only one event to the journal, so an idle file system must reach that state. */
+  async function flush(): Promise<void> {
+    const addedEvents = async (): Promise<number> => {
+      const { evadd } = await journal();
+      await sh("ceph tell mds.shares:0 flush journal");
+      return (await journal()).evadd - evadd;
+    };
+    await expect.poll(addedEvents, { timeout: 20_000 }).toBe(1);
+  }
+
+  /** Runs Python with a client that caches no data. `top` is the directory `name` in the share. */
+  async function inCephFs(name: string, script: string): Promise<string> {
+    const share = (await sh("ceph fs subvolume getpath shares photos microceph-shares")).trim();
+    const program = `${client}\nname = "${name}"\ntop = f"${share}/{name}"\n${script}\nfs.shutdown()`;
+    return context().lab.run("n1", ["python3", "-c", program], minutes(2));
+  }
+
+  /** Changes files before and after a snapshot of the whole file system. */
+  async function changeFiles(name: string): Promise<void> {
+    await inCephFs(
+      name,
+      `fs.mkdirs(f"{top}/deleted", 0o755)
+for file in ["deleted/file", "old", "changed"]:
+    write(f"{top}/{file}", f"{name} {file}")
+fs.link(f"{top}/old", f"{top}/link")
+fs.mkdir(f"/.snap/{name}", 0o755)
+write(f"{top}/changed", "new text")
+fs.rename(f"{top}/old", f"{top}/renamed")
+fs.unlink(f"{top}/deleted/file")
+fs.rmdir(f"{top}/deleted")`,
+    );
+  }
+
+  async function expectChanges(name: string): Promise<void> {
+    const files = await inCephFs(
+      name,
+      `files = ["deleted/file", "old", "renamed", "link", "changed"]
+print(json.dumps([[read(f"{root}{top}/{file}") for file in files] for root in ["", f"/.snap/{name}"]]))`,
+    );
+    const old = `${name} old`;
+    expect.soft(JSON.parse(files)).toEqual([
+      [null, null, old, old, "new text"],
+      [`${name} deleted/file`, old, null, old, `${name} changed`],
+    ]);
+    expect.soft(await sh("ceph tell mds.shares:0 dump snaps")).toContain(`"name": "${name}"`);
+    await write(`after-${name}`);
+    await expectFiles(`after-${name}`);
+  }
+
   /** Stops the metadata server without a flush, runs the script, and waits until Ceph has found the damage. */
   async function damage(script: string): Promise<void> {
     await expect.poll(damageIncident, patiently).toBeUndefined();
@@ -40,6 +110,7 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
   }
 
   describe("with a damaged rank", () => {
+    beforeAll(() => write("first"));
     afterEach(async ({ task }) => {
       if (task.result?.state !== "fail") return;
       const logs = `tail -n 25 ${nodeStateDir}/logs/ceph-mds.*.log | cut -c -250`;
@@ -47,7 +118,6 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
     });
 
     it("says that the shares are down, discards nothing unasked, and loses nothing if the damage goes away", async () => {
-      await write("first");
       await damage(`${rados} get ${header} /run/header; ${overwrite(header)}`);
       await expect
         .poll(async () => (await incidents()).filter(({ severity }) => severity === "error"), {
@@ -65,11 +135,25 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
       await expectFiles("first");
     });
 
+    it("flushes a changed journal, and so keeps the files although the whole journal is unreadable", async () => {
+      await write("flushed");
+      const { wrpos } = await journal();
+      // microcephd checks the journal at its start, and then every five minutes.
+      await context().lab.kill("n1", "daemon");
+      await context().lab.start("n1");
+      await expect.poll(async () => (await journal()).expos, patiently).toBeGreaterThanOrEqual(wrpos);
+      await damage(overwrite(header));
+      expect(await sh(confirmed)).toContain("Its journal was discarded");
+      await write("last");
+      await expectFiles("first", "flushed", "last");
+    });
+
     it("keeps the files and snapshots before an overwritten part of the journal, although microcephd is killed", async () => {
+      await flush();
       await write("only-in-journal");
       await sh("microceph snapshot create photos before");
-      const counters = JSON.parse(await sh("ceph tell mds.shares:0 perf dump mds_log"));
-      const position: number = counters.mds_log.wrpos;
+      await changeFiles("journal");
+      const position = (await journal()).wrpos;
       await write("lost");
       const object = `200.${Math.floor(position / objectBytes)
         .toString(16)
@@ -88,6 +172,7 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
 
       await write("afterwards");
       await expectFiles("first", "only-in-journal", "afterwards");
+      await expectChanges("journal");
       await sh("microceph snapshot create photos after");
       expect(await sh("microceph snapshot files photos before")).toContain("only-in-journal");
       const { metadata_copy: copy } = job.result as { metadata_copy: string };
@@ -96,17 +181,42 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
         rados -p saved listomapkeys 1.00000000 | grep -q volumes`);
     });
 
-    it("keeps the older files if the whole journal is unreadable", async () => {
-      await damage(overwrite(header));
-      expect(await sh(confirmed)).toContain("Its journal was discarded");
-      await write("last");
-      await expectFiles("first", "only-in-journal", "last");
+    it("keeps the journal and the contents of an open file if the session table is damaged", async () => {
+      await changeFiles("sessions");
+      await inCephFs(
+        "sessions",
+        `fs.write(fs.open(f"{top}/open", "w", 0o644), b"never closed", 0)
+os._exit(0)`,
+      );
+      await damage(`${rados} setomapheader mds0_sessionmap overwritten`);
+      const output = await sh(confirmed);
+      expect.soft(await inCephFs("sessions", 'print(read(f"{top}/open"))')).toBe("never closed\n");
+      await expectChanges("sessions");
+      expect.soft(output).toMatch(/Its journal was kept.*Mount the file system again/s);
+    });
+
+    it("keeps the journal and all snapshots if the snapshot table is damaged", async () => {
+      await changeFiles("snapshots");
+      await damage(overwrite("mds_snaptable"));
+      const output = await sh(confirmed);
+      await expectChanges("snapshots");
+      expect.soft(output).toContain("Its journal was kept.");
+    });
+
+    it("needs no confirmation if the inode table is lost and the pointer to the journal is damaged", async () => {
+      await changeFiles("inodes");
+      await damage(`${rados} rm mds0_inotable; ${overwrite("400.00000000")}`);
+      expect(await sh(recover)).toContain("Nothing was discarded.");
+      // The new files must not take the inode numbers of older ones.
+      await changeFiles("later");
+      await expectChanges("inodes");
+      await expectChanges("snapshots");
     });
 
     rootTest("explains a restore from the backup that works, if it cannot repair", "mounts", async () => {
       await host().attachDisk("100M");
       await sh("microceph backup target add usb /mnt/usb/backup; microceph backup run");
-      await damage(overwrite("mds0_inotable"));
+      await damage(overwrite("1.00000000.inode"));
       const advice = await host().refusal(confirmed);
       expect(advice).toContain("FILE_SYSTEM_DAMAGED");
       const commands = [...advice.matchAll(/`(microceph [^`]+)`/g)].map(([, line = ""]) =>

@@ -17,7 +17,7 @@ function fsMap(ceph: CephState) {
   const free = ceph.running("mds");
   const filesystems = [...ceph.fileSystems].map(([fs_name, [metadata_pool, ...data_pools]]) => {
     const name = free.shift();
-    const info = name === undefined ? {} : { gid: { name, state: "up:active" } };
+    const info = name === undefined ? {} : { gid: { gid: 1, name, rank: 0, state: "up:active" } };
     return { id: metadata_pool, mdsmap: { fs_name, metadata_pool, data_pools, in: [0], max_mds: 1, info } };
   });
   return { filesystems, standbys: free.map((name) => ({ name })) };

@@ -9,12 +9,13 @@ import {
   listFileSystems,
   removeFileSystemJob,
 } from "./file-systems.ts";
+import { flushChangedJournal } from "./flush-journal.ts";
 
 /** File systems. */
 export const feature: Feature<typeof fileSystemEndpoints> = {
   endpoints: fileSystemEndpoints,
   jobs: [removeFileSystemJob],
-  reconcilers: allowLargeFilesInShares,
+  reconcilers: (member) => [...allowLargeFilesInShares(member), ...flushChangedJournal(member)],
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, ceph, signal }) =>

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
 import { runConfirmed } from "../../../ceph/command/confirmed.ts";
+import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { defineJob } from "../../../node/define-job.ts";
@@ -20,6 +21,9 @@ const callMs = 30_000;
 /** In an erasure-coded file system, the first data pool holds only a small object for each file. */
 const firstDataPoolGroups = 8;
 
+/** `gid` changes when a server restarts. */
+const serverSchema = z.object({ gid: z.int(), name: z.string(), rank: z.int(), state: z.string() });
+
 /** `ceph fs dump`, as far as it is used. */
 const dumpSchema = z.object({
   standbys: z.array(z.object({ name: z.string() })),
@@ -30,7 +34,9 @@ const dumpSchema = z.object({
         fs_name: z.string(),
         metadata_pool: z.int(),
         data_pools: z.array(z.int()).min(1),
-        info: z.record(z.string(), z.object({ name: z.string(), state: z.string() })),
+        in: z.array(z.int()).default([]),
+        damaged: z.array(z.int()).default([]),
+        info: z.record(z.string(), serverSchema),
       }),
     }),
   ),
@@ -42,6 +48,11 @@ export interface FileSystem {
   readonly metadata: number;
   readonly data: readonly number[];
   readonly active: readonly string[];
+  /** A rank is the part of the metadata that one server serves. */
+  readonly ranks: readonly number[];
+  readonly damagedRanks: readonly number[];
+  /** The metadata servers that hold or follow a rank, in the order of their ranks. */
+  readonly servers: readonly z.infer<typeof serverSchema>[];
 }
 
 interface FileSystems {
@@ -51,11 +62,12 @@ interface FileSystems {
 
 /** What `ceph fs dump` answered. */
 export function readFileSystems(answer: unknown): FileSystems {
-  const { standbys, filesystems } = dumpSchema.parse(answer);
+  const { standbys, filesystems } = parseAnswer("fs dump", dumpSchema, answer);
   const all = filesystems.map(({ id, mdsmap }): FileSystem => {
-    const { fs_name: name, metadata_pool: metadata, data_pools: data, info } = mdsmap;
-    const active = Object.values(info).flatMap((one) => (one.state === "up:active" ? [one.name] : []));
-    return { id, name, metadata, data, active: active.sort() };
+    const { fs_name: name, metadata_pool: metadata, data_pools: data, in: ranks, damaged, info } = mdsmap;
+    const servers = Object.values(info).sort((a, b) => a.rank - b.rank);
+    const active = servers.flatMap((one) => (one.state === "up:active" ? [one.name] : []));
+    return { id, name, metadata, data, active: active.sort(), ranks, damagedRanks: damaged, servers };
   });
   return { all: all.sort((a, b) => (a.name < b.name ? -1 : 1)), standby: standbys.length };
 }

@@ -36,7 +36,8 @@ export async function resetJournal(tool: JournalTool<unknown>, isReadable: boole
   });
 }
 
-function printed(error: unknown, pattern: RegExp): boolean {
+/** True if a tool has failed, and its standard error matches the pattern. */
+export function printed(error: unknown, pattern: RegExp): boolean {
   return (
     isMicrocephError(error, "PROGRAM_FAILED") &&
     pattern.test((error.data as { stderr?: string }).stderr ?? "")

@@ -1,4 +1,4 @@
-import { mkdir, open, rename, rm, statfs } from "node:fs/promises";
+import { mkdir, mkdtemp, open, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { adminConnection } from "../../../../ceph/command/rbd.ts";
@@ -12,6 +12,7 @@ import type { CephWork } from "../../../../node/define-job.ts";
 import { namedMembers, presenceOf } from "../../../../node/member/cluster-report.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
 import type { RunResult } from "../../../../process/run-program.ts";
+import { printed } from "./journals.ts";
 import { type Discard, discardSchema } from "./repair-steps.ts";
 
 export const callMs = 60_000;
@@ -55,6 +56,33 @@ export class MetadataPool {
   ): Promise<RunResult> {
     const { deps } = this.#work.cluster.deps.cephNode;
     return runBound(deps, program, [...adminConnection(deps.paths), ...args], { deadlineMs, signal });
+  }
+
+  rados(...args: string[]): Promise<RunResult> {
+    return this.tool("rados", ["-p", this.#name, ...args], callMs);
+  }
+
+  /** Null if the object does not exist. */
+  readObject(name: string): Promise<Buffer | null> {
+    return this.#withFile(Buffer.alloc(0), async (file) => {
+      try {
+        await this.rados("get", name, file);
+      } catch (error) {
+        if (printed(error, /error getting .*\(2\)/)) return null;
+        throw error;
+      }
+      return readFile(file);
+    });
+  }
+
+  /** Replaces the object's data. This is atomic for up to 4 MiB. */
+  async writeObject(name: string, data: Buffer): Promise<void> {
+    await this.#withFile(data, (file) => this.rados("put", name, file));
+  }
+
+  /** Sets a key in the object's omap. */
+  async writeKey(name: string, key: string, value: Buffer): Promise<void> {
+    await this.#withFile(value, (file) => this.rados("setomapval", name, key, "--input-file", file));
   }
 
   /** Metadata that only seems damaged because of a disk must not be rebuilt. Throws RECOVERY_REFUSED. */
@@ -152,15 +180,23 @@ export class MetadataPool {
     });
   }
 
-  async readDiscard(): Promise<Discard> {
+  /** A note is an attribute of the lock's object, so that a later repair on any member finds it. */
+  async readNote(name: string): Promise<string | null> {
     const names = (await this.#inNamespace("listxattr", lockName)).stdout.split("\n");
-    if (!names.includes(discardAttribute)) return "none";
-    const { stdout } = await this.#inNamespace("getxattr", lockName, discardAttribute);
-    return parseAnswer("getxattr", discardSchema, stdout.trim());
+    if (!names.includes(name)) return null;
+    return (await this.#inNamespace("getxattr", lockName, name)).stdout.trim();
   }
 
-  async noteDiscard(discard: Discard): Promise<void> {
-    await this.#inNamespace("setxattr", lockName, discardAttribute, discard);
+  async writeNote(name: string, value: string): Promise<void> {
+    await this.#inNamespace("setxattr", lockName, name, value);
+  }
+
+  async readDiscard(): Promise<Discard> {
+    return parseAnswer("getxattr", discardSchema, (await this.readNote(discardAttribute)) ?? "none");
+  }
+
+  noteDiscard(discard: Discard): Promise<void> {
+    return this.writeNote(discardAttribute, discard);
   }
 
   async unlock(): Promise<void> {
@@ -181,6 +217,18 @@ export class MetadataPool {
   }
 
   #inNamespace(...args: string[]): Promise<RunResult> {
-    return this.tool("rados", ["-p", this.#name, "-N", lockNamespace, ...args], callMs);
+    return this.rados("-N", lockNamespace, ...args);
+  }
+
+  /** Binary data reaches `rados` in a temporary file, because `runProgram` passes only text. */
+  async #withFile<T>(data: Buffer, work: (file: string) => Promise<T>): Promise<T> {
+    const directory = await mkdtemp(join(this.#work.cluster.deps.cephNode.deps.paths.run, "object-"));
+    try {
+      const file = join(directory, "data");
+      await writeFile(file, data);
+      return await work(file);
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
   }
 }

@@ -5,9 +5,9 @@ import type { Handler } from "../../../../node/feature.ts";
 import { namedMembers } from "../../../../node/member/cluster-report.ts";
 import { runJobOn } from "../../../../node/member-job.ts";
 import { pollUntil, retryWhile } from "../../../../process/wait-until.ts";
-import { inspectQueue, readHeader, resetJournal } from "./journals.ts";
+import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
 import { callMs, MetadataPool } from "./metadata-pool.ts";
-import { chooseForRepair, type Ranks, readRanks } from "./ranks.ts";
+import { OfflineRank } from "./offline-rank.ts";
 import {
   begun,
   interrupted,
@@ -17,12 +17,13 @@ import {
   restoreAdvice,
 } from "./repair-steps.ts";
 import { scrubFileSystem } from "./scrub.ts";
+import { damagedTables, hasUnfinishedTable, replaceTables } from "./tables.ts";
 
 /** A metadata server needs minutes to replay a long journal from hard disks. */
 const startMinutes = 20;
 
 export const recoverFileSystem: Handler<"recoverFileSystem"> = async (request, call) => {
-  const { id, name } = chooseForRepair(await readRanks(call.ceph, { signal: call.signal }), request.name);
+  const { id, name } = chooseForRepair(await fileSystemsOf(call.ceph, { signal: call.signal }), request.name);
   const wanted = { id, name, confirmed: request.confirmed };
   // The lock excludes other members only.
   const isBusy = call.daemon.jobs
@@ -49,13 +50,13 @@ export const repairJob = defineJob({
     const memory = work.memory === null ? null : (memorySchema.safeParse(work.memory).data ?? begun);
     if (memory === null) work.remember(begun);
     const call = { deadlineMs: callMs, signal };
-    const ranks = async (): Promise<Ranks> =>
+    const read = async (): Promise<FileSystem> =>
       chooseForRepair(
-        (await readRanks(ceph, call)).filter((one) => one.id === id),
+        (await fileSystemsOf(ceph, call)).filter((one) => one.id === id),
         name,
       );
-    const { metadataPool } = await ranks();
-    const poolName = (await ceph.pools(call)).find((one) => one.id === metadataPool)?.name;
+    const { metadata } = await read();
+    const poolName = (await ceph.pools(call)).find((one) => one.id === metadata)?.name;
     if (poolName === undefined)
       throw new MicrocephError("FILE_SYSTEM_DAMAGED", `the metadata pool of ${name} is gone`, {
         hint: restoreAdvice(name),
@@ -76,7 +77,7 @@ export const repairJob = defineJob({
         throw interrupted(name, "another member may have repaired it since", memory.isRebuilt);
     }
     try {
-      return await repairFileSystem(toolsFor(work, pool, ranks), {
+      return await repairFileSystem(toolsFor(work, pool, read), {
         name,
         confirmed,
         memory,
@@ -90,27 +91,38 @@ export const repairJob = defineJob({
   },
 });
 
-function toolsFor(work: CephWork, pool: MetadataPool, ranks: () => Promise<Ranks>): RepairTools {
+/** Without a name, the only damaged file system, or else the only file system. Throws NOT_FOUND, USAGE. */
+function chooseForRepair(all: readonly FileSystem[], name: string | undefined): FileSystem {
+  const damaged = all.filter((one) => one.damagedRanks.length > 0);
+  const likely = damaged.length > 0 ? damaged : all;
+  const candidates = name === undefined ? likely : all.filter((one) => one.name === name);
+  const [only, other] = candidates;
+  if (only === undefined) {
+    throw new MicrocephError("NOT_FOUND", `there is no file system${name === undefined ? "" : ` ${name}`}`, {
+      hint: "Run `microceph fs list` to see the file systems.",
+    });
+  }
+  if (other === undefined) return only;
+  const names = candidates.map((one) => one.name).join(", ");
+  throw new MicrocephError("USAGE", `choose one of the file systems ${names} with --file-system NAME`);
+}
+
+function toolsFor(work: CephWork, pool: MetadataPool, read: () => Promise<FileSystem>): RepairTools {
   const { ceph, signal } = work;
-  const isJournalReadable = async (): Promise<boolean> => {
-    const { id, damaged } = await ranks();
-    const rank = `--rank=${id}:${damaged[0] ?? 0}`;
-    return (
-      (await readHeader((...args) => pool.tool("cephfs-journal-tool", [rank, ...args], callMs))) !== null
-    );
-  };
+  const offline = new OfflineRank(pool, read);
   return {
-    damagedRanks: async () => (await ranks()).damaged,
+    damagedRanks: async () => (await read()).damagedRanks,
     checkPool: () => pool.check(),
     saveMetadata: () => pool.save(),
     tryStart: async () => {
       await pool.confirmLock();
-      const { id, name, damaged } = await ranks();
-      for (const rank of damaged)
+      const { id, name, damagedRanks } = await read();
+      if (damagedRanks.length > 0 && (await hasUnfinishedTable(pool))) return false;
+      for (const rank of damagedRanks)
         await ceph.run(["mds", "repaired", `${id}:${rank}`], { deadlineMs: callMs, signal });
       const outcome = async (): Promise<boolean | undefined> => {
-        const now = await ranks();
-        return now.damaged.length > 0 ? false : now.active.length >= now.all.length || undefined;
+        const now = await read();
+        return now.damagedRanks.length > 0 ? false : now.active.length >= now.ranks.length || undefined;
       };
       const isActive = await pollUntil(outcome, {
         deadlineMs: startMinutes * 60_000,
@@ -126,68 +138,19 @@ function toolsFor(work: CephWork, pool: MetadataPool, ranks: () => Promise<Ranks
         },
       );
     },
-    isJournalReadable,
-    resetDamagedQueue: async () => {
-      const { id, all } = await ranks();
-      if (all.length > 1) return false;
-      const queue = [`--rank=${id}:0`, "--journal=purge_queue"];
-      const state = await inspectQueue((...args) => pool.tool("cephfs-journal-tool", [...queue, ...args]));
-      if (state === "intact") return false;
-      await resetJournal(
-        (...args) => change(pool, ranks, "cephfs-journal-tool", ...queue, ...args),
-        state !== "unreadable",
-      );
-      return true;
-    },
+    isJournalReadable: () => offline.isJournalReadable(),
+    resetDamagedQueue: () => offline.resetDamagedQueue(),
+    damagedTables: () => damagedTables(offline),
+    replaceTables: (tables) => replaceTables(offline, tables),
     readDiscard: () => pool.readDiscard(),
     noteDiscard: (discard) => pool.noteDiscard(discard),
-    rebuild: async () => rebuild(pool, ranks, await isJournalReadable()),
+    rebuild: () => offline.rebuild(),
     restartClients: () => restartClients(work),
-    scrub: () => scrubFileSystem(ceph, ranks, signal),
+    scrub: () => scrubFileSystem(ceph, read, signal),
   };
 }
 
-/** Runs a tool that changes the metadata, if this member still has the lock and the only rank is still offline. */
-async function change(
-  pool: MetadataPool,
-  ranks: () => Promise<Ranks>,
-  program: string,
-  ...args: string[]
-): Promise<void> {
-  await pool.confirmLock();
-  const { name, all, damaged } = await ranks();
-  if (all.length > 1) {
-    const text = `${name} has several active ranks (max_mds), whose journals depend on each other`;
-    throw new MicrocephError("FILE_SYSTEM_DAMAGED", text, { hint: restoreAdvice(name) });
-  }
-  if (damaged.length === 0) {
-    throw new MicrocephError("RECOVERY_REFUSED", `somebody else has marked ${name} as repaired`, {
-      hint: "Run the command again.",
-    });
-  }
-  await pool.tool(program, args);
-}
-
-/** The journal is reset last. Until then the rank cannot start, so an interrupted rebuild is never taken for complete. */
-async function rebuild(
-  pool: MetadataPool,
-  ranks: () => Promise<Ranks>,
-  isJournalReadable: boolean,
-): Promise<void> {
-  const { id } = await ranks();
-  const journal = (...args: string[]) =>
-    change(pool, ranks, "cephfs-journal-tool", `--rank=${id}:0`, ...args);
-  if (isJournalReadable) await journal("event", "recover_dentries", "summary");
-  // The journal also held changes of the tables of snapshots and inodes, which this derives from the directories.
-  await change(pool, ranks, "cephfs-data-scan", "scan_links", "--filesystem", `${id}`);
-  await change(pool, ranks, "cephfs-table-tool", `${id}:0`, "reset", "session");
-  await pool.noteDiscard("discarded");
-  // New files do not overwrite the objects of lost files: after a reset, the metadata server skips ten million inode
-  // numbers (EResetJournal::replay), so `take_inos` is not needed.
-  await resetJournal(journal, isJournalReadable);
-}
-
-/** A new journal has no sessions, and a client whose session is gone does not recover by itself. */
+/** A client whose session is gone does not recover by itself. */
 async function restartClients({ cluster, ceph, signal }: CephWork): Promise<string[]> {
   await ceph.run(["mgr", "fail"], { deadlineMs: callMs, signal });
   const mountingServices = cluster.deps.cephNode.kinds.services.flatMap(({ type, cephx }) =>

@@ -3,9 +3,15 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/
 import { shellWord } from "../../../../ids/shell-word.ts";
 import type { FileSystemRepair } from "../contract.ts";
 
-/** A discard of the journal that no repair has reported yet. `restarted` means that the clients have restarted since. */
-export const discardSchema = z.enum(["none", "discarded", "restarted"]);
+/**
+ * A discard of the journal that no repair has reported yet. `restarted` means that the clients have restarted since.
+ * `sessions` means that only the clients' sessions were discarded.
+ */
+export const discardSchema = z.enum(["none", "sessions", "discarded", "restarted"]);
 export type Discard = z.infer<typeof discardSchema>;
+
+/** The tables of a rank by their names in `cephfs-table-tool`, and the pointer to the rank's journal. */
+export type Table = "pointer" | "inode" | "session" | "snap";
 
 /** The operations on one file system from which a repair is composed. Each of them may be repeated. */
 export interface RepairTools {
@@ -20,6 +26,9 @@ export interface RepairTools {
   isJournalReadable(): Promise<boolean>;
   /** Resets the purge queue, which lists deleted files whose space is still to be freed. False if it is not damaged. */
   resetDamagedQueue(): Promise<boolean>;
+  damagedTables(): Promise<readonly Table[]>;
+  /** Replaces tables in such a way that a metadata server can still replay the journal. */
+  replaceTables(tables: readonly Table[]): Promise<void>;
   /** Writes the readable part of the journal to the directories, notes the discard, and discards the journal. */
   rebuild(): Promise<void>;
   /** The note is stored in Ceph, so that a later repair on any member finds it. */
@@ -54,6 +63,17 @@ const mostPaths = 10;
 const checkRecentFiles = " The journal was discarded, so check your recent files too.";
 const queueWarning =
   "The purge queue was damaged, and has been reset. Recently deleted files may keep using space.";
+const snapshotWarning =
+  "The snapshot table was damaged, and has been rebuilt. Recently removed snapshots may keep using space.";
+const sessionWarning =
+  "The session table was damaged, and has been replaced. Mount the file system again on every machine that had mounted it with CephFS or NFS.";
+
+/** What replacing a table can lose. The tables that are not listed are replaced without a confirmation. */
+const tableRisks: Partial<Record<Table, string>> = {
+  session:
+    "Replacing the session table disconnects all clients, which lose the writes that they have not sent yet.",
+  snap: "Rebuilding the snapshot table rewrites directories with Ceph's offline tools, which can bring back the names of recently deleted files.",
+};
 
 /**
  * Repairs a file system in the order of Ceph's manual (doc/cephfs/disaster-recovery-experts.rst), beginning with the
@@ -80,6 +100,20 @@ export async function repairFileSystem(tools: RepairTools, work: RepairWork): Pr
     if (!(await tools.tryStart()))
       throw beyondRepair(name, memory.copy, "it is still damaged with a new journal");
   };
+  const startWithNewTables = async (copy: string): Promise<boolean> => {
+    const tables = await tools.damagedTables();
+    if (tables.length === 0) return false;
+    const risks = tables.flatMap((table) => tableRisks[table] ?? []);
+    if (risks.length > 0 && !work.confirmed) throw tablesUnconfirmed(name, copy, risks);
+    report(30, "replacing the damaged tables, and keeping the journal");
+    if (tables.includes("session"))
+      await tools.noteDiscard(isJournalDiscard(await tools.readDiscard()) ? "discarded" : "sessions");
+    await tools.replaceTables(tables).catch((error: unknown) => {
+      throw rebuildFailure(name, memory.copy, error);
+    });
+    if (tables.includes("snap")) remember({ warnings: [...memory.warnings, snapshotWarning] });
+    return tools.tryStart();
+  };
   const start = async (): Promise<void> => {
     if (await isDamaged()) {
       report(10, "saving the journal and all other metadata");
@@ -93,6 +127,7 @@ export async function repairFileSystem(tools: RepairTools, work: RepairWork): Pr
       remember({ warnings: [queueWarning] });
       if (await tools.tryStart()) return;
     }
+    if (await startWithNewTables(memory.copy)) return;
     if (!work.confirmed) throw unconfirmed(name, memory.copy, await tools.isJournalReadable());
     await rebuild();
   };
@@ -109,11 +144,12 @@ export async function repairFileSystem(tools: RepairTools, work: RepairWork): Pr
   await tools.checkPool();
   await (isResumed ? resume() : start());
   const discard = await tools.readDiscard();
-  remember({ stage: "online", isRebuilt: memory.isRebuilt || discard !== "none" });
-  if (discard === "discarded") {
+  remember({ stage: "online", isRebuilt: memory.isRebuilt || isJournalDiscard(discard) });
+  if (discard === "discarded" || discard === "sessions") {
     report(70, "restarting the gateways");
-    remember({ warnings: [...memory.warnings, ...(await tools.restartClients())] });
-    await tools.noteDiscard("restarted");
+    const remount = discard === "sessions" ? [sessionWarning] : [];
+    remember({ warnings: [...new Set([...memory.warnings, ...remount, ...(await tools.restartClients())])] });
+    await tools.noteDiscard(discard === "sessions" ? "none" : "restarted");
   }
   const { copy, isRebuilt, warnings } = memory;
   report(80, "the file system is online; checking all its files and directories (scrub)");
@@ -121,9 +157,13 @@ export async function repairFileSystem(tools: RepairTools, work: RepairWork): Pr
     const hasStopped = await isDamaged();
     throw hasStopped ? beyondRepair(name, copy, "the scrub found damage that stopped it again") : error;
   });
-  if (discard !== "none") await tools.noteDiscard("none");
+  if (isJournalDiscard(discard)) await tools.noteDiscard("none");
   if (damaged.length > 0) throw partlyDamaged(name, damaged, isRebuilt);
   return { name, journal_discarded: isRebuilt, metadata_copy: copy, warnings };
+}
+
+function isJournalDiscard(discard: Discard): boolean {
+  return discard === "discarded" || discard === "restarted";
 }
 
 function repairCommand(name: string): string {
@@ -156,14 +196,26 @@ function rebuildFailure(name: string, copy: string | null, error: unknown): unkn
 
 function unconfirmed(name: string, copy: string, isJournalReadable: boolean): MicrocephError {
   const kept = isJournalReadable ? "keeps the changes that are still readable" : "can read none of them";
-  return new MicrocephError(
-    "DATA_LOSS_UNCONFIRMED",
-    `the file system ${name} does not start with its present journal, which holds its latest changes. The next step discards the journal, and ${kept}. Files that were created or changed recently can be missing or outdated afterwards. If the file system is rarely changed, that can reach back weeks`,
-    {
-      hint: `This run has not discarded the journal, and the metadata is saved in ${copy}. To continue, run \`${repairCommand(name)} --yes-i-really-mean-it\`.`,
-      data: { name, copy },
-    },
+  return needsConfirmation(
+    name,
+    copy,
+    `the file system ${name} does not start with its present journal, which holds its latest changes. The next step discards the journal, and ${kept}. Files that were created or changed recently can be missing or outdated afterwards. That normally affects the last 5 minutes before the file system stopped, or a longer time if microcephd could not flush the journal`,
   );
+}
+
+function tablesUnconfirmed(name: string, copy: string, risks: readonly string[]): MicrocephError {
+  return needsConfirmation(
+    name,
+    copy,
+    `a table of the file system ${name} is damaged. The next step replaces the table, and keeps the journal, which holds the latest changes. ${risks.join(" ")} If the file system still does not start, the journal is discarded too, and recent files can be missing or outdated`,
+  );
+}
+
+function needsConfirmation(name: string, copy: string, text: string): MicrocephError {
+  return new MicrocephError("DATA_LOSS_UNCONFIRMED", text, {
+    hint: `This run has not discarded the journal, and the metadata is saved in ${copy}. To continue, run \`${repairCommand(name)} --yes-i-really-mean-it\`.`,
+    data: { name, copy },
+  });
 }
 
 /** The advice for a file system that stays offline. */

@@ -3,9 +3,9 @@ import type { CephCommands } from "../../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { waitUntil } from "../../../../process/wait-until.ts";
-import type { Ranks } from "./ranks.ts";
+import type { FileSystem } from "../../../storage/file-systems/file-systems.ts";
+import { flushJournal } from "../../../storage/file-systems/flush-journal.ts";
 
-/** Flushing a long journal to hard disks takes minutes. */
 const tellMs = 600_000;
 const scrubMs = 7 * 86_400_000;
 const resultSchema = z.object({ return_code: z.int() });
@@ -15,10 +15,11 @@ const damageSchema = z.array(z.object({ path: z.string().default(""), ino: z.num
 /** Scrubs the whole file system with repairs, and returns the paths that remain damaged. Throws CEPH_REFUSED. */
 export async function scrubFileSystem(
   ceph: Pick<CephCommands, "run">,
-  ranks: () => Promise<Ranks>,
+  read: () => Promise<FileSystem>,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { active } = await ranks();
+  const activeServers = async () => (await read()).servers.filter(({ state }) => state === "up:active");
+  const active = await activeServers();
   const [first] = active;
   const tell = async <T>(server: string, schema: z.ZodType<T>, ...command: string[]): Promise<T> => {
     const answer = await ceph.run(["tell", `mds.${server}`, ...command], { deadlineMs: tellMs, signal });
@@ -36,7 +37,7 @@ export async function scrubFileSystem(
   const isIdle = async (): Promise<true | undefined> => {
     const { status } = await tell(first.name, statusSchema, "scrub", "status");
     // A server that has restarted has forgotten the scrub, and is idle too.
-    if ((await ranks()).active[0]?.gid !== first.gid) throw interrupted("the metadata server has restarted");
+    if ((await activeServers())[0]?.gid !== first.gid) throw interrupted("the metadata server has restarted");
     return status.startsWith("no active scrubs") || undefined;
   };
   const untilIdle = () =>
@@ -49,7 +50,7 @@ export async function scrubFileSystem(
   }
   await untilIdle();
   // This writes the repairs, and everything else that so far exists only in the journal, to the directories.
-  await succeed("flush", "journal");
+  await flushJournal(ceph, first.name, signal);
   const damage = await Promise.all(active.map(({ name }) => tell(name, damageSchema, "damage", "ls")));
   return [...new Set(damage.flat().map(({ path, ino }) => path || `inode ${ino}`))];
 }

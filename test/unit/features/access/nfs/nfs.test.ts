@@ -35,7 +35,7 @@ beforeEach(() => {
   services = {};
   woken = [];
   silent = false;
-  const info = { gid_1: { name: "n1", state: "up:active" } };
+  const info = { gid_1: { gid: 1, name: "n1", rank: 0, state: "up:active" } };
   const fileSystems = [
     { id: 1, mdsmap: { fs_name: "home", metadata_pool: 1, data_pools: [2], info } },
     { id: 2, mdsmap: { fs_name: "other", metadata_pool: 3, data_pools: [4], info: {} } },

@@ -13,10 +13,14 @@ import {
   type RepairMemory,
   type RepairTools,
   repairFileSystem,
+  type Table,
 } from "../../../../../src/features/lifecycle/recovery/file-system/repair-steps.ts";
 
 /** A file system that starts once the step `curedBy` has been done. */
-function damaged(curedBy: "try" | "queue" | "rebuild" | "nothing", overrides: Partial<RepairTools> = {}) {
+function damaged(
+  curedBy: "try" | "queue" | "tables" | "rebuild" | "nothing",
+  overrides: Partial<RepairTools> = {},
+) {
   const steps: string[] = [];
   let isDamaged = true;
   let memory: RepairMemory | null = null;
@@ -36,6 +40,8 @@ function damaged(curedBy: "try" | "queue" | "rebuild" | "nothing", overrides: Pa
     },
     isJournalReadable: async () => true,
     resetDamagedQueue: async () => curedBy === "queue" && step("queue", true),
+    damagedTables: async () => [],
+    replaceTables: () => step("tables", undefined),
     rebuild: () => {
       discard = "discarded";
       return step("rebuild", undefined);
@@ -163,6 +169,50 @@ it("keeps the journal if only the purge queue is damaged", async () => {
     warnings: [expect.stringContaining("purge queue")],
   });
   expect(steps).toEqual(["save", "try", "queue", "try", "scrub"]);
+});
+
+const withTables = (...tables: Table[]): Partial<RepairTools> => ({ damagedTables: async () => tables });
+
+it("keeps the journal, and needs no confirmation, if only the inode table and the pointer are damaged", async () => {
+  const { steps, repair } = damaged("tables", withTables("pointer", "inode"));
+  expect(await repair(false)).toMatchObject({ journal_discarded: false, warnings: [] });
+  expect(steps).toEqual(["save", "try", "tables", "try", "scrub"]);
+});
+
+it.each<Table>(["session", "snap"])("asks before it replaces the table %s", async (table) => {
+  const { steps, repair } = damaged("tables", withTables("inode", table));
+  await expect(repair(false)).rejects.toMatchObject({
+    code: "DATA_LOSS_UNCONFIRMED",
+    message: expect.stringContaining("keeps the journal"),
+  });
+  expect(steps).toEqual(["save", "try"]);
+});
+
+it("restarts the clients once after it has replaced their sessions, even in a later job", async () => {
+  const { steps, repair, rerun } = damaged("tables", withTables("session"));
+  await expect(repair(true, { restartClients: failing("CANCELLED") })).rejects.toThrow("failed");
+  expect(await rerun()).toMatchObject({
+    journal_discarded: false,
+    warnings: [expect.stringContaining("Mount the file system again")],
+  });
+  expect(await rerun()).toMatchObject({ warnings: [] });
+  expect(steps.filter((step) => step === "restart")).toHaveLength(1);
+});
+
+it("discards the journal only with a confirmation if new tables do not help", async () => {
+  const { steps, repair } = damaged("rebuild", withTables("inode"));
+  await expect(repair(false)).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
+  expect(steps).toEqual(["save", "try", "tables", "try"]);
+  expect(await damaged("rebuild", withTables("inode")).repair(true)).toMatchObject({
+    journal_discarded: true,
+  });
+});
+
+it("keeps the journal if it could not replace a table", async () => {
+  const { steps, repair } = damaged("rebuild", withTables("snap"));
+  await expect(repair(true, { replaceTables: toolFails({ program: "rados" }) })).rejects.toThrow("failed");
+  await expect(repair(true)).rejects.toMatchObject({ code: "RECOVERY_REFUSED" });
+  expect(steps).not.toContain("rebuild");
 });
 
 it.each([

@@ -112,7 +112,7 @@ class FakeCeph {
               fs_name: one.name,
               metadata_pool: one.metadata,
               data_pools: [one.data],
-              info: one.failed ? {} : { gid_7: { name: "n1", state: "up:active" } },
+              info: one.failed ? {} : { gid_7: { gid: 7, name: "n1", rank: 0, state: "up:active" } },
             },
           })),
         };
