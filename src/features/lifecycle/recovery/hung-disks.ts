@@ -38,6 +38,8 @@ const urgentHistoryIntervalMs = 60_000;
 const retryMs = 6_000;
 const callTimeoutMs = 10_000;
 const historyKey = "hung-disks/groups";
+/** Over a longer gap, an OSD could have been emptied and partly refilled without ever being down. */
+const maxStoredAgeMs = 3_600_000;
 
 const links = { data: "block", db: "block.db", wal: "block.wal" } as const;
 
@@ -154,10 +156,12 @@ export class HungDiskWatch {
     const intervalMs = isUrgent ? urgentHistoryIntervalMs : historyIntervalMs;
     if (this.#parts.length === 0 || at - this.#historyRead.at < intervalMs) return;
     this.#historyRead = { at, hasSucceeded: false };
-    const { placement, store } = this.#deps;
+    const { placement, store, now } = this.#deps;
     const groups = this.#record(await placement.read(call)).toStored();
     this.#historyRead = { at, hasSucceeded: true };
-    const stored = { osds: this.#parts.map(({ uuid }) => uuid), groups };
+    // The time is rounded down, so that unchanged readings are rarely written.
+    const readAt = now() - (now() % (maxStoredAgeMs / 2));
+    const stored = { osds: this.#parts.map(({ uuid }) => uuid), readAt, groups };
     if (!isDeepStrictEqual(stored, store.get(historyKey))) store.put(historyKey, stored);
   }
 
@@ -196,8 +200,16 @@ export class HungDiskWatch {
 
   /** The stored readings belong to this Ceph cluster only if this node still has one of the OSDs that it had then. */
   #storedHistory(): GroupHistory {
-    const { osds = [], groups } = this.#deps.store.get<{ osds: string[]; groups: Json }>(historyKey) ?? {};
-    return new GroupHistory(this.#parts.some(({ uuid }) => osds.includes(uuid)) ? groups : undefined);
+    const { store, now, daemons } = this.#deps;
+    try {
+      const stored = store.get<{ osds: string[]; readAt: number; groups: Json }>(historyKey);
+      const isOwn = this.#parts.some(({ uuid }) => stored?.osds.includes(uuid));
+      const isRecent = stored !== undefined && Math.abs(now() - stored.readAt) <= maxStoredAgeMs;
+      return new GroupHistory(isOwn && isRecent ? stored.groups : undefined);
+    } catch (error) {
+      daemons.log.warn({ error: messageOf(error) }, "could not load the stored states of placement groups");
+      return new GroupHistory();
+    }
   }
 
   /** If microcephd dies between the two steps, the killed OSD misses its heartbeats, and Ceph marks it down. */

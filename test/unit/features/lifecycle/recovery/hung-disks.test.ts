@@ -162,6 +162,7 @@ describe("a disk that hangs", () => {
     ["no reading", async () => undefined, []],
     ["an earlier reading", () => watch.recordGroups({}), takenDown],
     ["a reading from before microcephd restarted", readAndRestart, takenDown],
+    ["a reading from hours before a restart", () => readAndRestart(async () => void (world.now += 7_200_000)), []],
     ["a reading that may be of another cluster", () => readAndRestart(replaceOsd), []],
   ])("is judged after a manager failover, with %s", async (_, prepare, expected) => {
     await prepare();
