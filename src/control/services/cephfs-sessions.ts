@@ -83,17 +83,24 @@ export async function untilServed(
       const required = await fileSystems();
       if (required.size === 0) return true;
       const ceph = commands();
-      const stat = await ceph?.mdsStat(scope === "all" ? urgentCall : call).catch(() => undefined);
+      const readMap = async (): Promise<MdsStat | undefined> =>
+        ceph?.mdsStat(scope === "all" ? urgentCall : call).catch(() => undefined);
+      const stat = await readMap();
       if (ceph === null || stat === undefined) return undefined;
+      // A server that has restarted since the map was read answers under the same name, while it replays its journal.
+      const isStillServed = async (): Promise<boolean> => {
+        const later = await readMap();
+        return later !== undefined && isServed(later, required) && later.active.join() === stat.active.join();
+      };
       if (scope === "all") {
         const fenced = await fence.evictFrom(ceph, stat, stat.active);
-        return (fenced && isServed(stat, required)) || undefined;
+        return (fenced && isServed(stat, required) && (await isStillServed())) || undefined;
       }
       // Do not trust the MDS map alone: it still shows a metadata server as active just after its host has failed.
       // Require an answer from every active metadata server.
       if (isServed(stat, required)) {
         const calls = stat.active.map((name) => ceph.run(["tell", `mds.${name}`, "status"], call));
-        return (await allSucceed(calls)) || undefined;
+        return ((await allSucceed(calls)) && (await isStillServed())) || undefined;
       }
       await allSucceed(stat.waiting.map((name) => evict(ceph, name, user, isOwn)));
       return undefined;

@@ -146,6 +146,9 @@ describe("a disk that hangs", () => {
     await meanwhile?.();
     await startWatch();
   };
+  const passHours = async (): Promise<void> => {
+    world.now += 7_200_000;
+  };
   const replaceOsd = async (): Promise<void> => {
     world.uuid = "new";
     await writeFile(join(node.deps.paths.dataDir("osd", 3), "fsid"), "new\n");
@@ -162,7 +165,7 @@ describe("a disk that hangs", () => {
     ["no reading", async () => undefined, []],
     ["an earlier reading", () => watch.recordGroups({}), takenDown],
     ["a reading from before microcephd restarted", readAndRestart, takenDown],
-    ["a reading from hours before a restart", () => readAndRestart(async () => void (world.now += 7_200_000)), []],
+    ["a reading from hours before a restart", () => readAndRestart(passHours), []],
     ["a reading that may be of another cluster", () => readAndRestart(replaceOsd), []],
   ])("is judged after a manager failover, with %s", async (_, prepare, expected) => {
     await prepare();
