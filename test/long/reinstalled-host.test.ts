@@ -255,6 +255,6 @@ rootSuite("a reinstalled host", "block devices", () => {
     expect(await job()).toMatchObject({ state: "success", result: { name: "n2", warnings: [] } });
     await expectRestored();
     await expectAnotherBackup();
-    expect((await cluster.cli("n1", "cluster", "take-back", "n2")).stderr).toContain("[NOT_FOUND]");
+    expect(await cluster.run("n1", "cluster", "take-back", "n2")).toContain("n2 is already back");
   });
 });

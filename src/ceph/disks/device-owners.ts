@@ -31,7 +31,7 @@ export function ownersElsewhere(
     .filter(({ uuid }) => !known.has(uuid))
     .map(({ id, uuid }) => ({
       ...{ ...markOf(uuid), path: null },
-      who: `osd.${id} of this cluster (to run it here with its data: microceph disk adopt)`,
+      who: `osd.${id} of this cluster (to run it here with its data: microceph cluster take-back if microceph status offers that, otherwise microceph disk adopt)`,
     }));
 }
 

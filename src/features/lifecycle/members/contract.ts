@@ -139,7 +139,7 @@ const migrationReply = z.object({
 });
 export type MigrationReply = Shape<typeof migrationReply>;
 
-const takeBackReply = z.object({ name, osds: z.array(z.int()), warnings: z.array(text) });
+const takeBackReply = z.object({ name, osds: z.array(z.int()), warnings: z.array(text), unchanged: z.boolean().optional() });
 export type TakeBackReply = Shape<typeof takeBackReply>;
 
 export const clusterEndpoints = {
@@ -186,7 +186,7 @@ export const clusterEndpoints = {
   },
   takeBack: {
     summary:
-      "Give a reinstalled host its name, roles, disks and backup targets again, and remove its former identity. The job's result is {name, osds, warnings}",
+      "Give a reinstalled host its name, roles, disks and backup targets again, and remove its former identity. The job's result is {name, osds, warnings}, with `unchanged: true` if the host was already back",
     body: z.strictObject({
       node: nodeReference,
       consent: flag("remove the member's OSDs that are not attached to the host"),

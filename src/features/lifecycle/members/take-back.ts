@@ -8,11 +8,12 @@ import type { ErrorCode } from "../../../errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
+import { chooseHandle } from "../../../mesh/membership/handle-choice.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import { publicJob } from "../../../node/call.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
-import { isAlive, namedMembers, osdsOf, presenceOf } from "../../../node/member/cluster-report.ts";
+import { isAlive, type NamedMember, namedMembers, osdsOf, presenceOf } from "../../../node/member/cluster-report.ts";
 import { electorateOf, limitVoters, relayedFor, requireVote } from "../../../node/member/electorate.ts";
 import { isMaintained, setMaintained } from "../../../node/member/maintained.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
@@ -39,6 +40,8 @@ const requestSchema = z.object({
   missing: z.array(z.int()),
 });
 type TakeBack = Shape<typeof requestSchema>;
+/** The request for a host that is already back. Its job changes nothing. */
+const repeatedSchema = z.object({ back: identity, osds: z.array(z.int()) });
 
 const memorySchema = z.object({
   /** Null until the host has its disks and settings. Afterwards, whether the former member was a voter then. */
@@ -86,15 +89,31 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
   return offer;
 }
 
+/**
+ * Whether an online member with disks has replaced a former member. Only the member that ran the job has its record
+ * (`hasJobSucceeded`). The others see that a removed member had the handle that belongs to the name.
+ */
+function isBack(cluster: KnowsDisks, { id, name, alive }: NamedMember, hasJobSucceeded: boolean): boolean {
+  if (!alive || osdsOf(cluster, id).length === 0) return false;
+  if (movedDisks(cluster).some(({ host, isReinstalled, unadopted }) => host.id === id && (isReinstalled || unadopted.length > 0))) return false;
+  const firstHandle = chooseHandle(name, new Set());
+  return hasJobSucceeded || [...cluster.journal.tombstones().values()].some(({ handle }) => handle === firstHandle);
+}
+
 export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daemon, start }) => {
   // The job changes names and ends the offer, so only the members' IDs identify a repeated request.
-  const { id } = resolveNode(node, namedMembers(cluster), "dead");
-  const running = daemon.jobs.list().find(({ kind, state, request }) => {
-    if (kind !== takeBackJob.kind || state !== "running") return false;
-    const { former, host } = requestSchema.parse(request);
-    return former.id === id || host.id === id;
+  const member = resolveNode(node, namedMembers(cluster), "dead");
+  const earlier = daemon.jobs.list().filter(({ kind, request }) => {
+    const asked = kind === takeBackJob.kind ? requestSchema.safeParse(request).data : undefined;
+    return asked?.former.id === member.id || asked?.host.id === member.id;
   });
+  const running = earlier.find(({ state }) => state === "running");
   if (running !== undefined) return publicJob(running);
+  const hasJobSucceeded = earlier.some(({ state }) => state === "success");
+  if (isBack(cluster, member, hasJobSucceeded)) {
+    const osds = osdsOf(cluster, member.id).map(({ osd }) => osd);
+    return start(takeBackJob, { back: identity.parse(member), osds });
+  }
   const { former, host, found, missing } = chooseReinstalled(cluster, node, consent);
   if (!host.alive) {
     throw new MicrocephError("PEER_UNREACHABLE", `the reinstalled ${host.name} does not answer`, {
@@ -121,9 +140,10 @@ export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daem
  */
 export const takeBackJob = defineJob({
   kind: "cluster.take-back",
-  request: requestSchema,
+  request: z.union([requestSchema, repeatedSchema]),
   needs: "member",
   run: async (request, work): Promise<TakeBackReply> => {
+    if ("back" in request) return { name: request.back.name, osds: request.osds, warnings: [], unchanged: true };
     const { cluster } = work;
     const { former, host, osds } = request;
     let memory = memorySchema.parse(work.memory ?? {});

@@ -211,6 +211,25 @@ describe("taking a host back", () => {
     job.state = "failure";
     expect(repeat).toThrow("does not recognise");
   });
+
+  it("succeeds without a change for a host that is already back, on any member", async () => {
+    const { cluster, daemon, document, journal, former, host, request, tools, adopt } = jobWith(() => []);
+    const start = (job: typeof takeBackJob, input: Json) => job.run(daemon as never, input, { ...tools, memory: null });
+    const repeat = (node: string, ...jobs: object[]) =>
+      takeBack({ node, consent: false }, { cluster, start, daemon: { jobs: { list: () => jobs } } } as never);
+    adopt([1, 2]);
+    expect(() => repeat(host.id)).toThrow("does not recognise");
+    journal.remove(former.id);
+    document.forget(former.id);
+    const { changes } = document;
+    expect(await repeat("n2")).toEqual({ name: "n2", osds: [1, 2], warnings: [], unchanged: true });
+    expect(document.changes).toBe(changes);
+
+    document.setLabels(host.id, { name: "nas" });
+    expect(() => repeat("nas")).toThrow("does not recognise");
+    const job = { kind: takeBackJob.kind, state: "success", request };
+    expect(await repeat("nas", job)).toMatchObject({ name: "nas", unchanged: true });
+  });
 });
 
 /** The job that takes n2 back with both disks. `nextReport` answers each request to adopt disks. */
