@@ -27,6 +27,10 @@ export interface Observation {
   /** The number of missing copies of objects. */
   readonly degraded: number;
   readonly snapshot: PlacementSnapshot | null;
+  /** The UUID of each member's OSD, by the OSD's number. Needed only while Ceph reports RECENT_CRASH. */
+  readonly uuids: ReadonlyMap<number, string>;
+  /** The handles of the members that are in a maintenance that has set `noout`. */
+  readonly nooutHosts: readonly string[];
 }
 
 const detailSchema = z.object({
@@ -48,6 +52,8 @@ const volatileChecks = /^(?:PG_DEGRADED|PG_AVAILABILITY|OBJECT_MISPLACED|SLOW_OP
 const mostLines = 100;
 /** Each damaged group costs a process, so a long list is worked through over several updates. */
 const groupsPerUpdate = 4;
+/** A flag that Ceph's status still shows this long after a maintenance was set by somebody else. */
+const staleFlagMs = 60_000;
 
 /** The facts about faults that Ceph's status lacks. A healthy cluster costs no command. */
 export class CephEvidence {
@@ -60,6 +66,10 @@ export class CephEvidence {
   #markOutSeconds: number | null = null;
   #recovery: { readonly degraded: number; readonly osds: string; readonly progressAt: number } | null = null;
   #unavailable: { readonly since: number; readonly seenAt: number } | null = null;
+  /** For each line of RECENT_CRASH, the UUID that its OSD had when the line was first read. */
+  #crashes = new Map<string, { readonly uuid: string | undefined; readonly isFormer: boolean }>();
+  /** When each host was last seen in a maintenance that had set `noout`. */
+  readonly #nooutSeenAt = new Map<string, number>();
 
   /** The details of these checks. Those that were read for another summary are out of date, and are left out. */
   details(checks: CephHealth["checks"]): Record<string, string[]> {
@@ -83,6 +93,14 @@ export class CephEvidence {
         group,
         osds.filter((other) => other !== osd),
       );
+  }
+
+  get formerCrashes(): string[] {
+    return [...this.#crashes].flatMap(([line, { isFormer }]) => (isFormer ? [line] : []));
+  }
+
+  get nooutHosts(): string[] {
+    return [...this.#nooutSeenAt.keys()];
   }
 
   downSince(osd: number): number | null {
@@ -112,9 +130,11 @@ export class CephEvidence {
     for (const osd of this.#downSince.keys()) if (!seen.downOsds.includes(osd)) this.#downSince.delete(osd);
     for (const osd of seen.downOsds) if (!this.#downSince.has(osd)) this.#downSince.set(osd, seen.now);
     this.#noteRecovery(seen);
+    this.#noteMaintenance(seen);
     const since = Math.min(this.#unavailable?.since ?? seen.now, seen.now);
     this.#unavailable = hasCode(seen.checks, "PG_AVAILABILITY") ? { since, seenAt: seen.now } : null;
     await this.#readDetails(seen, deps, call);
+    this.#attributeCrashes(seen);
     await this.#predictHealing(seen, deps, call);
     await this.#locateDamage(deps, call);
   }
@@ -125,6 +145,25 @@ export class CephEvidence {
     const progressAt = before?.osds === osds && degraded >= before.degraded ? before.progressAt : now;
     const isDegraded = checks.some(({ code }) => code === "PG_DEGRADED");
     this.#recovery = isDegraded ? { degraded, osds, progressAt } : null;
+  }
+
+  #noteMaintenance({ now, checks, nooutHosts }: Observation): void {
+    for (const [handle, seenAt] of this.#nooutSeenAt)
+      if (!hasCode(checks, "OSD_FLAGS") || Math.abs(now - seenAt) >= staleFlagMs) this.#nooutSeenAt.delete(handle);
+    for (const handle of nooutHosts) this.#nooutSeenAt.set(handle, now);
+  }
+
+  /** Ceph's detail reads `osd.1 crashed on host n2 at TIME`, and a replacement disk reuses that number. */
+  #attributeCrashes({ checks, uuids }: Observation): void {
+    const lines = hasCode(checks, "RECENT_CRASH") ? (this.#details.RECENT_CRASH?.detail ?? []) : [];
+    const before = this.#crashes;
+    this.#crashes = new Map(
+      lines.map(({ message }) => {
+        const current = uuids.get(Number(/^osd\.(\d+) /.exec(message)?.[1]));
+        const { uuid } = before.get(message) ?? { uuid: current };
+        return [message, { uuid, isFormer: uuid !== undefined && uuid !== current }];
+      }),
+    );
   }
 
   async #readDetails(

@@ -50,6 +50,8 @@ export function currentIncidents(
     recoveryProgressAt: member?.evidence.recoveryProgressAt ?? null,
     unavailableMs: member?.evidence.unavailableMs ?? 0,
     disks,
+    formerCrashes: member?.evidence.formerCrashes ?? [],
+    nooutHosts: member?.evidence.nooutHosts ?? [],
     // Parsing every member's inventory is the most expensive part, and a healthy cluster does not need it.
     spares: cluster && (hasSuspects || health?.status !== "HEALTH_OK") ? spares(cluster) : [],
     exits: cluster ? exits(cluster) : [],

@@ -1,8 +1,12 @@
 import { z } from "zod";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
 import { adminConnection } from "../../../ceph/command/rbd.ts";
+import { purgedOsds } from "../../../control/purged-osds.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { hasCode } from "../../../health/condition.ts";
 import { namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
+import { maintainedOf } from "../../../node/member/maintained.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import { nooutSetting, shutdownRecords } from "../../cluster/shutdown/records.ts";
@@ -123,6 +127,10 @@ export class MemberEvidence {
         downOsds: this.downOsds,
         degraded: health.recovery?.degraded ?? 0,
         snapshot,
+        uuids: hasCode(health.checks, "RECENT_CRASH") ? osdUuids(cluster) : new Map(),
+        nooutHosts: namedMembers(cluster).flatMap(({ handle }) =>
+          maintainedOf(cluster.document, handle)?.noout ? handle : [],
+        ),
       },
       { ceph: commands, model: placement, listInconsistent, markOutInterval },
       { deadlineMs: callTimeoutMs, signal: this.#stop.signal },
@@ -154,4 +162,11 @@ export class MemberEvidence {
     const osds = Object.values(cluster.document.view().nodes).flatMap((node) => node.osds);
     this.#uuids = new Map(osds.map(({ osd, uuid }) => [osd, uuid]));
   }
+}
+
+/** A host keeps publishing a purged OSD until it has erased the disk, or for as long as the host is offline. */
+function osdUuids({ document, journal }: KnowsMembers): Map<number, string> {
+  const purged = purgedOsds(journal.entries());
+  const published = Object.values(document.view().nodes).flatMap(({ osds }) => osds);
+  return new Map(published.filter(({ uuid }) => !purged.has(uuid)).map(({ osd, uuid }) => [osd, uuid]));
 }

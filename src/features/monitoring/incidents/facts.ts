@@ -77,6 +77,10 @@ export interface IncidentFacts {
   /** For how long Ceph has been seen to report PG_AVAILABILITY without a break; 0 if it does not report that check. */
   readonly unavailableMs: number;
   readonly disks: readonly DiskFacts[];
+  /** The lines of RECENT_CRASH about OSDs whose disks have since been replaced or removed. */
+  readonly formerCrashes: readonly string[];
+  /** The handles of the hosts on which a maintenance has set `noout`, while Ceph's status may still show that flag. */
+  readonly nooutHosts: readonly string[];
   /** Empty disks that could replace a failed one. */
   readonly spares: readonly { readonly node: string; readonly path: string; readonly bytes: number }[];
   readonly exits: readonly DaemonExit[];

@@ -1,5 +1,5 @@
 import { hasCode, type MemberRef } from "../../../health/condition.ts";
-import { say, type Text, worded } from "../../../health/text.ts";
+import { say, type Text } from "../../../health/text.ts";
 import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
 import { listed } from "../../storage/capacity/words.ts";
 import type { Situation } from "./situation.ts";
@@ -24,7 +24,11 @@ export function servingNodes(
 
 /** What one instance of a service is called in a sentence. */
 export function serviceName({ kind, title }: ServiceFacts): Text {
-  return kind === "ingress" ? worded(say`${title}`, say`virtual IP service`) : say`${title}`;
+  return holdsVirtualIp({ kind }) ? say`virtual IP service` : say`${title}`;
+}
+
+export function holdsVirtualIp({ kind }: Pick<ServiceFacts, "kind">): boolean {
+  return kind === "ingress";
 }
 
 /** What users of a service notice while some of its instances are down. */

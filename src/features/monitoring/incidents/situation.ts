@@ -98,6 +98,11 @@ export function hostOfHandle({ mesh }: Pick<IncidentFacts, "mesh">, handle: stri
   return mesh.members.find((member) => member.handle === handle) ?? { id: null, name: handle };
 }
 
+/** Whether the symptom is a crash of an OSD on a disk that has since been replaced or removed. */
+export function isFormerCrash({ formerCrashes }: IncidentFacts, { quoted = "" }: Condition): boolean {
+  return formerCrashes.includes(quoted);
+}
+
 export function hostOfDisk({ member, node }: DiskFacts): Host {
   return { id: member, name: node };
 }

@@ -2,11 +2,12 @@ import { evaluateNow } from "../../../../ceph/placement/evaluate.ts";
 import type { PoolForecast } from "../../../../ceph/placement/forecast.ts";
 import { type Condition, defineCondition, hasCode, withCodes } from "../../../../health/condition.ts";
 import { mayRun, osdName, recommend, run, say, withCommand, worded } from "../../../../health/text.ts";
+import { flagTargets } from "../../../../ids/ceph-name.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import { listed, poolList } from "../../../storage/capacity/words.ts";
 import { isPeeringBriefly } from "../data-effect.ts";
 import { restoring } from "../healing.ts";
-import { type Cause, hostOfDisk, hostOfHandle, type Rule, type Situation, wordingOf } from "../situation.ts";
+import { type Cause, hostOfDisk, hostOfHandle, isFormerCrash, type Rule, type Situation, wordingOf } from "../situation.ts";
 import { inconsistentGroups, reported } from "./disks.ts";
 
 /** A recovery that restores no copy for this long needs somebody to look at it. */
@@ -55,15 +56,23 @@ export const clusterFlags: Rule = (situation, open) =>
   });
 
 /** Flags on hosts and OSDs. Ceph's detail reads `host n1 has flags noout` or `osd.3 has flags noin,noout`. */
-export const hostFlags: Rule = ({ details, mesh }, open) => {
+export const hostFlags: Rule = (situation, open) => {
+  const { details, mesh, disks, nooutHosts } = situation;
   const explains = withCodes(open, "OSD_FLAGS");
+  if (explains.length === 0) return [];
   const maintained = mesh.members.filter((member) => member.maintenance).map(({ handle }) => handle);
-  const flagged = (details.OSD_FLAGS ?? []).flatMap((line) => {
-    const [, target, flags] = /(\S+) has flags ([\w,]+)$/.exec(line) ?? [];
-    if (target === undefined || (maintained.includes(target) && flags === "noout")) return [];
-    return [{ target, flags }];
+  const ended = nooutHosts.filter((handle) => !maintained.includes(handle));
+  const managed = [...maintained, ...ended].flatMap((handle) => {
+    const { id } = hostOfHandle(situation, handle);
+    const osds = disks.filter(({ member }) => id !== null && member === id).map(({ osd }) => osd);
+    return flagTargets(handle, osds);
   });
-  if (explains.length === 0 || flagged.length === 0) return [];
+  const flagged = (details.OSD_FLAGS ?? []).flatMap((line) => {
+    const [, target = "", all] = /(\S+) has flags ([\w,]+)$/.exec(line) ?? [];
+    const foreign = (all?.split(",") ?? []).filter((flag) => flag !== "noout" || !managed.includes(target));
+    return foreign.length === 0 ? [] : [{ target, flags: foreign.join() }];
+  });
+  if (flagged.length === 0) return ended.map((handle) => maintenanceEnded(situation, handle, explains));
   const calls = flagged.map(({ target, flags }) => `osd unset-group ${flags} ${shellWord(target)}`);
   return [
     {
@@ -75,6 +84,20 @@ export const hostFlags: Rule = ({ details, mesh }, open) => {
     },
   ];
 };
+
+/** Ceph's status can be several seconds older than the end of a maintenance. */
+function maintenanceEnded(situation: Situation, handle: string, explains: readonly Condition[]): Cause {
+  const node = hostOfHandle(situation, handle);
+  return {
+    id: `maintenance:${handle}`,
+    code: "IN_MAINTENANCE",
+    title: say`The maintenance of ${node.name} has ended, but {Ceph's|the cluster's} status does not show that yet.`,
+    advice: say`No action is needed.`,
+    nodes: [node],
+    planned: true,
+    explains,
+  };
+}
 
 /** Ceph compares each monitor with their leader. If all others differ from the leader, the leader's clock is wrong. */
 export const clocks: Rule = (situation, open) => {
@@ -115,6 +138,8 @@ export const systemDisks: Rule = (situation, open) =>
 /** Daemons that crashed and run again. Ceph's detail reads `mds.n1 crashed on host n1 at TIME`. */
 export const crashes: Rule = (situation, open) =>
   byDaemon(withCodes(open, "RECENT_CRASH")).map(([daemon, explains]): Cause => {
+    const current = explains.filter((crash) => !isFormerCrash(situation, crash));
+    if (current.length === 0) return formerDiskCrashed(daemon, explains);
     const host = /on host (\S+)/.exec(explains[0]?.quoted ?? "")?.[1];
     const disk = situation.disks.find(({ osd }) => daemon === `osd.${osd}`);
     const member = situation.mesh.members.find(({ handle }) => daemon.endsWith(`.${handle}`));
@@ -124,18 +149,30 @@ export const crashes: Rule = (situation, open) =>
         ? undefined
         : { id: member?.id ?? null, name: host };
     const name = disk ? osdName(disk.osd) : worded(say`${daemon}`, say`a storage service`);
-    const times = explains.length === 1 ? "" : ` ${explains.length} times`;
+    const times = current.length === 1 ? "" : ` ${current.length} times`;
     return {
       id: `crash:${daemon}`,
       code: "DAEMON_CRASHED",
       title: say`${name}${node === undefined ? "" : ` on ${node.name}`} has crashed${times}.`,
-      evidence: explains.slice(-1).map(reported),
+      evidence: current.slice(-1).map(reported),
       automatic: say`A {daemon|service} that crashes is restarted automatically.`,
       advice: say`If this keeps happening, read the reports${withCommand("ceph", { calls: ["crash ls-new"] })}. To acknowledge all reports, ${run("acknowledgeCrashes")}`,
       nodes: node === undefined ? [] : [node],
       explains,
     };
   });
+
+/** The host of the former disk archives these reports, unless that host is offline. */
+function formerDiskCrashed(daemon: string, explains: readonly Condition[]): Cause {
+  return {
+    id: `crash:${daemon}`,
+    code: "DAEMON_CRASHED",
+    title: say`{Ceph|The cluster} still lists the crashes of a disk that has been replaced or removed${worded(say` (${daemon})`, say``)}.`,
+    advice: say`No action is needed. If this warning is still shown after a few minutes, ${run("acknowledgeCrashes")}`,
+    planned: true,
+    explains,
+  };
+}
 
 /** Damaged copies for which no disk can be named, for example because that disk has been replaced. */
 export const damagedGroups: Rule = (situation, open) => {

@@ -2,6 +2,7 @@ import { cephReports, slowPings, slowRequests } from "../../../../health/ceph-ch
 import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
 import { isHung, noticeWording } from "../../../../health/osd-faults.ts";
 import {
+  clause,
   mayRun,
   osdName,
   recommend,
@@ -18,7 +19,7 @@ import { isDataUnavailable } from "../data-effect.ts";
 import type { DiskFacts } from "../facts.ts";
 import { healingOf } from "../healing.ts";
 import { checksOfOsd } from "../service-effect.ts";
-import { type Cause, hostOfDisk, type Rule, type Situation, wordingOf } from "../situation.ts";
+import { type Cause, hostOfDisk, isFormerCrash, type Rule, type Situation, wordingOf } from "../situation.ts";
 
 /** What an OSD logs when its device fails or has lost its contents (BlueStore.cc, KernelDevice.cc, RocksDB). */
 const deviceFault =
@@ -76,7 +77,7 @@ type Diagnosis = Omit<Cause, "id" | "explains"> & { readonly device?: OsdDevice 
 function causeOf(situation: Situation, disk: DiskFacts): (Cause & Diagnosis & Pick<DiskFacts, "osd">) | null {
   const { symptoms } = situation;
   const { osd, damagedGroups } = disk;
-  const own = symptoms.filter(({ subject }) => subject.daemon === `osd.${osd}`);
+  const own = symptoms.filter((one) => one.subject.daemon === `osd.${osd}` && !isFormerCrash(situation, one));
   const stop = situation.stopped.includes(disk) ? outage(situation, disk, own) : null;
   const diagnosis = stop ?? warning(situation, disk, own);
   if (diagnosis === null) return null;
@@ -307,9 +308,7 @@ function replacement(
   const data = situation.data();
   const isNeeded =
     situation.stopped.includes(disk) && (isDataUnavailable(situation, data) || data?.state === "unknown");
-  if (isNeeded) {
-    return say`Do not erase or discard this disk, because it might hold the only copy of some data. Check its cables, and bring back all other {hosts|nodes} and disks first.`;
-  }
+  if (isNeeded) return keepDisk(situation, disk, device, first);
   const lead = first === undefined ? "" : say`${first} If the disk is broken, `;
   if (device !== undefined && device.role !== "data") {
     return say`${lead}remove the {OSD|disk from the cluster}, and add its data disk again with another WAL or DB device${recommend("removeDisk", { osd })}`;
@@ -320,4 +319,29 @@ function replacement(
   return spare === undefined
     ? say`${lead}install a new disk in ${node}, and {run this with its path|replace the old disk with it}${recommend("replaceDisk", { osd })}`
     : say`${lead}replace it with the empty disk that ${node} has${recommend("replaceDisk", { osd, path: spare.path })}`;
+}
+
+/** The advice for a stopped disk while Ceph cannot vouch for the other copies of its data. */
+function keepDisk(
+  situation: Situation,
+  disk: DiskFacts,
+  device: OsdDevice | undefined,
+  first: Text = say`Check its cables.`,
+): Text {
+  const hosts = situation.down.filter(({ id }) => id !== disk.member);
+  const sharesDevice = ({ node, devices }: DiskFacts): boolean =>
+    node === disk.node && devices.some(({ name }) => name === device?.name);
+  const others = situation.stopped.filter(
+    (other) => other !== disk && !sharesDevice(other) && !hosts.some(({ id }) => id === other.member),
+  );
+  const onlyCopy = say`Do not erase or discard this disk, because it might hold the only copy of some data.`;
+  if (hosts.length + others.length > 0) {
+    const missing = (view: "terminal" | "page"): Text =>
+      say`${listed([...hosts.map(({ name }) => name), ...others.map(({ osd }) => clause(osdName(osd), { view }))])}`;
+    return say`${onlyCopy} Check its cables, and bring back ${worded(missing("terminal"), missing("page"))} first.`;
+  }
+  const isUndecided = situation.data()?.state === "unknown" || (disk.fault === "hung" && disk.map?.up === true);
+  return isUndecided
+    ? say`Do not erase or discard this disk until the cluster has confirmed that the other disks hold all of its data. ${first}`
+    : say`${onlyCopy} ${first}`;
 }

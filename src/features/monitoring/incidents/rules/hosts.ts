@@ -2,8 +2,9 @@ import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
 import { slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
 import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
 import { reinstallAndTakeBack } from "../../../../health/reinstall-advice.ts";
-import { clause, mayRun, recommend, run, say, type Text, worded } from "../../../../health/text.ts";
+import { clause, mayRun, recommend, run, say, type Text } from "../../../../health/text.ts";
 import { isElecting } from "../../../cluster/mesh/election.ts";
+import type { ServiceFacts } from "../../../cluster/services/redundancy.ts";
 import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
 import { dependableVoters, lacksMajority } from "../../../storage/capacity/dependable-voters.ts";
 import { listed } from "../../../storage/capacity/words.ts";
@@ -14,6 +15,7 @@ import {
   checksOfDaemon,
   checksOfOsd,
   fileSystemEffect,
+  holdsVirtualIp,
   notAnswering,
   serviceEffect,
   serviceName,
@@ -25,6 +27,8 @@ export const noMonitors = ["NO_ANSWER", "MONITORS_SILENT"];
 export const shutdownStates = ["CLUSTER_SHUT_DOWN", "CLUSTER_STARTING"];
 /** A standby metadata server takes over within this time, also if it must wait for a client that has vanished. */
 const longestTakeoverMs = 300_000;
+/** Under load, the shares have needed up to 45 seconds to follow the virtual IP. */
+const overdueFailoverMs = 120_000;
 
 /** Members that fail together, as behind one switch or power strip, are one incident once the majority is lost. */
 export const lostMajority: Rule = (situation) => {
@@ -211,17 +215,24 @@ export const votersWithFailedDisks: Rule = (situation, open) =>
     if (fault === undefined || silent.includes(member)) return [];
     const absent = silent.filter(({ voter }) => voter).map((one) => one.name);
     const first = absent.length > 0 ? `Bring ${listed(absent)} back first. Then switch` : "Switch";
+    // Its monitor cannot write either, so the network is not the likely cause if the monitors fall silent.
+    const blocksMonitors = member.services.includes("mon") && hasCode(open, ...noMonitors);
     return [
       {
         id: hostId(member),
         code: "SYSTEM_DISK_FAILED",
         severity: "error",
         title: say`${diskFaultOf(name, fault)}.`,
-        services: [say`Changes to the cluster, and reads and writes of data, can stop at any moment.`],
+        data: blocksMonitors ? situation.data() : null,
+        services: [
+          blocksMonitors
+            ? say`If the monitors have lost their quorum, all reads and writes wait. Changes to the cluster can stop at any moment.`
+            : say`Changes to the cluster, and reads and writes of data, can stop at any moment.`,
+        ],
         automatic: say`${name} stays in service until enough other {voters|nodes} are working to continue without it.`,
         advice: say`${first} ${name} off, check the disk's cables, and switch it on. ${replaceSystemDisk(member)}`,
         nodes: [member],
-        absorbs: [`service:mon:${handle}`],
+        absorbs: [`service:mon:${handle}`, ...(blocksMonitors ? ["monitors"] : [])],
         explains: [
           ...monitorCrashes(situation, member),
           ...(id === mesh.self.id ? withCodes(open, "VOTER_STOPPED", "VOTER_SILENT") : []),
@@ -249,34 +260,67 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
   const own = situation.services.filter(
     ({ nodes, isStarting }) => isStarting || nodes.some((node) => node.id === id),
   );
-  const moved = own.filter(({ movable }) => movable.includes(id)).map(serviceName);
-  const movedOn = (view: "terminal" | "page"): Text =>
-    say`${listed(moved.map((one) => clause(one, { view })))}`;
-  const healing = healingOf(situation, disks);
-  const takeover = takeoverOf(situation, member, worded(movedOn("terminal"), movedOn("page")));
+  // The virtual IP moves at once. The time until the host's instance is replaced would read as the length of the outage.
+  const moved = own.filter(
+    (one) => one.movable.includes(id) && !(holdsVirtualIp(one) && servingNodes(situation, one).length > 0),
+  );
+  const following = own.filter((one) => isFailingOver(situation, one));
+  const [first, ...others] = [
+    following.length === 0 ? null : failoverOf(situation, member, namesOf(following)),
+    healingOf(situation, disks),
+    moved.length === 0 ? null : takeoverOf(situation, member, namesOf(moved)),
+  ].filter((text) => text !== null);
   return {
     id: hostId(member),
     code: "HOST_DOWN",
     severity: own.some((service) => servingNodes(situation, service).length === 0) ? "error" : "warning",
     title: say`{Host|Node} ${name} does not answer.`,
     data: situation.data(),
-    automatic: moved.length === 0 ? healing : healing === null ? takeover : say`${healing} ${takeover}`,
+    automatic: first === undefined ? null : others.reduce((all, text) => say`${all} ${text}`, first),
     advice: say`Check the power and the network of ${name}, and start the {host|node}. If its system disk has failed, ${reinstallAndTakeBack({ id, name })}. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
     nodes: [member],
     ...outageOf(situation, [member]),
   };
 }
 
-/** When the services of a host that is down will run elsewhere. */
-function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, services: Text): Text {
-  const { mesh, now, delays, health, voterDiskFaults } = situation;
+function namesOf(services: readonly ServiceFacts[]): Text {
+  return say`${listed(services.map((one) => clause(serviceName(one))))}`;
+}
+
+/** Whether a gateway that follows the virtual IP is offline, and another member can run it or is starting it. */
+function isFailingOver(situation: Situation, service: ServiceFacts): boolean {
+  const { standbys, nodes } = service;
+  if (standbys === undefined || servingNodes(situation, service).length > 0) return false;
+  const holders = situation.services.filter(holdsVirtualIp).flatMap((one) => servingNodes(situation, one));
+  return standbys.length > 0 || holders.some(({ id }) => nodes.some((node) => node.id === id));
+}
+
+/** When the shares return at the virtual IP; null if that is not known. */
+function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: Text): Text | null {
+  const obstacle = takeoverObstacle(situation, gateways);
+  if (obstacle !== null) return obstacle;
+  if (lastSeen === null || isDataUnavailable(situation, situation.data())) return null;
+  return situation.now - Date.parse(lastSeen) < overdueFailoverMs
+    ? say`Another {member|node} gets the virtual IP and starts the ${gateways}, so the shares usually return within seconds. On a busy cluster, that can take about a minute.`
+    : say`No other {member|node} has started the ${gateways} at the virtual IP yet, although that is overdue.`;
+}
+
+/** Null if the voters can decide to move these services. */
+function takeoverObstacle({ mesh, health, voterDiskFaults }: Situation, services: Text): Text | null {
   const voters = mesh.members.flatMap(({ id, handle, voter, presence, notVoting = false }) =>
     voter
       ? { handle, alive: presence === "alive", isStopped: notVoting, hasFailedDisk: voterDiskFaults.has(id) }
       : [],
   );
-  if (lacksMajority(dependableVoters(voters, health?.checks ?? [])))
-    return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
+  if (!lacksMajority(dependableVoters(voters, health?.checks ?? []))) return null;
+  return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
+}
+
+/** When the services of a host that is down will run elsewhere. */
+function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, services: Text): Text {
+  const { now, delays } = situation;
+  const obstacle = takeoverObstacle(situation, services);
+  if (obstacle !== null) return obstacle;
   const secondsAway = lastSeen === null ? 0 : (now - Date.parse(lastSeen)) / 1000;
   const wait = announcedTime(delays.moveService - secondsAway);
   return wait === null

@@ -9,7 +9,7 @@ import { model, snapshotOf } from "../../../../support/placement.ts";
 const summary = "Possible data damage: 1 pg inconsistent";
 const damaged = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary }];
 const detail = "pg 2.2 is active+clean+inconsistent, acting [2,1,3]";
-const calm: Observation = { now: 0, checks: [], osdEpoch: 1, downOsds: [], degraded: 0, snapshot: null };
+const calm: Observation = { now: 0, checks: [], osdEpoch: 1, downOsds: [], degraded: 0, snapshot: null, uuids: new Map(), nooutHosts: [] };
 
 function recordingDeps(): { deps: EvidenceDeps; asked: string[] } {
   const asked: string[] = [];
@@ -75,6 +75,38 @@ it("withholds details that were read for another summary, and does not blame a r
   evidence.forgetDamage(3);
   await evidence.update({ ...calm, checks: damaged }, deps, {});
   expect(evidence.damagedGroups(3)).toEqual([]);
+});
+
+it("attributes a crash to the disk that the OSD had at that time", async () => {
+  const [old, recent, manager] = ["osd.1 crashed at 1", "osd.1 crashed at 2", "mgr.n1 crashed at 1"];
+  const evidence = new CephEvidence();
+  const formerAfter = async (uuid: string | null, ...lines: string[]): Promise<string[]> => {
+    const message = `${lines.length} daemons have recently crashed`;
+    const read = { summary: { message }, detail: lines.map((line) => ({ message: line })) };
+    const deps = { ...recordingDeps().deps, ceph: { run: async () => ({ checks: { RECENT_CRASH: read } }) } };
+    const checks = [{ code: "RECENT_CRASH", severity: "HEALTH_WARN", summary: message }];
+    await evidence.update({ ...calm, checks, uuids: new Map(uuid === null ? [] : [[1, uuid]]) }, deps, {});
+    return evidence.formerCrashes;
+  };
+  expect(await formerAfter("first", old, manager)).toEqual([]);
+  expect(await formerAfter(null, old, manager)).toEqual([old]);
+  expect(await formerAfter("first", old, manager)).toEqual([]);
+  expect(await formerAfter("second", old, manager, recent)).toEqual([old]);
+  expect(await formerAfter("second", recent)).toEqual([]);
+});
+
+it.each([
+  ["Ceph's status has no flag", 2_000, false],
+  ["a minute has passed", 60_000, true],
+])("counts noout as the flag of a maintenance that has ended until %s", async (_, now, hasFlag) => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  const checks = [{ code: "OSD_FLAGS", severity: "HEALTH_WARN", summary: "flags set" }];
+  await evidence.update({ ...calm, checks, nooutHosts: ["n2"] }, deps, {});
+  await evidence.update({ ...calm, now: 1_000, checks }, deps, {});
+  expect(evidence.nooutHosts).toEqual(["n2"]);
+  await evidence.update({ ...calm, now, checks: hasFlag ? checks : [] }, deps, {});
+  expect(evidence.nooutHosts).toEqual([]);
 });
 
 it("reads the details again if they belonged to another summary", async () => {

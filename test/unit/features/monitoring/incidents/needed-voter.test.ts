@@ -10,6 +10,7 @@ import {
   factsAfter,
   gateway,
   hostDead,
+  monitorsSilent,
   quorumLost,
   ref,
   set,
@@ -27,6 +28,12 @@ it("names the system disk of an online voter, and advises bringing the other vot
     HOST_DOWN: expect.stringContaining("n3 does not answer"),
     SYSTEM_DISK_FAILED: expect.stringMatching(/disk of n2 does not respond.*Bring n3 back first/s),
   });
+});
+
+it("blames the system disk of an online voter, and not the network, for silent monitors", () => {
+  const texts = textsAfter(hostDead(3), monitorsSilent, set({ voterDiskFaults: faults }));
+  expect(Object.keys(texts).sort()).toEqual(["HOST_DOWN", "SYSTEM_DISK_FAILED"]);
+  expect(texts.SYSTEM_DISK_FAILED).toMatch(/monitors do not answer.*all reads and writes wait/s);
 });
 
 it("names the system disk of a voter that has fallen silent with the majority", () => {

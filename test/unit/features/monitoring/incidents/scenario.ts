@@ -66,6 +66,8 @@ const healthy: IncidentFacts = {
     devices: [{ role: "data", name: "sdb", model: "WD40EFRX", serial: `WCC7K123${osd}`, bytes: 10 * gib }],
     damagedGroups: [],
   })),
+  formerCrashes: [],
+  nooutHosts: [],
   spares: [],
   exits: [],
   systemDiskFaults: new Map(),

@@ -1,0 +1,104 @@
+// Incidents must not advise what is already done, or what does not apply.
+import { describe, expect, it } from "vitest";
+import type { ServiceFacts } from "../../../../../src/features/cluster/services/redundancy.ts";
+import type { Incident } from "../../../../../src/features/monitoring/incidents/contract.ts";
+import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { textOf } from "../../../../lab/support/incidents.ts";
+import { all, type Change, check, crashes, disk, factsAfter, hostDead, member, osdDown, ref, set, silent } from "./scenario.ts";
+
+const incidentsAfter = (...changes: Change[]): Incident[] => deriveIncidents(factsAfter(...changes));
+
+describe("the crashes of a replaced disk", () => {
+  const replacedAfter =
+    (count: number): Change =>
+    (facts) => ({ ...facts, formerCrashes: facts.details.RECENT_CRASH?.slice(0, count) ?? [] });
+
+  it("need no action", () => {
+    expect(incidentsAfter(crashes("osd.2", 5), replacedAfter(5))).toMatchObject([
+      { code: "DAEMON_CRASHED", planned: true, title: expect.stringContaining("has been replaced") },
+    ]);
+  });
+
+  it.each([
+    [2, "osd.2 on n2 has crashed 2 times."],
+    [3, "Its OSD has crashed 3 times recently."],
+  ])("are not added to %i crashes of the new disk", (count, text) => {
+    const incidents = incidentsAfter(crashes("osd.2", 5 + count), replacedAfter(5));
+    expect(incidents.filter(({ planned }) => !planned).map(textOf)).toEqual([expect.stringContaining(text)]);
+  });
+});
+
+describe("a disk that must be kept", () => {
+  const needed = disk(3, { fault: "hung-needed" });
+  it.each<[string, Change, RegExp]>([
+    ["has just begun to hang", disk(3, { fault: "hung" }), /until the cluster has confirmed .* or restart n3\.$/],
+    ["hangs while the state of the data is unknown", all(osdDown(3, { fault: "hung" }), check("SLOW_OPS")), /until the cluster has confirmed .* or restart n3\.$/],
+    ["is needed although nothing else is missing", needed, /only copy .* or restart n3\.$/],
+    ["hangs while another host is down", all(needed, hostDead(2)), /only copy .* bring back n2 first\.$/],
+    ["hangs while another disk is down", all(needed, osdDown(1)), /only copy .* bring back osd\.1 first\.$/],
+  ])("%s", (_, change, advice) => {
+    const { action } = incidentsAfter(change).find(({ code }) => code === "DISK_HUNG") ?? {};
+    expect(action).toEqual({ text: expect.stringMatching(advice), command: null });
+    expect(action?.text).toMatch(/^Do not erase or discard this disk/);
+  });
+});
+
+describe("the noout flag of a maintenance", () => {
+  const flags = (...lines: string[]): Change => check("OSD_FLAGS", "flags set", ...lines);
+  const ended = set({ nooutHosts: ["n2"] });
+
+  it.each([
+    ["with", ["host n2 has flags noout"]],
+    ["without", []],
+  ])("needs no action after the maintenance, %s Ceph's details", (_, lines) => {
+    expect(incidentsAfter(ended, flags(...lines))).toMatchObject([
+      { id: "maintenance:n2", planned: true, action: { text: "No action is needed.", command: null } },
+    ]);
+  });
+
+  it.each<[string, Change]>([
+    ["during", member("n2", { maintenance: true })],
+    ["after", ended],
+  ])("is left out of the advice for other flags %s the maintenance", (_, change) => {
+    const [incident] = incidentsAfter(change, flags("host n2 has flags noin,noout", "host n1 has flags noout"));
+    expect(incident?.action.command).toBe("ceph osd unset-group noin n2 && ceph osd unset-group noout n1");
+  });
+});
+
+describe("shares at the virtual IP of a failed host", () => {
+  function textAfter(smb: Partial<ServiceFacts>, holders: string[], ...changes: Change[]): string {
+    const services = [
+      { kind: "ingress", title: "ingress", outage: "", nodes: holders.map(ref), movable: [ref("n3").id] },
+      { kind: "smb", title: "SMB gateway", outage: "All SMB shares are offline.", nodes: [ref("n3")], movable: [], ...smb },
+    ];
+    const fault = set({ services, systemDiskFaults: new Map([[ref("n3").id, "errors"]]) });
+    const incidents = incidentsAfter(hostDead(3), silent("n3", 10), fault, ...changes);
+    return incidents.filter(({ id }) => id === "host:n3").map(textOf).join();
+  }
+  const promise = "starts the SMB gateway, so the shares usually return within seconds";
+  const starting = { standbys: [], nodes: [ref("n1")], isStarting: true };
+
+  it.each<[string, Partial<ServiceFacts>]>([
+    ["is still on that host", { standbys: ["n1"] }],
+    ["has been removed", { standbys: ["n1"], nodes: [], isStarting: true }],
+    ["is starting on another host", starting],
+  ])("return within seconds while the gateway %s", (_, smb) => {
+    const text = textAfter(smb, ["n1", "n3"]);
+    expect(text).toContain(promise);
+    expect(text).not.toMatch(/ingress|takes over|within \d/);
+  });
+
+  it.each<[string, Partial<ServiceFacts>, string[], Change, string]>([
+    ["no other host has the virtual IP", { standbys: [] }, ["n3"], all(), "virtual IP service within 11 minutes"],
+    ["the gateway is pinned", {}, ["n1", "n3"], all(), "are offline"],
+    ["the gateway starts without a virtual IP", starting, [], all(), "are offline"],
+    ["the gateway has moved", { standbys: [], nodes: [ref("n1")] }, ["n1", "n3"], all(), "still runs on n1"],
+    ["the data is blocked", starting, ["n1", "n3"], osdDown(2), "Reads and writes wait"],
+    ["a voter does not vote", starting, ["n1", "n3"], member("n2", { notVoting: true }), "can take over"],
+    ["the failover is late", starting, ["n1", "n3"], silent("n3", 130), "overdue"],
+  ])("get no such promise if %s", (_, smb, holders, change, part) => {
+    const text = textAfter(smb, holders, change);
+    expect(text).toContain(part);
+    expect(text).not.toContain(promise);
+  });
+});
