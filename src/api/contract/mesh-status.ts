@@ -40,6 +40,10 @@ const memberStatus = z.object({
     .boolean()
     .optional()
     .describe("true if the member is an online voter whose etcd does not vote"),
+  systemDiskFailed: z
+    .boolean()
+    .optional()
+    .describe("true if the member is a voter that stays online although its system disk has failed"),
   /** mon, mgr, mds, osd, rgw, nfs.<group> … */
   services: z.array(z.string()),
   zone: z.string().nullable(),

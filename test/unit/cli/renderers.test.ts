@@ -456,6 +456,18 @@ describe("seats and maintenance", () => {
     );
   });
 
+  test("a voter whose system disk has failed does not count towards the tolerated failures", () => {
+    const members = healthy.members.map((one) => ({ ...one, systemDiskFailed: one.name === "n2" }));
+    const monitors = { wanted: 3, total: 3, inQuorum: 3, missing: [] };
+    const text = meshStatusText({ ...healthy, members, monitors }, plain);
+    expect(text).toContain("3 (1 with a failed system disk): tolerates no further failure");
+    expect(text).toContain("3 of 3 in quorum (1 with a failed system disk): tolerates no failure");
+    const fewer = members.map((one) => (one.name === "n3" ? { ...one, presence: "failed" as const } : one));
+    expect(meshStatusText({ ...healthy, members: fewer }, plain)).toContain(
+      "3 (1 offline, 1 with a failed system disk): can lose the majority at any moment",
+    );
+  });
+
   test("a member in maintenance is shown as such", () => {
     const members = healthy.members.map((one) => ({ ...one, maintenance: one.name === "n2" }));
     for (const text of [

@@ -14,6 +14,7 @@ import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { openWindow } from "../../../node/node-reset.ts";
 import { parsePeer } from "../../../node/static-peers.ts";
+import { withFailedSystemDisks } from "../services/system-disk/watch.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
 import { settingsConditions } from "./settings-conditions.ts";
@@ -29,7 +30,7 @@ export const feature: Feature<typeof meshEndpoints> = {
   ],
   decisions: (member) => ({ planners: { admissionPeriod: admissionPeriodPlanner(member) } }),
   handlers: {
-    mesh: (_, { daemon }) => meshStatusOf(daemon),
+    mesh: (_, { daemon }) => withFailedSystemDisks(daemon, meshStatusOf(daemon)),
     approve: ({ nodes, all }, { cluster }) => {
       const chosen = all
         ? discoveredNodes(cluster).filter(({ stage }) => stage !== "denied")

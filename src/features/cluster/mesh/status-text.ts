@@ -79,7 +79,7 @@ function overview(mesh: MeshStatus, paint: Paint): string {
     rows.push(["Admission", admissionText(cluster.admission, mesh.asOf)]);
     rows.push(["Decisions", decisionsText(mesh, paint)]);
     rows.push(["Voters", tolerance(mesh, paint)]);
-    if (mesh.monitors) rows.push(["Monitors", monitorsText(mesh.monitors, paint)]);
+    if (mesh.monitors) rows.push(["Monitors", monitorsText(mesh.monitors, mesh.members, paint)]);
     if (cluster.format) rows.push(...formatRows(cluster.format));
   } else {
     rows.push(["Cluster", paint("yellow", "none yet")]);
@@ -132,24 +132,39 @@ function tolerance(mesh: MeshStatus, paint: Paint): string {
   if (voters.length === 0) return "none known yet";
   const offline = voters.filter((member) => member.presence !== "alive").length;
   const stopped = voters.filter((member) => member.notVoting).length;
-  const away = offline + stopped;
-  const missing = [offline > 0 && `${offline} offline`, stopped > 0 && `${stopped} not voting`].filter(
-    Boolean,
-  );
+  const broken = voters.filter((member) => isOnlineWithFailedDisk(member) && !member.notVoting).length;
+  const away = offline + stopped + broken;
+  const missing = [
+    offline > 0 && `${offline} offline`,
+    stopped > 0 && `${stopped} not voting`,
+    broken > 0 && `${broken} with a failed system disk`,
+  ].filter(Boolean);
   const spare = Math.floor((voters.length - 1) / 2) - away;
   const count = `${voters.length}${away === 0 ? "" : ` (${missing.join(", ")})`}`;
-  if (spare < 0) return paint("red", `${count}: ${-spare} short of a majority`);
+  if (spare + broken < 0) return paint("red", `${count}: ${-spare} short of a majority`);
+  if (spare < 0) return paint("red", `${count}: can lose the majority at any moment`);
   if (spare === 0)
     return `${count}: ${paint("yellow", `tolerates no ${away === 0 ? "" : "further "}failure`)}`;
   return `${count}: tolerates ${counted(spare, away === 0 ? "failure" : "more failure")}`;
 }
 
+function isOnlineWithFailedDisk({ presence, systemDiskFailed = false }: MemberStatus): boolean {
+  return presence === "alive" && systemDiskFailed;
+}
+
 /** `3 of 3 in quorum: tolerates 1 failure`. */
-function monitorsText({ wanted, total, inQuorum }: MonitorCounts, paint: Paint): string {
-  const spare = inQuorum - Math.floor(total / 2) - 1;
-  const count = `${inQuorum} of ${Math.max(wanted, total)} in quorum`;
+function monitorsText(
+  { wanted, total, inQuorum, missing }: MonitorCounts,
+  members: readonly MemberStatus[],
+  paint: Paint,
+): string {
+  const broken = members.filter(
+    (one) => isOnlineWithFailedDisk(one) && one.services.includes("mon") && !missing.includes(one.name),
+  ).length;
+  const spare = inQuorum - broken - Math.floor(total / 2) - 1;
+  const count = `${inQuorum} of ${Math.max(wanted, total)} in quorum${broken === 0 ? "" : ` (${broken} with a failed system disk)`}`;
   if (spare > 0)
-    return `${count}: tolerates ${counted(spare, inQuorum < wanted ? "more failure" : "failure")}`;
+    return `${count}: tolerates ${counted(spare, inQuorum - broken < wanted ? "more failure" : "failure")}`;
   return `${count}: ${paint("yellow", "tolerates no failure")}`;
 }
 

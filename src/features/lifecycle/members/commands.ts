@@ -77,7 +77,9 @@ export const commands: CliCommand[] = [
     .run(async (session, node, { yes }) => {
       const job = await session.finish(await session.client.takeBack({ node, consent: yes }));
       const reply = job.result as TakeBackReply;
-      await session.print(reply, ({ name, unchanged }) => unchanged ? `${name} is already back in the cluster. Nothing was changed.\n` : `Took ${name} back.\n`);
+      await session.print(reply, ({ name, unchanged }) =>
+        unchanged ? `${name} is already back in the cluster. Nothing was changed.\n` : `Took ${name} back.\n`,
+      );
       if (reply.warnings.length > 0) session.tell(reply.warnings, warningLines);
     }),
 

@@ -139,7 +139,12 @@ const migrationReply = z.object({
 });
 export type MigrationReply = Shape<typeof migrationReply>;
 
-const takeBackReply = z.object({ name, osds: z.array(z.int()), warnings: z.array(text), unchanged: z.boolean().optional() });
+const takeBackReply = z.object({
+  name,
+  osds: z.array(z.int()),
+  warnings: z.array(text),
+  unchanged: z.boolean().optional(),
+});
 export type TakeBackReply = Shape<typeof takeBackReply>;
 
 export const clusterEndpoints = {

@@ -13,7 +13,13 @@ import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import { publicJob } from "../../../node/call.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
-import { isAlive, type NamedMember, namedMembers, osdsOf, presenceOf } from "../../../node/member/cluster-report.ts";
+import {
+  isAlive,
+  type NamedMember,
+  namedMembers,
+  osdsOf,
+  presenceOf,
+} from "../../../node/member/cluster-report.ts";
 import { electorateOf, limitVoters, relayedFor, requireVote } from "../../../node/member/electorate.ts";
 import { isMaintained, setMaintained } from "../../../node/member/maintained.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
@@ -95,9 +101,16 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
  */
 function isBack(cluster: KnowsDisks, { id, name, alive }: NamedMember, hasJobSucceeded: boolean): boolean {
   if (!alive || osdsOf(cluster, id).length === 0) return false;
-  if (movedDisks(cluster).some(({ host, isReinstalled, unadopted }) => host.id === id && (isReinstalled || unadopted.length > 0))) return false;
+  if (
+    movedDisks(cluster).some(
+      ({ host, isReinstalled, unadopted }) => host.id === id && (isReinstalled || unadopted.length > 0),
+    )
+  )
+    return false;
   const firstHandle = chooseHandle(name, new Set());
-  return hasJobSucceeded || [...cluster.journal.tombstones().values()].some(({ handle }) => handle === firstHandle);
+  return (
+    hasJobSucceeded || [...cluster.journal.tombstones().values()].some(({ handle }) => handle === firstHandle)
+  );
 }
 
 export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daemon, start }) => {
@@ -143,7 +156,8 @@ export const takeBackJob = defineJob({
   request: z.union([requestSchema, repeatedSchema]),
   needs: "member",
   run: async (request, work): Promise<TakeBackReply> => {
-    if ("back" in request) return { name: request.back.name, osds: request.osds, warnings: [], unchanged: true };
+    if ("back" in request)
+      return { name: request.back.name, osds: request.osds, warnings: [], unchanged: true };
     const { cluster } = work;
     const { former, host, osds } = request;
     let memory = memorySchema.parse(work.memory ?? {});

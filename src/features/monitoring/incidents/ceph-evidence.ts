@@ -149,7 +149,8 @@ export class CephEvidence {
 
   #noteMaintenance({ now, checks, nooutHosts }: Observation): void {
     for (const [handle, seenAt] of this.#nooutSeenAt)
-      if (!hasCode(checks, "OSD_FLAGS") || Math.abs(now - seenAt) >= staleFlagMs) this.#nooutSeenAt.delete(handle);
+      if (!hasCode(checks, "OSD_FLAGS") || Math.abs(now - seenAt) >= staleFlagMs)
+        this.#nooutSeenAt.delete(handle);
     for (const handle of nooutHosts) this.#nooutSeenAt.set(handle, now);
   }
 

@@ -1,16 +1,20 @@
 import { naturally, serviceOrder } from "../../../cli/render/words.ts";
 import { headroomSummary } from "../../storage/capacity/headroom-text.ts";
 import type { StatusReport } from "./contract.ts";
+import { diskCountOf, distinctionOf } from "./namesakes.ts";
 
 /** MicroCeph's `status`, byte for byte: charms and scripts read it. */
 export function deploymentSummary(report: StatusReport): string {
   const lines = ["MicroCeph deployment summary:"];
   for (const member of [...report.members].sort((a, b) => naturally(a.name, b.name))) {
-    const disks = report.disks.filter((disk) => disk.location === member.name).length;
+    const disks = diskCountOf(report, member);
     const services = disks > 0 ? [...member.services, "osd"] : member.services;
     lines.push(`- ${member.name} (${member.addresses[0] ?? ""})`);
     lines.push(`  Services: ${serviceOrder(services).join(", ")}`);
     lines.push(`  Disks: ${disks}`);
+    // MicroCeph never has two members with one name, so this line changes none of its outputs.
+    const distinction = distinctionOf(report, member);
+    if (distinction !== null) lines.push(`  Note: ${distinction}`);
   }
   return `${lines.join("\n")}\n`;
 }

@@ -11,6 +11,7 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { shownHealth } from "../../../node/shown-health.ts";
 import { productVersion } from "../../../version/version.ts";
+import { withFailedSystemDisks } from "../../cluster/services/system-disk/watch.ts";
 import { protectionOf } from "../../protection/backup/protection.ts";
 import { mirrorsOf } from "../../protection/replication/stored-state.ts";
 import { headroomOf } from "../../storage/capacity/capacity-watch.ts";
@@ -48,7 +49,7 @@ export const feature: Feature<typeof statusEndpoints> = {
       }
     },
     status: (_, { daemon }) => {
-      const mesh = meshStatusOf(daemon);
+      const mesh = withFailedSystemDisks(daemon, meshStatusOf(daemon));
       const { cluster } = daemon;
       const conditions = daemon.conditions(mesh);
       // The health is read once, because it turns into NO_ANSWER as soon as a request to Ceph is overdue.

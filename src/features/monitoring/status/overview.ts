@@ -12,6 +12,7 @@ import { incidentLines } from "../incidents/incident-lines.ts";
 import { besidesIncidents } from "../incidents/incident-text.ts";
 import { isOnlySlow } from "../incidents/overdue.ts";
 import type { StatusReport } from "./contract.ts";
+import { diskCountOf, distinctionOf } from "./namesakes.ts";
 import { recoveryText } from "./recovery-text.ts";
 
 const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {
@@ -122,12 +123,14 @@ function note(style: Style, code: string, text: string, paint: Paint): string {
 }
 
 function members(report: StatusReport, paint: Paint): string {
+  const label = (name: string, distinction: string | null): string =>
+    distinction === null ? name : `${name} (${distinction})`;
   return memberTable(report, ["NAME", "ADDRESS", "PRESENCE", "SERVICES", "DISKS"], paint, (member) => [
-    { text: member.name },
+    { text: label(member.name, distinctionOf(report, member)) },
     { text: member.addresses[0] ?? "" },
     { text: presenceText(member), style: member.presence === "alive" ? "green" : "red" },
     { text: serviceOrder(member.services).join(", ") },
-    { text: String(report.disks.filter((disk) => disk.location === member.name).length) },
+    { text: String(diskCountOf(report, member)) },
   ]);
 }
 

@@ -127,7 +127,9 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
     devices.write(encrypted, luksHeader(luksUuidOf(uuid, "osd")));
     registered = [{ id: 7, uuid }];
     for (const path of [plain, encrypted]) {
-      await expect(wipe(path), path).rejects.toThrow(/holds osd\.7 of this cluster .*cluster take-back.*microceph disk adopt/);
+      await expect(wipe(path), path).rejects.toThrow(
+        /holds osd\.7 of this cluster .*cluster take-back.*microceph disk adopt/,
+      );
     }
     registered = [{ id: 7, uuid: other }];
     for (const path of [plain, encrypted]) await wipe(path);

@@ -1,3 +1,4 @@
+import type { MeshStatus } from "../../../../api/contract/mesh-status.ts";
 import { unitName } from "../../../../ceph/daemons/deps.ts";
 import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
 import { UnitDirectory } from "../../../../ceph/runner/unit-directory.ts";
@@ -80,6 +81,13 @@ export class SystemDiskWatch implements Resident {
       process.exit(1);
     }
   }
+}
+
+/** Marks the voters that stay online although their system disks have failed. */
+export function withFailedSystemDisks(node: Pick<NodeContext, "resident">, mesh: MeshStatus): MeshStatus {
+  const { voters } = node.resident(SystemDiskWatch).faults;
+  const members = mesh.members.map((one) => (voters.has(one.id) ? { ...one, systemDiskFailed: true } : one));
+  return { ...mesh, members };
 }
 
 function membersToAsk(member: MemberContext): AskedMember[] {

@@ -7,7 +7,15 @@ import { shellWord } from "../../../../ids/shell-word.ts";
 import { listed, poolList } from "../../../storage/capacity/words.ts";
 import { isPeeringBriefly } from "../data-effect.ts";
 import { restoring } from "../healing.ts";
-import { type Cause, hostOfDisk, hostOfHandle, isFormerCrash, type Rule, type Situation, wordingOf } from "../situation.ts";
+import {
+  type Cause,
+  hostOfDisk,
+  hostOfHandle,
+  isFormerCrash,
+  type Rule,
+  type Situation,
+  wordingOf,
+} from "../situation.ts";
 import { inconsistentGroups, reported } from "./disks.ts";
 
 /** A recovery that restores no copy for this long needs somebody to look at it. */

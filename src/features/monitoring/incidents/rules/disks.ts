@@ -340,7 +340,8 @@ function keepDisk(
       say`${listed([...hosts.map(({ name }) => name), ...others.map(({ osd }) => clause(osdName(osd), { view }))])}`;
     return say`${onlyCopy} Check its cables, and bring back ${worded(missing("terminal"), missing("page"))} first.`;
   }
-  const isUndecided = situation.data()?.state === "unknown" || (disk.fault === "hung" && disk.map?.up === true);
+  const isUndecided =
+    situation.data()?.state === "unknown" || (disk.fault === "hung" && disk.map?.up === true);
   return isUndecided
     ? say`Do not erase or discard this disk until the cluster has confirmed that the other disks hold all of its data. ${first}`
     : say`${onlyCopy} ${first}`;

@@ -214,7 +214,8 @@ describe("taking a host back", () => {
 
   it("succeeds without a change for a host that is already back, on any member", async () => {
     const { cluster, daemon, document, journal, former, host, request, tools, adopt } = jobWith(() => []);
-    const start = (job: typeof takeBackJob, input: Json) => job.run(daemon as never, input, { ...tools, memory: null });
+    const start = (job: typeof takeBackJob, input: Json) =>
+      job.run(daemon as never, input, { ...tools, memory: null });
     const repeat = (node: string, ...jobs: object[]) =>
       takeBack({ node, consent: false }, { cluster, start, daemon: { jobs: { list: () => jobs } } } as never);
     adopt([1, 2]);

@@ -9,7 +9,16 @@ import { model, snapshotOf } from "../../../../support/placement.ts";
 const summary = "Possible data damage: 1 pg inconsistent";
 const damaged = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary }];
 const detail = "pg 2.2 is active+clean+inconsistent, acting [2,1,3]";
-const calm: Observation = { now: 0, checks: [], osdEpoch: 1, downOsds: [], degraded: 0, snapshot: null, uuids: new Map(), nooutHosts: [] };
+const calm: Observation = {
+  now: 0,
+  checks: [],
+  osdEpoch: 1,
+  downOsds: [],
+  degraded: 0,
+  snapshot: null,
+  uuids: new Map(),
+  nooutHosts: [],
+};
 
 function recordingDeps(): { deps: EvidenceDeps; asked: string[] } {
   const asked: string[] = [];

@@ -4,7 +4,20 @@ import type { ServiceFacts } from "../../../../../src/features/cluster/services/
 import type { Incident } from "../../../../../src/features/monitoring/incidents/contract.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
 import { textOf } from "../../../../lab/support/incidents.ts";
-import { all, type Change, check, crashes, disk, factsAfter, hostDead, member, osdDown, ref, set, silent } from "./scenario.ts";
+import {
+  all,
+  type Change,
+  check,
+  crashes,
+  disk,
+  factsAfter,
+  hostDead,
+  member,
+  osdDown,
+  ref,
+  set,
+  silent,
+} from "./scenario.ts";
 
 const incidentsAfter = (...changes: Change[]): Incident[] => deriveIncidents(factsAfter(...changes));
 
@@ -31,8 +44,16 @@ describe("the crashes of a replaced disk", () => {
 describe("a disk that must be kept", () => {
   const needed = disk(3, { fault: "hung-needed" });
   it.each<[string, Change, RegExp]>([
-    ["has just begun to hang", disk(3, { fault: "hung" }), /until the cluster has confirmed .* or restart n3\.$/],
-    ["hangs while the state of the data is unknown", all(osdDown(3, { fault: "hung" }), check("SLOW_OPS")), /until the cluster has confirmed .* or restart n3\.$/],
+    [
+      "has just begun to hang",
+      disk(3, { fault: "hung" }),
+      /until the cluster has confirmed .* or restart n3\.$/,
+    ],
+    [
+      "hangs while the state of the data is unknown",
+      all(osdDown(3, { fault: "hung" }), check("SLOW_OPS")),
+      /until the cluster has confirmed .* or restart n3\.$/,
+    ],
     ["is needed although nothing else is missing", needed, /only copy .* or restart n3\.$/],
     ["hangs while another host is down", all(needed, hostDead(2)), /only copy .* bring back n2 first\.$/],
     ["hangs while another disk is down", all(needed, osdDown(1)), /only copy .* bring back osd\.1 first\.$/],
@@ -60,7 +81,10 @@ describe("the noout flag of a maintenance", () => {
     ["during", member("n2", { maintenance: true })],
     ["after", ended],
   ])("is left out of the advice for other flags %s the maintenance", (_, change) => {
-    const [incident] = incidentsAfter(change, flags("host n2 has flags noin,noout", "host n1 has flags noout"));
+    const [incident] = incidentsAfter(
+      change,
+      flags("host n2 has flags noin,noout", "host n1 has flags noout"),
+    );
     expect(incident?.action.command).toBe("ceph osd unset-group noin n2 && ceph osd unset-group noout n1");
   });
 });
@@ -69,11 +93,21 @@ describe("shares at the virtual IP of a failed host", () => {
   function textAfter(smb: Partial<ServiceFacts>, holders: string[], ...changes: Change[]): string {
     const services = [
       { kind: "ingress", title: "ingress", outage: "", nodes: holders.map(ref), movable: [ref("n3").id] },
-      { kind: "smb", title: "SMB gateway", outage: "All SMB shares are offline.", nodes: [ref("n3")], movable: [], ...smb },
+      {
+        kind: "smb",
+        title: "SMB gateway",
+        outage: "All SMB shares are offline.",
+        nodes: [ref("n3")],
+        movable: [],
+        ...smb,
+      },
     ];
     const fault = set({ services, systemDiskFaults: new Map([[ref("n3").id, "errors"]]) });
     const incidents = incidentsAfter(hostDead(3), silent("n3", 10), fault, ...changes);
-    return incidents.filter(({ id }) => id === "host:n3").map(textOf).join();
+    return incidents
+      .filter(({ id }) => id === "host:n3")
+      .map(textOf)
+      .join();
   }
   const promise = "starts the SMB gateway, so the shares usually return within seconds";
   const starting = { standbys: [], nodes: [ref("n1")], isStarting: true };
@@ -89,7 +123,13 @@ describe("shares at the virtual IP of a failed host", () => {
   });
 
   it.each<[string, Partial<ServiceFacts>, string[], Change, string]>([
-    ["no other host has the virtual IP", { standbys: [] }, ["n3"], all(), "virtual IP service within 11 minutes"],
+    [
+      "no other host has the virtual IP",
+      { standbys: [] },
+      ["n3"],
+      all(),
+      "virtual IP service within 11 minutes",
+    ],
     ["the gateway is pinned", {}, ["n1", "n3"], all(), "are offline"],
     ["the gateway starts without a virtual IP", starting, [], all(), "are offline"],
     ["the gateway has moved", { standbys: [], nodes: [ref("n1")] }, ["n1", "n3"], all(), "still runs on n1"],

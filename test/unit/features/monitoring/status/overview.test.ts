@@ -1,9 +1,18 @@
 import { expect, it } from "vitest";
 import { plain } from "../../../../../src/cli/render/paint.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { deploymentSummary } from "../../../../../src/features/monitoring/status/deployment-summary.ts";
 import { statusOverview } from "../../../../../src/features/monitoring/status/overview.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
-import { type Change, check, condition, factsAfter, monitorsSilent } from "../incidents/scenario.ts";
+import {
+  type Change,
+  check,
+  condition,
+  factsAfter,
+  hostDead,
+  monitorsSilent,
+  ref,
+} from "../incidents/scenario.ts";
 
 function overviewAfter(...changes: Change[]): string {
   const facts = factsAfter(...changes);
@@ -22,4 +31,25 @@ it.each([
   ["another fault is known", check("OSD_FULL!")],
 ])("reports the silent monitors as an error if %s", (_, change) => {
   expect(overviewAfter(monitorsSilent, change)).toMatch(/error +Ceph's monitors do not answer n1/);
+});
+
+it.each([
+  ["HOST_REINSTALLED", "former installation", "new installation"],
+  ["DISKS_MOVED", "known to Ceph as n2", "known to Ceph as n2-2"],
+])("distinguishes two members with one name during %s", (code, former, successor) => {
+  const facts = factsAfter(hostDead(2), condition(code, "found", { subject: { member: ref("n2") } }));
+  const members = facts.mesh.members.flatMap((one) =>
+    one.name === "n2"
+      ? [one, { ...one, id: "new", handle: "n2-2", presence: "alive" as const, services: [] }]
+      : one,
+  );
+  const disks = [{ osd: 2, path: "/dev/sdb", location: "n2" }];
+  const report = { ...healthyStatus(), members, disks, incidents: deriveIncidents(facts) };
+  expect(statusOverview(report, plain)).toMatch(
+    new RegExp(`n2 \\(${former}\\) .* 1\n *n2 \\(${successor}\\) .* 0\n`),
+  );
+  expect(deploymentSummary(report).match(/Disks: \d\n {2}Note: .*/g)).toEqual([
+    `Disks: 1\n  Note: ${former}`,
+    `Disks: 0\n  Note: ${successor}`,
+  ]);
 });
