@@ -8,7 +8,6 @@ import type { ErrorCode } from "../../../errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
-import { chooseHandle } from "../../../mesh/membership/handle-choice.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import { publicJob } from "../../../node/call.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
@@ -83,7 +82,7 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
   const offer = offers.find(({ former, host }) => former.id === id || host.id === id);
   if (offer === undefined) {
     throw new MicrocephError("NOT_FOUND", `the cluster does not recognise ${node} as a reinstalled host`, {
-      hint: "The host must be admitted and have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
+      hint: "If the host was already taken back, there is nothing left to do. Otherwise it must be admitted and have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
     });
   }
   if (offer.missing.length > 0 && !consent) {
@@ -95,22 +94,12 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
   return offer;
 }
 
-/**
- * Whether an online member with disks has replaced a former member. Only the member that ran the job has its record
- * (`hasJobSucceeded`). The others see that a removed member had the handle that belongs to the name.
- */
-function isBack(cluster: KnowsDisks, { id, name, alive }: NamedMember, hasJobSucceeded: boolean): boolean {
-  if (!alive || osdsOf(cluster, id).length === 0) return false;
-  if (
-    movedDisks(cluster).some(
-      ({ host, isReinstalled, unadopted }) => host.id === id && (isReinstalled || unadopted.length > 0),
-    )
-  )
-    return false;
-  const firstHandle = chooseHandle(name, new Set());
-  return (
-    hasJobSucceeded || [...cluster.journal.tombstones().values()].some(({ handle }) => handle === firstHandle)
+/** Whether a member is online with its disks, and has not been reinstalled again. */
+function isInService(cluster: KnowsDisks, { id, alive }: NamedMember): boolean {
+  const isOffered = movedDisks(cluster).some(
+    ({ host, isReinstalled, unadopted }) => host.id === id && (isReinstalled || unadopted.length > 0),
   );
+  return alive && osdsOf(cluster, id).length > 0 && !isOffered;
 }
 
 export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daemon, start }) => {
@@ -122,8 +111,8 @@ export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daem
   });
   const running = earlier.find(({ state }) => state === "running");
   if (running !== undefined) return publicJob(running);
-  const hasJobSucceeded = earlier.some(({ state }) => state === "success");
-  if (isBack(cluster, member, hasJobSucceeded)) {
+  // Only the job's record proves that every step was completed, and only the member that ran the job has it.
+  if (earlier.some(({ state }) => state === "success") && isInService(cluster, member)) {
     const osds = osdsOf(cluster, member.id).map(({ osd }) => osd);
     return start(takeBackJob, { back: identity.parse(member), osds });
   }

@@ -299,7 +299,8 @@ function isFailingOver(situation: Situation, service: ServiceFacts): boolean {
 function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: Text): Text | null {
   const obstacle = takeoverObstacle(situation, gateways);
   if (obstacle !== null) return obstacle;
-  if (lastSeen === null || isDataUnavailable(situation, situation.data())) return null;
+  const data = situation.data();
+  if (lastSeen === null || data?.state === "unknown" || isDataUnavailable(situation, data)) return null;
   return situation.now - Date.parse(lastSeen) < overdueFailoverMs
     ? say`Another {member|node} gets the virtual IP and starts the ${gateways}, so the shares usually return within seconds. On a busy cluster, that can take about a minute.`
     : say`No other {member|node} has started the ${gateways} at the virtual IP yet, although that is overdue.`;

@@ -212,7 +212,7 @@ describe("taking a host back", () => {
     expect(repeat).toThrow("does not recognise");
   });
 
-  it("succeeds without a change for a host that is already back, on any member", async () => {
+  it("succeeds without a change for a host that is already back, but only with the record of the job", async () => {
     const { cluster, daemon, document, journal, former, host, request, tools, adopt } = jobWith(() => []);
     const start = (job: typeof takeBackJob, input: Json) =>
       job.run(daemon as never, input, { ...tools, memory: null });
@@ -222,13 +222,13 @@ describe("taking a host back", () => {
     expect(() => repeat(host.id)).toThrow("does not recognise");
     journal.remove(former.id);
     document.forget(former.id);
+    expect(() => repeat("n2")).toThrow("does not recognise");
+    const job = { kind: takeBackJob.kind, state: "success", request };
     const { changes } = document;
-    expect(await repeat("n2")).toEqual({ name: "n2", osds: [1, 2], warnings: [], unchanged: true });
+    expect(await repeat("n2", job)).toEqual({ name: "n2", osds: [1, 2], warnings: [], unchanged: true });
     expect(document.changes).toBe(changes);
 
     document.setLabels(host.id, { name: "nas" });
-    expect(() => repeat("nas")).toThrow("does not recognise");
-    const job = { kind: takeBackJob.kind, state: "success", request };
     expect(await repeat("nas", job)).toMatchObject({ name: "nas", unchanged: true });
   });
 });
