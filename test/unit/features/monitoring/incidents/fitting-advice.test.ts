@@ -133,6 +133,7 @@ describe("shares at the virtual IP of a failed host", () => {
     ["the gateway is pinned", {}, ["n1", "n3"], all(), "are offline"],
     ["the gateway starts without a virtual IP", starting, [], all(), "are offline"],
     ["the gateway has moved", { standbys: [], nodes: [ref("n1")] }, ["n1", "n3"], all(), "still runs on n1"],
+    ["the state of the data is unknown", starting, ["n1", "n3"], set({ snapshot: null }), "is unknown"],
     ["the data is blocked", starting, ["n1", "n3"], osdDown(2), "Reads and writes wait"],
     ["a voter does not vote", starting, ["n1", "n3"], member("n2", { notVoting: true }), "can take over"],
     ["the failover is late", starting, ["n1", "n3"], silent("n3", 130), "overdue"],
