@@ -8,7 +8,7 @@ import { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { startDetached, startInSystemd } from "../ceph/runner/start-supervisor.ts";
 import { Discovery } from "../discovery/discovery.ts";
 import { messageOf } from "../errors/microceph-error.ts";
-import { discardIdentity, loadOrCreateIdentity, type NodeIdentity } from "../mesh/identity/node-identity.ts";
+import { discardIdentity, type NodeIdentity } from "../mesh/identity/node-identity.ts";
 import { type LobbyHandler, LobbyHost } from "../mesh/lobby/lobby-host.ts";
 import { onceStarted } from "../mesh/lobby/once-started.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
@@ -20,6 +20,7 @@ import type { LocalStore } from "../state/store/local-store.ts";
 import { openOrSetAside } from "../state/store/set-aside.ts";
 import { productVersion } from "../version/version.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
+import { readHardware } from "./duplicates/hardware.ts";
 import { makeDuplicateGuard } from "./duplicates/make-guard.ts";
 import { EventLog } from "./events/event-log.ts";
 import { HealthWatch } from "./events/health-watch.ts";
@@ -32,6 +33,7 @@ import { memberView } from "./member/lobby-answers.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
 import { isShut } from "./node-reset.ts";
+import { openIdentity } from "./open-identity.ts";
 import { served } from "./served.ts";
 import { shownHealth } from "./shown-health.ts";
 import { StaticPeers } from "./static-peers.ts";
@@ -77,7 +79,7 @@ export async function openParts(
   const { store, setAside } = openOrSetAside(join(settings.stateDir, "state.db"));
   restoreLogLevel({ log, store });
   if (setAside) log.error(setAside, "the local state was damaged and has been moved aside");
-  const identity = await loadOrCreateIdentity(settings.stateDir);
+  const identity = await openIdentity(settings.stateDir, { store, hardware: readHardware, log });
   const events = new EventLog({
     ring: new EventRing({ limit: maxStoredEvents }, { store }),
     self: identity.peerId,

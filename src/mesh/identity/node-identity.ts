@@ -31,8 +31,8 @@ export async function generateIdentity(): Promise<NodeIdentity> {
 
 /**
  * Loads the identity from `stateDir`, or creates and durably stores one. Two concurrent starts get the same identity. A
- * damaged key is set aside and restored from its copy. A missing key is not, because deleting the key is the way to get
- * a new identity.
+ * damaged key is set aside and restored from its copy. A missing key is not, because deleting the key gives a new
+ * identity to a node without a cluster. A member calls `restoreKey` first.
  * @throws STATE_CORRUPT if neither file contains an Ed25519 key. The key is never replaced by a new one automatically,
  *   because the node's cluster would no longer recognise it.
  */
@@ -50,17 +50,54 @@ export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdenti
   if (copy === undefined || copied === undefined) {
     throw new MicrocephError("STATE_CORRUPT", `neither ${path} nor its copy contains a valid node key`, {
       data: { path },
-      hint: `No backup of the cluster contains this key. If you have a copy of the file, put it back. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. The host then starts as a new node, like a reinstalled host, and its data disks are not changed. To use them again, admit the node, and run \`microceph cluster take-back NODE\` on another member.`,
+      hint: lostKeyHint(stateDir),
     });
   }
   await replaceFile(path, copy, text);
   return copied;
 }
 
+export function lostKeyHint(stateDir: string): string {
+  return `No backup of the cluster contains this key. If you have a copy of the file, put it back, and restart microcephd. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. The host then starts as a new node, like a reinstalled host, and its data disks are not changed. To use them again, admit the node, and run \`microceph cluster take-back NODE\` on another member. If the cluster has no other member, restore its backup with \`microceph cluster restore\`.`;
+}
+
+/** A file in the state directory that holds a valid key. */
+export interface StoredKey {
+  readonly path: string;
+  readonly text: string;
+  readonly identity: NodeIdentity;
+}
+
+/** Searches the key file, then its copy and the keys that were set aside, for the key of `peer`. */
+export async function findKey(stateDir: string, peer: PeerId): Promise<StoredKey | undefined> {
+  for (const name of [nodeKeyFile, ...spareKeyFiles(stateDir)]) {
+    const path = join(stateDir, name);
+    const text = (await readFileIfPresent(path).catch(() => undefined)) ?? "";
+    const identity = parseKey(text);
+    if (identity?.peerId === peer) return { path, text, identity };
+  }
+  return undefined;
+}
+
+/** Whether the key file exists, but holds no valid key. */
+export async function isKeyDamaged(stateDir: string): Promise<boolean> {
+  const text = await readFileIfPresent(join(stateDir, nodeKeyFile));
+  return text !== undefined && parseKey(text) === undefined;
+}
+
+/** Makes `key` the node's key. Another key in the key file is set aside. */
+export async function restoreKey(stateDir: string, key: StoredKey): Promise<void> {
+  const path = join(stateDir, nodeKeyFile);
+  await replaceFile(path, key.text, await readFileIfPresent(path));
+}
+
 /** Deletes the key, its copy and all keys that were set aside, so that the next start creates a new one. */
 export function discardIdentity(stateDir: string): void {
-  const others = readdirSync(stateDir).filter((name) => name.startsWith(`${nodeKeyFile}.`));
-  for (const name of [...others, nodeKeyFile]) rmSync(join(stateDir, name), { force: true });
+  for (const name of [...spareKeyFiles(stateDir), nodeKeyFile]) rmSync(join(stateDir, name), { force: true });
+}
+
+function spareKeyFiles(stateDir: string): string[] {
+  return readdirSync(stateDir).filter((name) => name.startsWith(`${nodeKeyFile}.`));
 }
 
 /** Returns the content of the key file, which a concurrent start may have created first. */

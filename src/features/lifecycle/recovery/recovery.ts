@@ -82,6 +82,9 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
   const ahead = there.find(({ id, last }) => id !== self && (last?.revision ?? 0) > own);
   const names = there.map(({ name }) => name).join(", ");
   const refused = ((): string | null => {
+    if (!journal.members().has(self)) {
+      return "this node's copy of the cluster's decisions does not list this node as a member; run the command on a voter";
+    }
     if (quorum.report().ok || there.length * 2 > voting.length) {
       const majority = `a majority of the voters is reachable (${names || "another side"})`;
       return cluster.cephView.silent && fsidOf(journal.entries()) !== null

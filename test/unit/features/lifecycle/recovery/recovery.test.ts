@@ -86,3 +86,11 @@ it("needs no lost voter if both other voters report the loss of their etcd data"
   for (const third of ["silent", "offline"] as const)
     await expect(recover({ lost: [] }, callOn(["intact", "emptied", third]))).rejects.toThrow("n3");
 });
+
+it("refuses on a node whose identity is not a member, although its etcd runs", async () => {
+  const call = callOn(["offline", "offline", "offline"]);
+  Object.assign(call.cluster, { self: testPeer(4) });
+  const refusal = /does not list this node as a member/;
+  expect((await planRecovery({}, call)).refused).toMatch(refusal);
+  await expect(recover({ lost: ["n1", "n2", "n3"] }, call)).rejects.toThrow(refusal);
+});
