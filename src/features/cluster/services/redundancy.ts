@@ -3,7 +3,7 @@ import { mention, say } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { placedOn, specOf, virtualIpCandidates, virtualIpOf } from "../../../node/services/placed-report.ts";
+import { hostsOf, placedOn, specOf, virtualIpCandidates, virtualIpOf } from "../../../node/services/placed-report.ts";
 
 /** An enabled service, such as a gateway. */
 export interface ServiceFacts {
@@ -54,18 +54,21 @@ const notRedundant = defineCondition<{
   kind: string;
   title: string;
   obstacles: readonly string[] | null;
+  hasVirtualIp: boolean;
 }>({
   code: "SERVICE_NOT_REDUNDANT",
   severity: "info",
   subject: ({ member, kind }) => ({ member, service: kind }),
   problem: ({ member: { name }, title }) =>
     say`only ${name} runs the ${title}, so the service is offline whenever ${name} is offline`,
-  advice: ({ kind, obstacles }) => {
+  advice: ({ kind, obstacles, hasVirtualIp }) => {
     if (obstacles === null)
       return say`${mention("serviceHelp", { name: kind })} shows how to choose its {hosts|nodes}`;
-    return obstacles.length > 0
-      ? say`${obstacles.join("; ")}`
-      : say`another {host|node} can take over if you set up a virtual IP on two {members|nodes}: see ${mention("serviceHelp", { name: "ingress" })}`;
+    if (obstacles.length > 0) return say`${obstacles.join("; ")}`;
+    const help = mention("serviceHelp", { name: "ingress" });
+    return hasVirtualIp
+      ? say`another {host|node} can take over if you let a second {member|node} hold the virtual IP: see ${help}`
+      : say`another {host|node} can take over if you set up a virtual IP on two {members|nodes}: see ${help}`;
   },
 });
 
@@ -78,15 +81,22 @@ export function singleHostConditions({ cluster }: Pick<NodeContext, "cluster">):
       member: node,
       kind,
       title,
-      obstacles: standbys ? failoverObstacles(cluster) : null,
+      obstacles: standbys ? failoverObstacles(cluster, node) : null,
+      hasVirtualIp: virtualIpOf(cluster) !== null,
     });
   });
 }
 
-function failoverObstacles(cluster: KnowsMembers): string[] {
+/** Why no member can take over from `host`. Call it only if no other member is a candidate for the virtual IP. */
+function failoverObstacles(cluster: KnowsMembers & KnowsServices, host: MemberRef): string[] {
   const { nodes } = cluster.document.view();
-  const obstacles = namedMembers(cluster).flatMap(({ id, name }) => {
-    const obstacle = nodes[id]?.gatewayObstacle;
+  const standbys = cluster.deps.cephNode.kinds.services
+    .filter((kind) => kind.virtualIp !== undefined && virtualIpOf(cluster) !== null)
+    .flatMap((kind) => hostsOf(cluster, kind))
+    .filter((id) => id !== host.id);
+  const obstacles = namedMembers(cluster).flatMap(({ id, name, alive }) => {
+    const unready = alive ? "it is not ready to hold the virtual IP" : "it is offline";
+    const obstacle = nodes[id]?.gatewayObstacle ?? (standbys.includes(id) ? unready : undefined);
     return obstacle === undefined ? [] : `${name} cannot take over, because ${obstacle}`;
   });
   return obstacles.sort();
