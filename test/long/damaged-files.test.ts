@@ -1,11 +1,17 @@
 // A single node with every service boots with damaged files, so no other member can help it. The tests run in order.
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { generateIdentity, loadOrCreateIdentity } from "../../src/mesh/identity/node-identity.ts";
+import { nodeSigner } from "../../src/node/node-signature.ts";
+import { keyOf } from "../../src/state/document/entries.ts";
+import { encodeFacts } from "../../src/state/document/signed-facts.ts";
 import { BackupHost } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
 import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import { StoppedMember, stateDirOf } from "../lab/support/stopped-member.ts";
 import { damageFile, damages, type FileKind, fileKinds, stateFiles } from "../support/state-files.ts";
 
 const text = "what must not be lost";
@@ -79,6 +85,49 @@ rootSuite("damaged files in the state directory", "mounts", () => {
     for (const [at, { path }] of files("spare").entries()) damageFile(path, damages[at % 3] ?? "emptied");
     await lab.start("n1");
     await untilCopied();
+  });
+
+  const keyPath = (): string => join(stateDirOf(lab, "n1"), "node.key");
+
+  async function expectStartAs(id: string): Promise<void> {
+    await lab.start("n1");
+    expect((await lab.mesh("n1")).self.id).toBe(id);
+    await lab.waitFor("a quorum", async () => (await lab.mesh("n1")).lease.quorum === "ok", minutes(1));
+  }
+
+  it.each(["deleted", "replaced"])("keeps its identity after node.key was %s", async (fault) => {
+    const { id } = (await lab.mesh("n1")).self;
+    await lab.kill("n1", "daemon");
+    rmSync(keyPath());
+    if (fault === "replaced") await loadOrCreateIdentity(stateDirOf(lab, "n1"));
+    await expectStartAs(id);
+  });
+
+  it("does not start without any copy of node.key, and starts when the file is put back", async () => {
+    const { id } = (await lab.mesh("n1")).self;
+    const key = readFileSync(keyPath());
+    await lab.kill("n1", "daemon");
+    for (const { name, path } of files()) if (name.startsWith("node.key")) rmSync(path);
+    const { exitCode, stderr } = await lab.exec("n1", ["timeout", "20", "microcephd", "--state-dir", "/var/lib/microceph"], minutes(1));
+    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/member n1.*node\.key.*put it back/s)]);
+    writeFileSync(keyPath(), key);
+    await expectStartAs(id);
+  });
+
+  it("lists no disks of the identity that an earlier version created after the loss of node.key", async () => {
+    await lab.kill("n1", "daemon");
+    const [member, stranger] = await Promise.all([StoppedMember.open(lab, "n1"), generateIdentity()]);
+    const { document, self } = member;
+    const facts = document.view().nodes[self];
+    if (facts === undefined) throw new Error("n1 has published no facts");
+    const value = encodeFacts(document.cluster, stranger.peerId, { ...facts, name: "former" }, nodeSigner(stranger));
+    document.replica.change([{ key: keyOf.node(stranger.peerId), value }]);
+    expect(document.view().nodes[stranger.peerId]?.disks).toContainEqual(expect.objectContaining({ path: device }));
+    member.close();
+    await expectStartAs(self);
+    const list = await lab.run("n1", ["microceph", "disk", "list"]);
+    expect(list).toContain(device);
+    expect(list).not.toContain("former");
   });
 
   it.each(damages)("serves everything after a boot with all other small files %s", async (damage) => {

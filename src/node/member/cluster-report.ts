@@ -181,12 +181,23 @@ export function namesByHandle(runtime: KnowsMembers): Map<string, string> {
   return new Map(namedMembers(runtime).map(({ handle, name }) => [handle, name]));
 }
 
+/**
+ * The facts that the members have published. The document can also hold the facts of an identity that was never a
+ * member, because earlier versions ran a member with a new key if its key was lost. An online peer counts as a member,
+ * because this node's copy of the journal may be behind.
+ */
+export function memberFacts(runtime: KnowsMembers): [PeerId, NodeFacts][] {
+  return (Object.entries(runtime.document.view().nodes) as [PeerId, NodeFacts][]).filter(
+    ([peer]) => isAlive(runtime, peer) || runtime.journal.members().has(peer),
+  );
+}
+
 /** The OSDs of all members. Each state combines the host's published facts with Ceph's status. */
 export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cephView">): ConfiguredDisk[] {
-  const { nodes, labels, removals } = runtime.document.view();
+  const { labels, removals } = runtime.document.view();
   const hosts = osdHosts(runtime);
   const seen = runtime.cephView.osds;
-  return (Object.entries(nodes) as [PeerId, NodeFacts][])
+  return memberFacts(runtime)
     .flatMap(([peer, facts]) =>
       facts.osds
         .filter(({ uuid }) => hosts.get(uuid) === peer)
@@ -228,8 +239,7 @@ export function osdsOf(runtime: KnowsMembers, peer: PeerId): NodeFacts["osds"] {
  * facts more recently wins.
  */
 export function osdHosts(runtime: KnowsMembers): Map<string, PeerId> {
-  const { nodes } = runtime.document.view();
-  const byRank = (Object.entries(nodes) as [PeerId, NodeFacts][])
+  const byRank = memberFacts(runtime)
     .map(([peer, { osds, updatedAt }]) => ({ peer, osds, rank: `${isAlive(runtime, peer)} ${updatedAt}` }))
     .sort((a, b) => (a.rank < b.rank ? -1 : Number(a.rank > b.rank)));
   return new Map(byRank.flatMap(({ peer, osds }) => osds.map(({ uuid }) => [uuid, peer] as const)));
@@ -243,17 +253,17 @@ const knownDisks = z
 
 /** The disks that each member last published. Members of earlier versions publish none. */
 export function inventories(runtime: KnowsMembers): NodeInventory[] {
-  const { nodes, labels } = runtime.document.view();
-  return Object.entries(nodes)
+  const { labels } = runtime.document.view();
+  return memberFacts(runtime)
     .map(([peer, facts]) => {
-      const location = labels[peer as PeerId]?.name ?? facts.name;
+      const location = labels[peer]?.name ?? facts.name;
       const disks = knownDisks.safeParse(facts.disks).data ?? [];
       // While a member is offline, it is unknown which of its disks are empty.
       const unknown = { available: false, wipeable: false, reasons: [`${location} does not answer`] };
       return {
         ...{ location, asOf: facts.updatedAt },
         ...unknownHealthOf(facts),
-        disks: isAlive(runtime, peer as PeerId) ? disks : disks.map((disk) => ({ ...disk, ...unknown })),
+        disks: isAlive(runtime, peer) ? disks : disks.map((disk) => ({ ...disk, ...unknown })),
       };
     })
     .sort((a, b) => (a.location < b.location ? -1 : 1));

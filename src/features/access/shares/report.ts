@@ -1,5 +1,6 @@
 import type { PlacedReport } from "../../../api/contract/services.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { memberFacts } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type {
   CallsMembers,
@@ -156,7 +157,7 @@ function nfsGateway(cluster: Member, share: Share): Gateway {
   const pseudo = pseudoPathOf(share);
   const isExported =
     shownExports(clusterState(cluster)).some((one) => one.pseudo === pseudo) &&
-    !Object.values(cluster.document.view().nodes).some((node) => node.missingExports?.includes(pseudo));
+    !memberFacts(cluster).some(([, facts]) => facts.missingExports?.includes(pseudo));
   const problem =
     gatewayProblem(report, nfsKind.title) ??
     lockout(share, "nfs") ??

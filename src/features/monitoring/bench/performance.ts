@@ -1,6 +1,7 @@
 import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { cephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { memberFacts } from "../../../node/member/cluster-report.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { LatencyWatch } from "./latency-watch.ts";
@@ -37,7 +38,7 @@ export class Performance implements Resident {
         return isSampler ? cluster.deps.cephNode.commands : null;
       },
       osds: () => {
-        const facts = Object.values(node.cluster?.document.view().nodes ?? {}).flatMap(({ osds }) => osds);
+        const facts = node.cluster ? memberFacts(node.cluster).flatMap(([, { osds }]) => osds) : [];
         const uuids = new Map(facts.map(({ osd, uuid }) => [osd, uuid]));
         return (node.cluster?.cephView.maps.osds ?? []).flatMap(({ id, up, deviceClass }) =>
           up ? [{ id, deviceClass, uuid: uuids.get(id) ?? `osd.${id}` }] : [],

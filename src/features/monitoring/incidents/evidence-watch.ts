@@ -4,7 +4,7 @@ import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { hasCode } from "../../../health/condition.ts";
-import { namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
+import { memberFacts, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
@@ -159,7 +159,7 @@ export class MemberEvidence {
     const { cluster } = this.capacity;
     const current = osdHosts(cluster);
     for (const [osd, uuid] of this.#uuids) if (!current.has(uuid)) this.evidence.forgetDamage(osd);
-    const osds = Object.values(cluster.document.view().nodes).flatMap((node) => node.osds);
+    const osds = memberFacts(cluster).flatMap(([, facts]) => facts.osds);
     this.#uuids = new Map(osds.map(({ osd, uuid }) => [osd, uuid]));
   }
 }

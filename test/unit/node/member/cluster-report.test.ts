@@ -18,7 +18,7 @@ const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, Pe
 const empty = inventoryDisk({ path: "/dev/vdb" });
 
 /** Two nodes of one name that both call osd.4 their own, and a third one. */
-function runtime(alive: readonly PeerId[], spoke: { former: string; anew: string }): MemberContext {
+function runtime(alive: readonly PeerId[], spoke: { former: string; anew: string }, members: readonly PeerId[] = [former, anew, third]): MemberContext {
   const osd = (id: number) => ({ osd: id, path: `/dev/sd${id}`, uuid: `uuid-${id}` });
   const nodes = {
     [former]: { name: "n3", updatedAt: spoke.former, osds: [osd(4), osd(5)], disks: [empty] },
@@ -28,6 +28,7 @@ function runtime(alive: readonly PeerId[], spoke: { former: string; anew: string
   return partialMember({
     self: third,
     cephView: { osds: null },
+    journal: { members: () => new Map(members.map((peer) => [peer, {}])) },
     document: { view: () => ({ removals: {}, nodes, labels: {} }) },
     presence: { stateOf: (peer: PeerId) => (alive.includes(peer) ? "alive" : "failed") },
   });
@@ -56,6 +57,21 @@ describe("an OSD that two members call their own", () => {
       const cluster = runtime(alive, { former: late, anew: early });
       expect([numbers(cluster, former), numbers(cluster, anew)]).toEqual([[4, 5], []]);
     }
+  });
+});
+
+describe("the facts of an identity that the journal does not list", () => {
+  const spoke = { former: late, anew: early };
+
+  it.each([[[anew]], [[]]])("add no disk, and take no OSD from a member (online: %j)", (alive) => {
+    const cluster = runtime(alive, spoke, [anew, third]);
+    expect(diskList([], inventories(cluster), false).UnavailableDisks).toEqual([]);
+    expect(configuredDisks(cluster).map(({ osd }) => osd)).toEqual([0, 4]);
+    expect(numbers(cluster, anew)).toEqual([4]);
+  });
+
+  it("count while that peer is online, because the journal may be behind", () => {
+    expect(numbers(runtime([former], spoke, []), former)).toEqual([4, 5]);
   });
 });
 
