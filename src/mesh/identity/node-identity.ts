@@ -58,7 +58,7 @@ export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdenti
 }
 
 export function lostKeyHint(stateDir: string): string {
-  return `No backup of the cluster contains this key. If you have a copy of the file, put it back, and restart microcephd. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. The host then starts as a new node, like a reinstalled host, and its data disks are not changed. To use them again, admit the node, and run \`microceph cluster take-back NODE\` on another member. If the cluster has no other member, restore its backup with \`microceph cluster restore\`.`;
+  return `No backup of the cluster contains this key. If you have a copy of the file, put it back, and restart microcephd. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. Do not delete that directory, because it holds the monitor's database and any loop disks. The host then starts as a new node, like a reinstalled host, and its data disks are not changed. To use them again, admit the node, and run \`microceph cluster take-back NODE\` on another member. If the cluster has no other member, restore its backup with \`microceph cluster restore\`.`;
 }
 
 /** A file in the state directory that holds a valid key. */
