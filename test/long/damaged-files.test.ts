@@ -108,7 +108,11 @@ rootSuite("damaged files in the state directory", "mounts", () => {
     const key = readFileSync(keyPath());
     await lab.kill("n1", "daemon");
     for (const { name, path } of files()) if (name.startsWith("node.key")) rmSync(path);
-    const { exitCode, stderr } = await lab.exec("n1", ["timeout", "20", "microcephd", "--state-dir", "/var/lib/microceph"], minutes(1));
+    const { exitCode, stderr } = await lab.exec(
+      "n1",
+      ["timeout", "20", "microcephd", "--state-dir", "/var/lib/microceph"],
+      minutes(1),
+    );
     expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/member n1.*node\.key.*put it back/s)]);
     writeFileSync(keyPath(), key);
     await expectStartAs(id);
@@ -120,9 +124,16 @@ rootSuite("damaged files in the state directory", "mounts", () => {
     const { document, self } = member;
     const facts = document.view().nodes[self];
     if (facts === undefined) throw new Error("n1 has published no facts");
-    const value = encodeFacts(document.cluster, stranger.peerId, { ...facts, name: "former" }, nodeSigner(stranger));
+    const value = encodeFacts(
+      document.cluster,
+      stranger.peerId,
+      { ...facts, name: "former" },
+      nodeSigner(stranger),
+    );
     document.replica.change([{ key: keyOf.node(stranger.peerId), value }]);
-    expect(document.view().nodes[stranger.peerId]?.disks).toContainEqual(expect.objectContaining({ path: device }));
+    expect(document.view().nodes[stranger.peerId]?.disks).toContainEqual(
+      expect.objectContaining({ path: device }),
+    );
     member.close();
     await expectStartAs(self);
     const list = await lab.run("n1", ["microceph", "disk", "list"]);

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { PeerId } from "../../ids/ids.ts";
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
+import type { DurableStore } from "../../mesh/membership/lifecycle.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 import { hardwareSchema } from "./hardware.ts";
 
@@ -29,7 +30,7 @@ const recordSchema = z.object({
 export type MachineRecord = z.infer<typeof recordSchema>;
 
 /** Returns null if there is no record for this key. */
-export function readMachineRecord(store: Pick<LocalStore, "get">, self: PeerId): MachineRecord | null {
+export function readMachineRecord(store: Pick<DurableStore, "get">, self: PeerId): MachineRecord | null {
   const record = recordSchema.safeParse(store.get(storeKey)).data;
   return record?.peer === self ? record : null;
 }

@@ -31,7 +31,10 @@ const start = async (hardware = original): Promise<PeerId> =>
   (await openIdentity(directory, { store, hardware: () => hardware, log: quiet })).peerId;
 
 async function keyFiles(): Promise<Record<string, string>> {
-  const read = async (name: string): Promise<string[]> => [name, await readFile(join(directory, name), "utf8")];
+  const read = async (name: string): Promise<string[]> => [
+    name,
+    await readFile(join(directory, name), "utf8"),
+  ];
   return Object.fromEntries(await Promise.all((await readdir(directory)).map(read)));
 }
 
@@ -105,9 +108,12 @@ it("restores a damaged key on other hardware", async () => {
   expect(await start(clone)).toBe(peer);
 });
 
-it.each(["fresh", "removed"] as const)("gives a %s node a new identity if its key was deleted", async (state) => {
-  const tombstone = signTombstone({ ...admission, peer }, key);
-  new LifecycleRecord(store).become(state === "fresh" ? { state } : { state, tombstone });
-  await rm(path);
-  expect(await start(clone)).not.toBe(peer);
-});
+it.each(["fresh", "removed"] as const)(
+  "gives a %s node a new identity if its key was deleted",
+  async (state) => {
+    const tombstone = signTombstone({ ...admission, peer }, key);
+    new LifecycleRecord(store).become(state === "fresh" ? { state } : { state, tombstone });
+    await rm(path);
+    expect(await start(clone)).not.toBe(peer);
+  },
+);

@@ -3,7 +3,13 @@ import { mention, say } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { hostsOf, placedOn, specOf, virtualIpCandidates, virtualIpOf } from "../../../node/services/placed-report.ts";
+import {
+  hostsOf,
+  placedOn,
+  specOf,
+  virtualIpCandidates,
+  virtualIpOf,
+} from "../../../node/services/placed-report.ts";
 
 /** An enabled service, such as a gateway. */
 export interface ServiceFacts {

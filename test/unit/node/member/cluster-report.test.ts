@@ -18,7 +18,11 @@ const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, Pe
 const empty = inventoryDisk({ path: "/dev/vdb" });
 
 /** Two nodes of one name that both call osd.4 their own, and a third one. */
-function runtime(alive: readonly PeerId[], spoke: { former: string; anew: string }, members: readonly PeerId[] = [former, anew, third]): MemberContext {
+function runtime(
+  alive: readonly PeerId[],
+  spoke: { former: string; anew: string },
+  members: readonly PeerId[] = [former, anew, third],
+): MemberContext {
   const osd = (id: number) => ({ osd: id, path: `/dev/sd${id}`, uuid: `uuid-${id}` });
   const nodes = {
     [former]: { name: "n3", updatedAt: spoke.former, osds: [osd(4), osd(5)], disks: [empty] },

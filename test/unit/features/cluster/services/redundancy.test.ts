@@ -36,6 +36,9 @@ it.each([
   [["n1"], "alive", "if you let a second member hold the virtual IP"],
   [["n1", "n2"], "failed", "n2 cannot take over, because it is offline"],
   [["n1", "n2"], "alive", "n2 cannot take over, because it is not ready to hold the virtual IP"],
-] as const)("with the virtual IP on %j and the other members %s, advises: %s", (holders, presence, advice) => {
-  expect(notice(holders, presence)).toContain(advice);
-});
+] as const)(
+  "with the virtual IP on %j and the other members %s, advises: %s",
+  (holders, presence, advice) => {
+    expect(notice(holders, presence)).toContain(advice);
+  },
+);
