@@ -50,18 +50,9 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
       expect(await context().smb.read("alice", "photos", file)).toBe(`text of ${file}`);
   }
 
-  const journal = async (): Promise<{ evadd: number; expos: number; wrpos: number }> =>
-    JSON.parse(await sh("ceph tell mds.shares:0 perf dump mds_log")).mds_log;
-
-  /** microcephd flushes until a flush adds only one event to the journal, so an idle file system must reach that state. */
-  async function flush(): Promise<void> {
-    const addedEvents = async (): Promise<number> => {
-      const { evadd } = await journal();
-      await sh("ceph tell mds.shares:0 flush journal");
-      return (await journal()).evadd - evadd;
-    };
-    await expect.poll(addedEvents, { timeout: 20_000 }).toBe(1);
-  }
+  const journalEnd = async (): Promise<number> =>
+    JSON.parse(await sh("ceph tell mds.shares:0 perf dump mds_log")).mds_log.wrpos;
+  const flush = (): Promise<string> => sh("ceph tell mds.shares:0 flush journal");
 
   /** Runs Python with a client that caches no data. `top` is the directory `name` in the share. */
   async function inCephFs(name: string, script: string): Promise<string> {
@@ -135,13 +126,9 @@ print(json.dumps([[read(f"{root}{top}/{file}") for file in files] for root in ["
       await expectFiles("first");
     });
 
-    it("flushes a changed journal, and so keeps the files although the whole journal is unreadable", async () => {
+    it("keeps the older files if the whole journal is unreadable", async () => {
       await write("flushed");
-      const { wrpos } = await journal();
-      // microcephd checks the journal at its start, and then every five minutes.
-      await context().lab.kill("n1", "daemon");
-      await context().lab.start("n1");
-      await expect.poll(async () => (await journal()).expos, patiently).toBeGreaterThanOrEqual(wrpos);
+      await flush();
       await damage(overwrite(header));
       expect(await sh(confirmed)).toContain("Its journal was discarded");
       await write("last");
@@ -153,7 +140,7 @@ print(json.dumps([[read(f"{root}{top}/{file}") for file in files] for root in ["
       await write("only-in-journal");
       await sh("microceph snapshot create photos before");
       await changeFiles("journal");
-      const position = (await journal()).wrpos;
+      const position = await journalEnd();
       await write("lost");
       const object = `200.${Math.floor(position / objectBytes)
         .toString(16)

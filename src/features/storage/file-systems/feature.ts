@@ -9,13 +9,12 @@ import {
   listFileSystems,
   removeFileSystemJob,
 } from "./file-systems.ts";
-import { flushChangedJournal } from "./flush-journal.ts";
 
 /** File systems. */
 export const feature: Feature<typeof fileSystemEndpoints> = {
   endpoints: fileSystemEndpoints,
   jobs: [removeFileSystemJob],
-  reconcilers: (member) => [...allowLargeFilesInShares(member), ...flushChangedJournal(member)],
+  reconcilers: allowLargeFilesInShares,
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, ceph, signal }) =>

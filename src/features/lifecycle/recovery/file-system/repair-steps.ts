@@ -199,7 +199,7 @@ function unconfirmed(name: string, copy: string, isJournalReadable: boolean): Mi
   return needsConfirmation(
     name,
     copy,
-    `the file system ${name} does not start with its present journal, which holds its latest changes. The next step discards the journal, and ${kept}. Files that were created or changed recently can be missing or outdated afterwards. That normally affects the last 5 minutes before the file system stopped, or a longer time if microcephd could not flush the journal`,
+    `the file system ${name} does not start with its present journal, which holds its latest changes. The next step discards the journal, and ${kept}. Files that were created or changed recently can be missing or outdated afterwards. If the file system is rarely changed, that can reach back weeks`,
   );
 }
 

@@ -4,8 +4,8 @@ import { parseAnswer } from "../../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { waitUntil } from "../../../../process/wait-until.ts";
 import type { FileSystem } from "../../../storage/file-systems/file-systems.ts";
-import { flushJournal } from "../../../storage/file-systems/flush-journal.ts";
 
+/** Flushing a long journal to hard disks takes minutes. */
 const tellMs = 600_000;
 const scrubMs = 7 * 86_400_000;
 const resultSchema = z.object({ return_code: z.int() });
@@ -50,7 +50,7 @@ export async function scrubFileSystem(
   }
   await untilIdle();
   // This writes the repairs, and everything else that so far exists only in the journal, to the directories.
-  await flushJournal(ceph, first.name, signal);
+  await succeed("flush", "journal");
   const damage = await Promise.all(active.map(({ name }) => tell(name, damageSchema, "damage", "ls")));
   return [...new Set(damage.flat().map(({ path, ino }) => path || `inode ${ino}`))];
 }
