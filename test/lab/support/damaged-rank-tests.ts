@@ -54,6 +54,13 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
     JSON.parse(await sh("ceph tell mds.shares:0 perf dump mds_log")).mds_log.wrpos;
   const flush = (): Promise<string> => sh("ceph tell mds.shares:0 flush journal");
 
+  /** The upper bits of the inode table's version count the repairs that have replaced the table. */
+  const inodeGeneration = async (): Promise<bigint> =>
+    BigInt(await sh(`${rados} get mds0_inotable /run/inotable; od -An -tu8 -N8 /run/inotable`)) >> 40n;
+
+  const lastDestroyed = async (): Promise<number> =>
+    Number(/"last_destroyed": (\d+)/.exec(await sh("ceph tell mds.shares:0 dump snaps"))?.[1]);
+
   /** Runs Python with a client that caches no data. `top` is the directory `name` in the share. */
   async function inCephFs(name: string, script: string): Promise<string> {
     const share = (await sh("ceph fs subvolume getpath shares photos microceph-shares")).trim();
@@ -61,7 +68,7 @@ export function damagedRankTests(context: () => { lab: Lab; smb: SmbClient }): v
     return context().lab.run("n1", ["python3", "-c", program], minutes(2));
   }
 
-  /** Changes files before and after a snapshot of the whole file system. */
+  /** Changes files before and after a snapshot of the whole file system. The last change removes another snapshot. */
   async function changeFiles(name: string): Promise<void> {
     await inCephFs(
       name,
@@ -73,7 +80,9 @@ fs.mkdir(f"/.snap/{name}", 0o755)
 write(f"{top}/changed", "new text")
 fs.rename(f"{top}/old", f"{top}/renamed")
 fs.unlink(f"{top}/deleted/file")
-fs.rmdir(f"{top}/deleted")`,
+fs.rmdir(f"{top}/deleted")
+fs.mkdir("/.snap/removed", 0o755)
+fs.rmdir("/.snap/removed")`,
     );
   }
 
@@ -141,6 +150,7 @@ print(json.dumps([[read(f"{root}{top}/{file}") for file in files] for root in ["
       await sh("microceph snapshot create photos before");
       await changeFiles("journal");
       const position = await journalEnd();
+      const generation = await inodeGeneration();
       await write("lost");
       const object = `200.${Math.floor(position / objectBytes)
         .toString(16)
@@ -160,6 +170,7 @@ print(json.dumps([[read(f"{root}{top}/{file}") for file in files] for root in ["
       await write("afterwards");
       await expectFiles("first", "only-in-journal", "afterwards");
       await expectChanges("journal");
+      expect.soft(await inodeGeneration()).toBeGreaterThan(generation);
       await sh("microceph snapshot create photos after");
       expect(await sh("microceph snapshot files photos before")).toContain("only-in-journal");
       const { metadata_copy: copy } = job.result as { metadata_copy: string };
@@ -184,17 +195,23 @@ os._exit(0)`,
 
     it("keeps the journal and all snapshots if the snapshot table is damaged", async () => {
       await changeFiles("snapshots");
+      const sequence = await lastDestroyed();
       await damage(overwrite("mds_snaptable"));
       const output = await sh(confirmed);
+      expect.soft(await lastDestroyed()).toBeGreaterThan(sequence);
       await expectChanges("snapshots");
       expect.soft(output).toContain("Its journal was kept.");
     });
 
     it("needs no confirmation if the inode table is lost and the pointer to the journal is damaged", async () => {
       await changeFiles("inodes");
-      await damage(`${rados} rm mds0_inotable; ${overwrite("400.00000000")}`);
+      const generation = await inodeGeneration();
+      await damage(
+        `${rados} rm mds0_inotable; ${rados} -N microceph rm repair; ${overwrite("400.00000000")}`,
+      );
       expect(await sh(recover)).toContain("Nothing was discarded.");
       // The new files must not take the inode numbers of older ones.
+      expect.soft(await inodeGeneration()).toBeGreaterThan(generation);
       await changeFiles("later");
       await expectChanges("inodes");
       await expectChanges("snapshots");

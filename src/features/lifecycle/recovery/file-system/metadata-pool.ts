@@ -191,6 +191,15 @@ export class MetadataPool {
     await this.#inNamespace("setxattr", lockName, name, value);
   }
 
+  /** Reads from the monitors' key store, which survives the loss of the pool's objects. */
+  readMonitorKey(key: string): Promise<string | undefined> {
+    return this.#work.ceph.secret(key, { deadlineMs: callMs, signal: this.#work.signal });
+  }
+
+  writeMonitorKey(key: string, value: string): Promise<void> {
+    return this.#work.ceph.setSecret(key, value, { deadlineMs: callMs, signal: this.#work.signal });
+  }
+
   async readDiscard(): Promise<Discard> {
     return parseAnswer("getxattr", discardSchema, (await this.readNote(discardAttribute)) ?? "none");
   }

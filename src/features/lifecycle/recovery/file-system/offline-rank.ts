@@ -83,14 +83,11 @@ export class OfflineRank {
   }
 
   /** The journal is reset last. Until then the rank cannot start, so an interrupted rebuild is never taken for complete. */
-  async rebuild(): Promise<void> {
+  async discardJournal(): Promise<void> {
     const { id } = await this.read();
     const isReadable = await this.isJournalReadable();
-    await this.recoverDirectories();
     await this.#change("cephfs-table-tool", `${id}:0`, "reset", "session");
     await this.pool.noteDiscard("discarded");
-    // New files do not overwrite the objects of lost files: after a reset, the metadata server skips ten million inode
-    // numbers (EResetJournal::replay), so `take_inos` is not needed.
     await resetJournal(
       (...args) => this.#change("cephfs-journal-tool", `--rank=${id}:0`, ...args),
       isReadable,

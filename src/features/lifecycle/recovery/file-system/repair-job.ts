@@ -17,7 +17,7 @@ import {
   restoreAdvice,
 } from "./repair-steps.ts";
 import { scrubFileSystem } from "./scrub.ts";
-import { damagedTables, hasUnfinishedTable, replaceTables } from "./tables.ts";
+import { damagedTables, hasUnfinishedTable, rebuildRank, replaceTables } from "./tables.ts";
 
 /** A metadata server needs minutes to replay a long journal from hard disks. */
 const startMinutes = 20;
@@ -144,7 +144,7 @@ function toolsFor(work: CephWork, pool: MetadataPool, read: () => Promise<FileSy
     replaceTables: (tables) => replaceTables(offline, tables),
     readDiscard: () => pool.readDiscard(),
     noteDiscard: (discard) => pool.noteDiscard(discard),
-    rebuild: () => offline.rebuild(),
+    rebuild: () => rebuildRank(offline),
     restartClients: () => restartClients(work),
     scrub: () => scrubFileSystem(ceph, read, signal),
   };

@@ -19,14 +19,16 @@ const objects = {
 } as const satisfies Record<Table, string>;
 
 /**
- * Each repair of tables begins a new generation, with versions and inode numbers above those of all earlier ones. The
- * highest number in use cannot be derived from the directories, because the journal, the sessions and the purge queue
- * hold numbers too. A generation has 34 billion inode numbers.
+ * Each repair of tables or of the journal begins a new generation, with versions and inode numbers above those of all
+ * earlier ones. The highest number in use cannot be derived from the directories, because the journal, the sessions and
+ * the purge queue hold numbers too. A generation has 34 billion inode numbers.
  */
 const perGeneration = { versions: 1n << 40n, inodes: 1n << 35n };
 const rankInodes = { start: 1n << 40n, end: 2n << 40n };
 /** Removing a snapshot uses up an ID, of which the directories keep no record that `scan_links` reads. */
 const skippedSnapshotIds = 1000n;
+/** In this version of SnapServer's encoding, `last_snap` is the first field, and `last_destroyed` is the last but one. */
+const snapshotEncoding = 5;
 const journalInodes = [0x200n, 0x300n] as const;
 
 const generationNote = "generation";
@@ -84,14 +86,18 @@ export async function replaceTables(rank: OfflineRank, tables: readonly Table[])
     await pool.writeObject(objects[table], Buffer.concat(parts));
   };
   await rank.confirm();
-  const generation = BigInt((await pool.readNote(generationNote)) ?? 0) + 1n;
+  const { id, name } = await rank.read();
+  // One lost placement group can take both the note and the inode table, and rebuilt monitors can lack the key.
+  const generationKey = `microceph/table-generation/${id}`;
+  const recorded = [await pool.readNote(generationNote), await pool.readMonitorKey(generationKey)];
+  const generation = BigInt(Math.max(...recorded.map((value) => Number(value ?? 0)))) + 1n;
   const version = u64(generation * perGeneration.versions);
   const firstFree = rankInodes.start + generation * perGeneration.inodes;
   if (firstFree >= rankInodes.end) {
-    const { name } = await rank.read();
     const text = `the tables of ${name} have been replaced so often that no unused inode numbers are left`;
     throw new MicrocephError("FILE_SYSTEM_DAMAGED", text, { hint: restoreAdvice(name) });
   }
+  await pool.writeMonitorKey(generationKey, `${generation}`);
   await pool.writeNote(generationNote, `${generation}`);
 
   if (tables.includes("pointer")) await write("pointer", journalPointer(journalInodes[0]));
@@ -112,9 +118,37 @@ export async function replaceTables(rank: OfflineRank, tables: readonly Table[])
     if (rebuilt === null)
       throw new MicrocephError("CEPH_REFUSED", "cephfs-data-scan has not written the snapshot table");
     const state = rebuilt.subarray(version.length);
-    const lastSnapshotId = state.readBigUInt64LE(structHeaderBytes);
-    state.writeBigUInt64LE(lastSnapshotId + skippedSnapshotIds, structHeaderBytes);
+    skipSnapshotIds(state);
     await write("snap", version, state);
     await pool.writeNote(unfinishedNote, "none");
   }
+}
+
+/**
+ * Writes the readable part of the journal to the directories, and discards the journal. The tables are replaced first,
+ * so that the inode numbers and snapshot IDs in the lost part are not used again. Ceph's own precaution is not enough:
+ * it skips ten million numbers from the lowest free one, which can belong to an earlier generation (InoTable::skip_inos).
+ */
+export async function rebuildRank(rank: OfflineRank): Promise<void> {
+  await replaceTables(rank, ["inode", "snap"]);
+  await rank.discardJournal();
+}
+
+/**
+ * Raises `last_snap`, from which new snapshots get their IDs, and `last_destroyed`, which raises the global sequence
+ * (SnapRealm::check_cache). A metadata server aborts on a write to a directory whose sequence is above the global one,
+ * as it is after a removal that `scan_links` has missed. Throws RECOVERY_REFUSED.
+ */
+function skipSnapshotIds(state: Buffer): void {
+  if (state[0] !== snapshotEncoding) {
+    throw new MicrocephError(
+      "RECOVERY_REFUSED",
+      `the snapshot table cannot be repaired, because Ceph has written it in version ${state[0]} of its encoding, and this release of MicroCeph knows only version ${snapshotEncoding}`,
+      { hint: "Install a newer release of MicroCeph on this host, and run the command again." },
+    );
+  }
+  const lastId = state.readBigUInt64LE(structHeaderBytes) + skippedSnapshotIds;
+  const end = structHeaderBytes + state.readUInt32LE(2);
+  state.writeBigUInt64LE(lastId, structHeaderBytes);
+  state.writeBigUInt64LE(lastId, end - 16);
 }
