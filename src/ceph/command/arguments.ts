@@ -29,6 +29,11 @@ export function needsOwnProcess(command: readonly string[]): boolean {
   );
 }
 
+/** Whether the manager runs this command through its own CephFS client, which waits while no metadata server is active. */
+export function needsMetadataServer([first, second]: readonly string[]): boolean {
+  return first === "fs" && (second === "subvolume" || second === "subvolumegroup");
+}
+
 /** Throws USAGE if an argument could be misread as an option or as a second command. */
 export function checkArguments(command: readonly string[]): void {
   if (command.length === 0 || command[0] === "")

@@ -5,9 +5,17 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { Json } from "../../ids/json.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { checkArguments, needsOwnProcess, parseOutput, refusalIn, refusedError } from "./arguments.ts";
+import {
+  checkArguments,
+  needsMetadataServer,
+  needsOwnProcess,
+  parseOutput,
+  refusalIn,
+  refusedError,
+} from "./arguments.ts";
 import { CephChild, maxReplyBytes } from "./ceph-child.ts";
 import type { CallOptions } from "./commands.ts";
+import { OnDemandChild } from "./on-demand-child.ts";
 import type { PrestartedCeph } from "./prestarted-ceph.ts";
 import { UrgentChild } from "./urgent-child.ts";
 
@@ -26,6 +34,7 @@ export interface CephClientDeps {
 }
 
 const defaultDeadlineMs = 10_000;
+const volumesIdleMs = 10_000;
 /** The timeout for a command in its own `ceph` process. The start alone takes 15 seconds on a slow machine. */
 export const processDeadlineMs = 60_000;
 
@@ -39,6 +48,8 @@ export class CephRunner {
   readonly #run: typeof runProgram;
   readonly #child: CephChild;
   readonly #urgent: UrgentChild;
+  /** Commands that wait for a metadata server must not delay the commands that repair or replace that server. */
+  readonly #volumes: OnDemandChild;
 
   constructor(options: CephClientOptions, deps: CephClientDeps) {
     this.#paths = options.paths;
@@ -48,32 +59,35 @@ export class CephRunner {
     const argv = childArgv(this.#arguments);
     this.#child = new CephChild({ argv, ...(ahead === undefined ? {} : { ahead }) }, { log });
     this.#urgent = new UrgentChild({ usual: this.#child, spare: new CephChild({ argv }, { log }) });
+    this.#volumes = new OnDemandChild(new CephChild({ argv }, { log }), volumesIdleMs);
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#child.stop(), this.#urgent.stop()]);
+    await Promise.all([this.#child.stop(), this.#urgent.stop(), this.#volumes.stop()]);
   }
 
   reconnect(): void {
     this.#child.reconnect();
     this.#urgent.reconnect();
+    this.#volumes.child.reconnect();
   }
 
   /** Runs a query, which is a command that always prints JSON. */
   read(command: readonly string[], options: CallOptions = {}): Promise<Json> {
     const deadlineMs = options.deadlineMs ?? defaultDeadlineMs;
-    return this.#childFor(options).run(command, { ...options, deadlineMs, answers: true });
+    return this.#childFor(command, options).run(command, { ...options, deadlineMs, answers: true });
   }
 
   run(command: readonly string[], options: CallOptions = {}): Promise<Json> {
     if (needsOwnProcess(command)) return this.once(command, options);
-    return this.#childFor(options).run(command, {
+    return this.#childFor(command, options).run(command, {
       ...options,
       deadlineMs: options.deadlineMs ?? defaultDeadlineMs,
     });
   }
 
-  #childFor({ urgent = false }: CallOptions): Pick<CephChild, "run"> {
+  #childFor(command: readonly string[], { urgent = false }: CallOptions): Pick<CephChild, "run"> {
+    if (needsMetadataServer(command)) return this.#volumes;
     return urgent ? this.#urgent : this.#child;
   }
 

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
+import { OnDemandChild } from "./on-demand-child.ts";
 
 /**
  * An urgent command runs on whichever of two `ceph` processes first answers a probe. The spare process gets its probe
@@ -16,38 +17,28 @@ const headStartMs = 100;
  */
 export class UrgentChild {
   readonly #usual: CephChild;
-  readonly #spare: CephChild;
-  readonly #idleMs: number;
-  #calls = 0;
-  #idle: NodeJS.Timeout | undefined;
+  readonly #spare: OnDemandChild;
 
   /** The spare child is stopped after `idleMs` milliseconds without a command. */
   constructor(children: { readonly usual: CephChild; readonly spare: CephChild }, idleMs = 5_000) {
     this.#usual = children.usual;
-    this.#spare = children.spare;
-    this.#idleMs = idleMs;
+    this.#spare = new OnDemandChild(children.spare, idleMs);
   }
 
   /** Runs a command once, on whichever child first answers a probe. Throws the errors of `CephChild.run`. */
-  async run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
+  run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
     const end = performance.now() + options.deadlineMs;
-    clearTimeout(this.#idle);
-    this.#calls += 1;
-    try {
+    return this.#spare.keepWhile(async () => {
       const child = await this.#answering(options);
-      return await child.run(command, { ...options, deadlineMs: Math.max(1, end - performance.now()) });
-    } finally {
-      this.#calls -= 1;
-      if (this.#calls === 0) this.#idle = setTimeout(() => this.reconnect(), this.#idleMs).unref();
-    }
+      return child.run(command, { ...options, deadlineMs: Math.max(1, end - performance.now()) });
+    });
   }
 
   reconnect(): void {
-    this.#spare.reconnect();
+    this.#spare.child.reconnect();
   }
 
   stop(): Promise<void> {
-    clearTimeout(this.#idle);
     return this.#spare.stop();
   }
 
@@ -58,7 +49,7 @@ export class UrgentChild {
       await child.run(["osd", "stat"], { deadlineMs, signal, answers: true });
       return child;
     };
-    const spare = ask(this.#spare, options.deadlineMs);
+    const spare = ask(this.#spare.child, options.deadlineMs);
     const usual = delay(headStartMs, undefined, { signal })
       .then(() => ask(this.#usual, Math.max(1, options.deadlineMs - headStartMs)))
       // After answering the probe, the regular child process may have started a queued query that hangs. The regular

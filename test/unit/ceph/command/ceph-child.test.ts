@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
+import { CephRunner } from "../../../../src/ceph/command/ceph-runner.ts";
 import { UrgentChild } from "../../../../src/ceph/command/urgent-child.ts";
 
 /** Behaves as `ceph -f json` on a pipe does, with a few commands of its own. */
@@ -21,7 +22,7 @@ while read -r line; do
     'silent') echo "done" >&2 ;;
     'refuse') echo "Error ENOENT: no such thing" >&2 ;;
     'slowly '*) until [ ! -e $folder/slow ]; do sleep 0.02; done; echo "\\"\${line#slowly }\\"" ;;
-    'hang') exec sleep 1000 ;;
+    'hang' | 'fs subvolume '*) exec sleep 1000 ;;
     'die') exit 9 ;;
     'new') if [ "$(wc -l <$folder/starts)" -gt 1 ]; then echo '"known"'; else
         echo "no valid command found" >&2; echo "Error EINVAL: invalid command" >&2; fi ;;
@@ -297,4 +298,20 @@ describe("urgent commands", () => {
     for (const one of [folder, spareFolder]) await writeFile(join(one, "unreachable"), "");
     await expect(urgent.run(["say", "a"], options)).rejects.toMatchObject({ code: "CEPH_UNREACHABLE" });
   });
+});
+
+it("runs other commands while a command for a subvolume waits for a metadata server", async () => {
+  await writeFile(join(folder, "ceph"), `#!/bin/sh\nset -- ${folder}\n${fake}`, { mode: 0o700 });
+  vi.stubEnv("PATH", `${folder}:${process.env.PATH}`);
+  vi.stubEnv("MICROCEPH_PROGRAMS", "inherit");
+  const deps = { log: pino({ level: "silent" }) };
+  const runner = new CephRunner({ paths: { cephConf: "ceph.conf" } } as never, deps as never);
+  const waiting = runner.run(["fs", "subvolume", "ls", "shares"], options).catch(() => "cancelled");
+  try {
+    expect(await runner.run(["say", "one"], { deadlineMs: 10_000 })).toBe("one");
+  } finally {
+    await runner.stop();
+    vi.unstubAllEnvs();
+  }
+  expect(await waiting).toBe("cancelled");
 });
