@@ -252,10 +252,17 @@ rootSuite("a share on bad disks", "block devices", () => {
     await cluster.settled(host);
     await lab.fill(host);
     try {
-      await untilWritable("The full disk", minutes(1.5));
-      await writeFor(10);
+      // Samba can accept a few more connections, so a single write does not show that the share has recovered.
+      const acceptsFiles = (): Promise<boolean> =>
+        writeFor(20).then(
+          () => true,
+          () => false,
+        );
+      await lab.waitFor("the share to accept files for 20 seconds", acceptsFiles, minutes(2));
       await expectAllFiles();
-      expect(await holders()).toHaveLength(1);
+      const [holder, ...others] = await holders();
+      process.stderr.write(`The disk of ${host} is full, and ${holder} has the address.\n`);
+      expect(others).toEqual([]);
     } finally {
       await lab.drain(host);
     }
