@@ -10,8 +10,8 @@ export const warningMs = 14 * dayMs;
 export const earliestRealTime = Date.UTC(2026, 0);
 
 /**
- * A host without a battery for its clock starts with an old date. In a cluster with one voter, no other clock outvotes
- * it, so a self-signed certificate that is not yet valid is kept for this long after microcephd has started.
+ * How long after its start microcephd keeps a self-signed certificate that is not yet valid. A host without a real-time
+ * clock boots with an old date. If that host is the only voter, its date would make a valid certificate seem wrong.
  */
 export const clockSettleMs = 900_000;
 

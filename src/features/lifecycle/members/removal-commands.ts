@@ -31,7 +31,7 @@ export const removalCommands = [
     .argument("<node>", nodeHelp)
     .option(
       "--dead",
-      "the member has failed permanently and `cluster take-back` cannot keep its disks; remove it, and give up any data that only its disks hold",
+      "remove a member that has failed permanently, and give up any data that only its disks hold; if its data disks still work, use `cluster take-back` instead",
     )
     .option(
       "-f, --force",

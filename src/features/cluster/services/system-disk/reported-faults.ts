@@ -3,7 +3,7 @@ import type { SystemDiskFault } from "./fault-report.ts";
 
 /** An online voter is asked this often until it reports a fault. */
 const voterIntervalMs = 10_000;
-/** A guard also reports the first signs of a fault, which a busy disk can show. Its verdict follows within this time. */
+/** A report counts only after this long, because a guard also reports brief stalls of a busy disk. */
 const lastingMs = 20_000;
 
 export interface AskedMember {

@@ -19,7 +19,7 @@ const objects = {
 } as const satisfies Record<Table, string>;
 
 /**
- * Each repair of tables or of the journal begins a new generation, with versions and inode numbers above those of all
+ * Each repair of tables or of the journal starts a new generation, whose versions and inode numbers exceed those of all
  * earlier ones. The highest number in use cannot be derived from the directories, because the journal, the sessions and
  * the purge queue hold numbers too. A generation has 34 billion inode numbers.
  */
