@@ -165,8 +165,8 @@ export class MemberEvidence {
 }
 
 /** A host keeps publishing a purged OSD until it has erased the disk, or for as long as the host is offline. */
-function osdUuids({ document, journal }: KnowsMembers): Map<number, string> {
-  const purged = purgedOsds(journal.entries());
-  const published = Object.values(document.view().nodes).flatMap(({ osds }) => osds);
+function osdUuids(cluster: KnowsMembers): Map<number, string> {
+  const purged = purgedOsds(cluster.journal.entries());
+  const published = memberFacts(cluster).flatMap(([, { osds }]) => osds);
   return new Map(published.filter(({ uuid }) => !purged.has(uuid)).map(({ osd, uuid }) => [osd, uuid]));
 }
