@@ -44,6 +44,10 @@ const memberStatus = z.object({
     .boolean()
     .optional()
     .describe("true if the member is a voter that stays online although its system disk has failed"),
+  systemDiskFull: z
+    .boolean()
+    .optional()
+    .describe("true if the member is a voter whose system disk Ceph reports as critically full"),
   /** mon, mgr, mds, osd, rgw, nfs.<group> … */
   services: z.array(z.string()),
   zone: z.string().nullable(),

@@ -468,6 +468,13 @@ describe("seats and maintenance", () => {
     );
   });
 
+  test("a voter whose system disk is full does not count towards the tolerated failures", () => {
+    const members = healthy.members.map((one) => ({ ...one, systemDiskFull: one.name === "n2" }));
+    expect(meshStatusText({ ...healthy, members }, plain)).toContain(
+      "3 (1 with a full system disk): tolerates no further failure",
+    );
+  });
+
   test("a member in maintenance is shown as such", () => {
     const members = healthy.members.map((one) => ({ ...one, maintenance: one.name === "n2" }));
     for (const text of [

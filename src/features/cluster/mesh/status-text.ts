@@ -9,6 +9,7 @@ import type {
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../../cli/render/table.ts";
 import { ago, counted, left, naturally, presenceText, serviceOrder } from "../../../cli/render/words.ts";
+import { dependableVoters, type VoterFault, voterFault } from "../services/system-disk/dependable-voters.ts";
 import { admissionText } from "./admission-text.ts";
 import { isElecting } from "./election.ts";
 
@@ -17,6 +18,13 @@ const presenceStyles: Readonly<Record<Presence, Style>> = {
   suspect: "yellow",
   failed: "red",
   left: "dim",
+};
+
+const faultTexts: Readonly<Record<VoterFault, string>> = {
+  offline: "offline",
+  notVoting: "not voting",
+  failedDisk: "with a failed system disk",
+  fullDisk: "with a full system disk",
 };
 
 /** `microceph mesh status` for people: what is, what it waits for, what to do. */
@@ -130,16 +138,16 @@ function windowText(mesh: MeshStatus): string {
 function tolerance(mesh: MeshStatus, paint: Paint): string {
   const voters = mesh.members.filter((member) => member.voter);
   if (voters.length === 0) return "none known yet";
-  const offline = voters.filter((member) => member.presence !== "alive").length;
-  const stopped = voters.filter((member) => member.notVoting).length;
-  const broken = voters.filter((member) => isOnlineWithFailedDisk(member) && !member.notVoting).length;
-  const away = offline + stopped + broken;
-  const missing = [
-    offline > 0 && `${offline} offline`,
-    stopped > 0 && `${stopped} not voting`,
-    broken > 0 && `${broken} with a failed system disk`,
-  ].filter(Boolean);
-  const spare = Math.floor((voters.length - 1) / 2) - away;
+  const faults = voters.flatMap((voter) => voterFault(voter) ?? []);
+  const missing = Object.entries(faultTexts).flatMap(([fault, text]) => {
+    const affected = faults.filter((one) => one === fault).length;
+    return affected === 0 ? [] : `${affected} ${text}`;
+  });
+  const away = faults.length;
+  // These voters still vote, so they count towards the present majority.
+  const broken = faults.filter((fault) => fault === "failedDisk" || fault === "fullDisk").length;
+  const { hosts, needed } = dependableVoters(voters);
+  const spare = hosts.length - needed;
   const count = `${voters.length}${away === 0 ? "" : ` (${missing.join(", ")})`}`;
   if (spare + broken < 0) return paint("red", `${count}: ${-spare} short of a majority`);
   if (spare < 0) return paint("red", `${count}: can lose the majority at any moment`);

@@ -4,16 +4,16 @@ import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";
 import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
-import { dependableVoters } from "./dependable-voters.ts";
 import { type Reading, takeReading } from "./reading.ts";
 import { UsageHistory } from "./usage-history.ts";
 
@@ -210,13 +210,21 @@ export class MemberWatch {
   #dependableVoters(): Role | undefined {
     const { cluster } = this;
     const ids = cluster.voters();
-    const voters = namedMembers(cluster).flatMap(({ id, handle, alive }) =>
+    const voters = namedMembers(cluster).flatMap(({ id, handle }) =>
       ids.includes(id)
-        ? { handle, alive, isStopped: isStoppedVoter(cluster, id), hasFailedDisk: this.#hasFailedDisk(id) }
+        ? {
+            id,
+            handle,
+            voter: true,
+            presence: presenceOf(cluster, id),
+            notVoting: isStoppedVoter(cluster, id),
+          }
         : [],
     );
-    const dependable = dependableVoters(voters, cluster.cephView.health?.checks ?? []);
-    return dependable.hosts.length < voters.filter(({ alive }) => alive).length ? dependable : undefined;
+    const checks = cluster.cephView.health?.checks ?? [];
+    const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks));
+    const online = voters.filter(({ presence }) => presence === "alive");
+    return dependable.hosts.length < online.length ? dependable : undefined;
   }
 
   #doubt(): string | null {

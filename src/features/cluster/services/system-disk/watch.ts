@@ -9,6 +9,7 @@ import type { MemberContext } from "../../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../../node/node-context.ts";
 import { virtualIpOf } from "../../../../node/services/placed-report.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
+import { withDiskFaults } from "./dependable-voters.ts";
 import { DiskGuard, type GuardPlan } from "./disk-guard.ts";
 import { readFault } from "./fault-report.ts";
 import { guardPlan } from "./guard-plan.ts";
@@ -83,11 +84,14 @@ export class SystemDiskWatch implements Resident {
   }
 }
 
-/** Marks the voters that stay online although their system disks have failed. */
-export function withFailedSystemDisks(node: Pick<NodeContext, "resident">, mesh: MeshStatus): MeshStatus {
+/** Marks the voters that stay online although their system disks have failed or are full. */
+export function withFailedSystemDisks(
+  node: Pick<NodeContext, "cluster" | "resident">,
+  mesh: MeshStatus,
+): MeshStatus {
   const { voters } = node.resident(SystemDiskWatch).faults;
-  const members = mesh.members.map((one) => (voters.has(one.id) ? { ...one, systemDiskFailed: true } : one));
-  return { ...mesh, members };
+  const checks = node.cluster?.cephView.health?.checks ?? [];
+  return { ...mesh, members: withDiskFaults(mesh.members, (id) => voters.has(id), checks) };
 }
 
 function membersToAsk(member: MemberContext): AskedMember[] {

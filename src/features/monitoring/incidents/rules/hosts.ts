@@ -5,8 +5,12 @@ import { reinstallAndTakeBack } from "../../../../health/reinstall-advice.ts";
 import { clause, mayRun, recommend, run, say, type Text } from "../../../../health/text.ts";
 import { isElecting } from "../../../cluster/mesh/election.ts";
 import type { ServiceFacts } from "../../../cluster/services/redundancy.ts";
+import {
+  dependableVoters,
+  lacksMajority,
+  withDiskFaults,
+} from "../../../cluster/services/system-disk/dependable-voters.ts";
 import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
-import { dependableVoters, lacksMajority } from "../../../storage/capacity/dependable-voters.ts";
 import { listed } from "../../../storage/capacity/words.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { healingOf } from "../healing.ts";
@@ -308,12 +312,8 @@ function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: 
 
 /** Null if the voters can decide to move these services. */
 function takeoverObstacle({ mesh, health, voterDiskFaults }: Situation, services: Text): Text | null {
-  const voters = mesh.members.flatMap(({ id, handle, voter, presence, notVoting = false }) =>
-    voter
-      ? { handle, alive: presence === "alive", isStopped: notVoting, hasFailedDisk: voterDiskFaults.has(id) }
-      : [],
-  );
-  if (!lacksMajority(dependableVoters(voters, health?.checks ?? []))) return null;
+  const members = withDiskFaults(mesh.members, (id) => voterDiskFaults.has(id), health?.checks ?? []);
+  if (!lacksMajority(dependableVoters(members))) return null;
   return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
 }
 
