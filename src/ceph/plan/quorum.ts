@@ -100,6 +100,7 @@ const mayServe = ({ leaving, rolePreference }: QuorumMember): boolean =>
  *   the fault tolerance.
  * - Add voters, and add monitors on members that are voters or become voters next. Growth starts only if enough members
  *   are alive to reach an odd count, because an even count tolerates no more failures than the odd count below it.
+ *   No voter is added while an existing voter is absent.
  * - Replace lost members, one at a time, and only if a replacement is available.
  * - Remove surplus roles, and the roles of members that are leaving or giving them up: first monitors, then voters.
  *
@@ -128,7 +129,16 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   if (incumbents.length < target) {
     const coming = comingVoters(incumbents, free, target, reasons);
     const [first] = coming;
-    if (first) {
+    const absent = facts.members.filter(
+      ({ peer, alive, isNotVoting }) => facts.voters.includes(peer) && (!alive || isNotVoting),
+    );
+    if (first && absent.length > 0) {
+      // etcd would refuse the addition, so a lost voter has to be removed first.
+      const step = takeVoteFromLost(facts, absent, free, reasons);
+      if (step) return planned(step);
+      const names = absent.map(({ handle }) => handle).join(", ");
+      reasons.push(`no voter is added while an existing voter is offline or does not vote: ${names}`);
+    } else if (first) {
       const { peer, handle } = first;
       const reason = `a cluster of ${counted(staying.length, "member")} needs ${counted(target, "voter")} and has ${incumbents.length}`;
       const beside = monitorBeside(facts, entitled, staying.length, coming, target);

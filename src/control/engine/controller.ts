@@ -3,6 +3,7 @@ import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
+import { Refusals, type Trouble } from "./refusals.ts";
 
 /** A decision that a planner proposes. */
 export interface Proposal {
@@ -27,6 +28,8 @@ export type Outcome =
       readonly cancelAcknowledged: boolean;
       /** True if the agent has been declared permanently lost, and so cannot acknowledge the cancellation. */
       readonly agentGone?: boolean;
+      /** True if the change was refused, so that the same decision would probably be refused again. See `Refusals`. */
+      readonly isRefused?: boolean;
     };
 
 /**
@@ -112,8 +115,9 @@ export class Controller {
   readonly #retries = new Map<string, Retry>();
   /** The last decision of each lane in this term. */
   readonly #lastInLane = new Map<string, string>();
-  /** The error of the last attempt of each open decision. */
-  readonly #lastErrors = new Map<EntryId, string>();
+  /** The error of the last attempt of each open decision, and the time of its first failure. */
+  readonly #lastErrors = new Map<EntryId, Omit<Trouble, "entry">>();
+  readonly #refusals: Refusals;
   #stop = new AbortController();
   #term: Term | null = null;
   #wake: (() => void) | null = null;
@@ -123,6 +127,7 @@ export class Controller {
   constructor(options: ControllerOptions, deps: ControllerDeps) {
     this.#options = options;
     this.#deps = deps;
+    this.#refusals = new Refusals(options.repeatMs.first);
   }
 
   start(): void {
@@ -144,12 +149,13 @@ export class Controller {
     this.#nudge();
   }
 
-  /** The open decisions whose last attempt failed, with the errors. */
-  troubles(): readonly { readonly entry: Entry; readonly error: string }[] {
-    return this.#deps.openEntries().flatMap((entry) => {
-      const error = this.#lastErrors.get(entry.id);
-      return error === undefined ? [] : [{ entry, error }];
+  /** The open decisions whose last attempt failed, and the refused decisions that are still needed. */
+  troubles(): readonly Trouble[] {
+    const failing = this.#deps.openEntries().flatMap((entry) => {
+      const failure = this.#lastErrors.get(entry.id);
+      return failure === undefined ? [] : [{ entry, ...failure }];
     });
+    return [...failing, ...this.#refusals.list()];
   }
 
   /** Aborts all running planners and executors at once, because this node has lost the lease. */
@@ -200,6 +206,7 @@ export class Controller {
     this.#retries.clear();
     this.#lastInLane.clear();
     this.#lastErrors.clear();
+    this.#refusals.enterTerm(epoch);
     this.#makeStale();
     this.#term = { epoch, ended: new AbortController() };
     return this.#term;
@@ -240,7 +247,9 @@ export class Controller {
     const { signal } = term.ended;
     const key = `planner ${name}`;
     try {
-      for (const proposal of await planner(signal, term.epoch)) await this.#decide(proposal, term);
+      const proposals = await planner(signal, term.epoch);
+      if (!signal.aborted) this.#refusals.noteProposals(name, proposals);
+      for (const proposal of proposals) await this.#decide(proposal, term);
       this.#retries.delete(key);
     } catch (error) {
       if (signal.aborted) return;
@@ -256,6 +265,7 @@ export class Controller {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
     if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
+    if (this.#refusals.isPaused(proposal, this.#deps.now())) return;
     // A planner that proposes a decision again right after its completion has not seen the decision's effect. Identical
     // decisions are therefore delayed with a backoff, so that such a planner cannot fill the journal with them.
     const repeatKey = `again ${JSON.stringify([kind, body])}`;
@@ -299,6 +309,9 @@ export class Controller {
       const outcome = await this.#outcome(entry, signal);
       if (outcome === null || signal.aborted) return;
       const { state, ...closing } = outcome;
+      // This precedes the write, because a planner may propose the decision again as soon as its lane is free.
+      const isRefused = outcome.state === "abandoned" && outcome.isRefused === true;
+      this.#refusals.noteOutcome(entry, isRefused ? outcome.reason : null, this.#deps.now());
       await this.#deps.writer.close(entry.id, state, closing);
       this.#retries.delete(key);
       this.#lastErrors.delete(entry.id);
@@ -328,7 +341,8 @@ export class Controller {
         { entry: entry.id, kind: entry.kind, error: messageOf(error) },
         "could not complete a decision; will retry",
       );
-      this.#lastErrors.set(entry.id, messageOf(error));
+      const since = this.#lastErrors.get(entry.id)?.since ?? this.#deps.now();
+      this.#lastErrors.set(entry.id, { error: messageOf(error), since });
       this.#postpone(`entry ${entry.id}`);
       return null;
     }

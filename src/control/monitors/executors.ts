@@ -1,5 +1,6 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { bootstrapBody, kinds, monitorBody, monitorOutBody, voterBody, voterOutBody } from "../decisions.ts";
@@ -70,8 +71,25 @@ export function cephExecutors(
       await deps.voters.removeByHandle(handle, signal);
       return agentGone("cancelled, because the cluster was recovered after this decision was made");
     }
+    // If etcd refuses this removal, the decision stays open. The journal counts an abandoned addition as a removal, but
+    // the old member would still be a voter in etcd.
     if (replaces !== undefined) await deps.voters.remove(replaces, handle);
-    const members = await deps.voters.addLearner(handle);
+    const withdrawIfRefused = async (error: unknown, cause: string): Promise<Outcome> => {
+      if (!isRefusal(error, signal)) throw error;
+      // Without its learner the agent's work has no effect, so the agent need not acknowledge the cancellation.
+      await deps.voters.removeByHandle(handle, signal);
+      const reason = `${handle} did not become a voter, because ${cause} (${messageOf(error)})`;
+      return { state: "abandoned", reason, cancelAcknowledged: false, agentGone: true, isRefused: true };
+    };
+    let members: readonly { handle: Handle; peer: PeerId }[];
+    try {
+      members = await deps.voters.addLearner(handle);
+    } catch (error) {
+      return withdrawIfRefused(
+        error,
+        "etcd accepts a new member only while all of its members are connected voters",
+      );
+    }
     const reply = await sendUnlessOffline(
       entry,
       { members: members.map((member) => ({ ...member })) },
@@ -83,7 +101,11 @@ export function cephExecutors(
       await deps.voters.removeByHandle(handle, signal);
       return agentGone(`${handle} went offline before it became a voter`);
     }
-    await deps.voters.promote(handle, signal);
+    try {
+      await deps.voters.promote(handle, signal);
+    } catch (error) {
+      return withdrawIfRefused(error, "its etcd did not catch up with the voters");
+    }
     return done(because(`${handle} is a voter`, entry));
   };
 
@@ -130,12 +152,9 @@ export function cephExecutors(
     try {
       await deps.voters.removeByHandle(handle, signal);
     } catch (error) {
-      // NOT_READY means that etcd still refused at the end of the retries, and a refused removal never enters its log.
-      // After any other error the outcome is unknown, so the decision stays open. If etcd still applies an earlier
-      // request, `lateRemovals` records that.
-      if (!isMicrocephError(error, "NOT_READY") || signal.aborted) throw error;
-      const reason = `${handle} remains a voter, because too few of the other voters are connected (${error.message})`;
-      return withdraw(entry, reason, signal);
+      if (!isRefusal(error, signal)) throw error;
+      const reason = `${handle} remains a voter, because too few of the other voters are connected (${messageOf(error)})`;
+      return { state: "abandoned", reason, cancelAcknowledged: false, isRefused: true };
     }
     return done(because(`${handle} is no longer a voter`, entry));
   };
@@ -226,4 +245,13 @@ export function cephExecutors(
   return Object.fromEntries(
     Object.entries(executors).map(([kind, executor]) => [kind, orWithdraw(executor)]),
   );
+}
+
+/**
+ * Whether etcd still refused a change of its members at the end of the retries. A refused change has no effect. After
+ * any other error the outcome is unknown, so the decision stays open. If etcd still applies an earlier request,
+ * `lateChanges` repairs that.
+ */
+function isRefusal(error: unknown, signal: AbortSignal): boolean {
+  return isMicrocephError(error, "NOT_READY") && !signal.aborted;
 }

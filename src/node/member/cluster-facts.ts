@@ -216,6 +216,21 @@ export function withdrawnRemovals(entries: readonly Entry[]): z.infer<typeof vot
   });
 }
 
+/**
+ * The abandoned additions that are the latest decision about their handle. The handle is compared, because etcd knows
+ * its members only by their handles.
+ */
+export function withdrawnAdditions(entries: readonly Entry[]): z.infer<typeof voterOutBody>[] {
+  const latest = new Map<string, z.infer<typeof voterOutBody>>();
+  for (const { kind, state, body } of voteEntries(entries)) {
+    const named = voterOutBody.safeParse(body).data;
+    if (named === undefined) continue;
+    if (kind === kinds.voter && state === "abandoned") latest.set(named.handle, named);
+    else latest.delete(named.handle);
+  }
+  return [...latest.values()];
+}
+
 /** The voters, and the members that an open decision is making voters. */
 export function votersAndLearners(entries: readonly Entry[]): PeerId[] {
   const invited = entries

@@ -25,6 +25,7 @@ import type {
   FoundDisks,
   MemoryFacts,
   OtherDisk,
+  StuckVoterChange,
 } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
@@ -170,11 +171,13 @@ export interface VoterContext {
   readonly refused: string | null;
   /** What is wrong in this voter's etcd and could not be repaired. */
   readonly etcdFacts: EtcdFacts | undefined;
+  /** The change of voters that keeps failing, if this voter is the leader. */
+  readonly stuckChange: StuckVoterChange | undefined;
   /** The explanations that this voter's planners have given for their current plans, by the subject of the plan. */
   reasons(): ReadonlyMap<string, readonly string[]>;
   /** The error of the last attempt of each open decision. */
   troubles(): ReadonlyMap<EntryId, string>;
-  /** Describes each open decision about a voter or a monitor whose last attempt has failed. */
+  /** Describes each change of a voter or a monitor whose last attempt has failed. */
   quorumTroubles(): readonly string[];
   /** Handles a voter record that was lost with `state.db`. Call it only when the copy of the journal is current. */
   checkRecord(): void;

@@ -306,6 +306,7 @@ export class MemberReconcilers {
     const virtualIps = this.#virtualIps.slice(0, factLimits.virtualIps);
     const rollback = this.#rollback.facts;
     const etcd = this.#runtime.voter.etcdFacts;
+    const stuckVoterChange = this.#runtime.voter.stuckChange;
     const osds = withHungDisks(this.#daemons.facts.osds, this.#hungOsds);
     for (const { osd, fault } of osds) if (fault === "hung") this.#kills.expectKill(unitName("osd", osd));
     const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
@@ -340,6 +341,7 @@ export class MemberReconcilers {
       ...(virtualIps.length > 0 && { virtualIps }),
       ...(rollback && { rollback }),
       ...(etcd && { etcd }),
+      ...(stuckVoterChange && { stuckVoterChange }),
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
       ...(killed.length > 0 && { killed: killed.slice(0, factLimits.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),

@@ -37,7 +37,7 @@ import { expelKind, expelledBy, recordOnlyExecutor, resignationPlanner, spareKin
 import { formatExecutor, formatPlanner } from "./format-switch.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "./genesis.ts";
 import { keyReplacementExecutor, keyReplacementPlanner } from "./key-replacement.ts";
-import { lateRemovals } from "./late-removals.ts";
+import { lateChanges } from "./late-changes.ts";
 import { leaderContext } from "./leader-context.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
@@ -194,7 +194,7 @@ export class VoterControl {
           bootstrap: bootstrapPlanner(runtime),
           recovery: recoveryPlanner(runtime),
           lostVotes: () => this.#planLostVotes(),
-          lateRemovals: lateRemovals({ entries: () => journal.entries(), etcd: leader.etcd }),
+          lateChanges: lateChanges({ entries: () => journal.entries(), etcd: () => client.memberList() }),
           keyReplacement: keyReplacementPlanner(runtime),
           format: formatPlanner(runtime, (reasons) => this.#explain("format", reasons)),
           standDown: resignationPlanner(runtime, () => lease.resign()),

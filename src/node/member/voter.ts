@@ -9,7 +9,7 @@ import type { Json } from "../../ids/json.ts";
 import type { MemberCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
-import type { EtcdFacts } from "../../state/document/cluster-document.ts";
+import type { EtcdFacts, StuckVoterChange } from "../../state/document/cluster-document.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import { EtcdDirectory } from "../../state/etcd/etcd-directory.ts";
 import type { EtcdProcess } from "../../state/etcd/etcd-process.ts";
@@ -22,6 +22,7 @@ import { cephSecret } from "./genesis.ts";
 import { certificateFor } from "./member-certificate.ts";
 import type { MemberContext } from "./member-context.ts";
 import { recoveryRequestOf } from "./recovery.ts";
+import { stuckVoterChange } from "./stuck-voter-change.ts";
 import type { OwnEtcd } from "./survivor-plan.ts";
 import { openParts, ownEtcd, type VoterParts } from "./voter-parts.ts";
 import { recordKey, recordSchema, type VoterRecord } from "./voter-record.ts";
@@ -75,6 +76,11 @@ export class Voter {
 
   get etcdFacts(): EtcdFacts | undefined {
     return this.#parts?.audit.facts;
+  }
+
+  get stuckChange(): StuckVoterChange | undefined {
+    if (!this.#parts?.lease.held()) return undefined;
+    return stuckVoterChange(this.#parts.controller.troubles(), this.#runtime.deps.steadyNow());
   }
 
   async start(): Promise<void> {

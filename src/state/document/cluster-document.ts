@@ -190,6 +190,8 @@ export interface NodeFacts {
    * voter.
    */
   readonly etcd?: EtcdFacts | undefined;
+  /** The change of voters that keeps failing. Only the leader publishes this field. */
+  readonly stuckVoterChange?: StuckVoterChange | undefined;
   /**
    * The node's memory, and how it is divided among the daemons. Nodes that run an earlier version do not plan their
    * memory use, and omit this field.
@@ -235,6 +237,14 @@ export interface EtcdFacts {
   readonly damaged: readonly string[];
   /** True if a successor key of the cluster has been lost. */
   readonly keyLost: boolean;
+}
+
+export interface StuckVoterChange {
+  /** The member that is to gain or lose the voter role. */
+  readonly handle: string;
+  readonly isRemoval: boolean;
+  /** Why the last attempt failed. */
+  readonly error: string;
 }
 
 export interface RollbackFacts {

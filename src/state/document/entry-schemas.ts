@@ -77,6 +77,7 @@ export const factLimits = {
   foundDisks: 4,
   /** The maximum length of a failed probe's description, in characters. */
   probeProblem: 500,
+  voterChangeError: 300,
   memoryGroups: 64,
 } as const;
 
@@ -212,6 +213,13 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     })
     .optional(),
   etcd: z.object({ damaged: z.array(z.string().max(200)).max(5), keyLost: z.boolean() }).optional(),
+  stuckVoterChange: z
+    .object({
+      handle: z.string().max(253),
+      isRemoval: z.boolean(),
+      error: z.string().max(factLimits.voterChangeError),
+    })
+    .optional(),
   memory: memoryFacts.optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
 });

@@ -178,6 +178,8 @@ class SeatWorld {
     const isMajority = (seats: readonly number[]): boolean => seats.filter(works).length * 2 > seats.length;
     const before = { voters: isMajority(this.#voters), monitors: isMajority(this.#monitors) };
     const shown = this.#shown();
+    if (kind === "voter" && !this.#voters.every(works))
+      this.#say(`etcd refuses to add ${handle} with ${shown}`);
     if (kind === "voter") this.#voters = [...this.#voters, number];
     if (kind === "monitor") this.#monitors = [...this.#monitors, number];
     if (kind === "voter-out") this.#voters = this.#voters.filter((one) => one !== number);

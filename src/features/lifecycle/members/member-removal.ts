@@ -15,6 +15,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { cancelMemberRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
+import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { shownRefusal } from "../../../node/refusal.ts";
@@ -364,6 +365,17 @@ function memberNamed(cluster: KnowsMembers, text: string, isFormer = false): Nam
   }
 }
 
+/** Names the other voters that keep a successor from becoming a voter; empty if there are none. */
+function absentVotersText(cluster: KnowsMembers, leaver: PeerId): string {
+  const voters = cluster.voters().filter((id) => id !== leaver);
+  const absent = namedMembers(cluster)
+    .filter(({ id, alive }) => voters.includes(id) && (!alive || isStoppedVoter(cluster, id)))
+    .map(({ name }) => name);
+  return absent.length === 0
+    ? ""
+    : `; this can wait for a voter that is offline or does not vote: ${absent.join(", ")}`;
+}
+
 /** The progress of a removal, from this member's copy of the journal and the members' published facts. */
 async function progressOf(
   cluster: KnowsMembers & Pick<MemberContext, "deps">,
@@ -376,8 +388,9 @@ async function progressOf(
   }
   const facts = cluster.document.view().nodes[peer];
   const osds = (facts?.osds ?? []).map(({ osd }) => `osd.${osd}`);
-  if (facts?.services.includes("mon")) return [20, "moving its monitor"];
-  if (cluster.voters().includes(peer)) return [40, "moving the member's voter role"];
+  if (facts?.services.includes("mon")) return [20, `moving its monitor${absentVotersText(cluster, peer)}`];
+  if (cluster.voters().includes(peer))
+    return [40, `moving the member's voter role${absentVotersText(cluster, peer)}`];
   const { removals } = cluster.document.view();
   const draining = (facts?.osds ?? [])
     .filter(({ uuid }) => removals[uuid] !== undefined)

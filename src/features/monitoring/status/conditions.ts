@@ -6,7 +6,7 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import { isElecting } from "../../cluster/mesh/election.ts";
 import { publishedWitnesses } from "../../lifecycle/host-rollback/halt-record.ts";
 import { documentConditions } from "./document-conditions.ts";
-import { etcdConditions } from "./etcd-conditions.ts";
+import { etcdConditions, voterChangeConditions } from "./etcd-conditions.ts";
 
 const electing = defineCondition({
   code: "QUORUM_LOST",
@@ -76,6 +76,7 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
   if (lost !== null) found.push(voterStopped.raise(lost));
   if (lost === null && cluster?.quorum.ownSilent === true) found.push(voterSilent.raise());
   if (cluster !== null) found.push(...etcdConditions(cluster));
+  if (cluster !== null && lease.quorum === "ok") found.push(...voterChangeConditions(cluster, lease.holder));
   if (loop.slow) found.push(eventLoopSlow.raise());
   return cluster === null ? found : [...found, ...documentConditions(cluster)];
 }

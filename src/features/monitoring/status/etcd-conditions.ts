@@ -1,6 +1,6 @@
 import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say, withCommand } from "../../../health/text.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { recommend, say, withCommand } from "../../../health/text.ts";
+import { namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 
 const voterDamaged = defineCondition<{ name: string; damaged: readonly string[]; hasIntactCopy: boolean }>({
@@ -22,6 +22,28 @@ const signingKeyLost = defineCondition<readonly string[]>({
     say`a signing key that the cluster created after the removal of a {member|node} is missing on ${names.join(", ")}, probably because of a rollback, so new decisions lack the signature that a removed {member|node} cannot forge`,
   advice: say`to stay safe, keep removed machines off this network`,
 });
+
+const voterChangeStuck = defineCondition<{ name: string; isRemoval: boolean; error: string; leader: string }>(
+  {
+    code: "VOTER_CHANGE_STUCK",
+    severity: "warning",
+    problem: ({ name, isRemoval, error }) =>
+      isRemoval
+        ? say`the cluster keeps failing to remove the voter role of ${name}: ${error}`
+        : say`the cluster keeps failing to make ${name} a voter: ${error}`,
+    advice: ({ name, leader }) =>
+      say`check the system disks of ${name} and of the voters, and the network between them. The cluster retries at growing intervals. To retry at once, restart microcephd on ${leader}${recommend("restartDaemon")}`,
+  },
+);
+
+/** Only the present leader's facts count, because a former leader may have gone offline with outdated facts. */
+export function voterChangeConditions(cluster: KnowsMembers, holder: string | null): Condition[] {
+  const leader = namedMembers(cluster).find(({ id }) => id === holder);
+  const stuck = leader && cluster.document.view().nodes[leader.id]?.stuckVoterChange;
+  if (leader === undefined || stuck === undefined) return [];
+  const name = namesByHandle(cluster).get(stuck.handle) ?? stuck.handle;
+  return [voterChangeStuck.raise({ ...stuck, name, leader: leader.name })];
+}
 
 /** What the voters have found in their etcd and could not repair. */
 export function etcdConditions(cluster: KnowsMembers): Condition[] {

@@ -126,7 +126,22 @@ describe("planSeats", () => {
     expect(planQuorum(facts(five))).toMatchObject({ next: { kind: "voter" }, beside: { kind: "monitor" } });
     const few = members(7, (n) => ({ alive: n === 1 || n > 4 }));
     const stuck = facts({ members: few, voters: [1, 2, 3, 4].map(peer), monitors: [name(1)] });
-    expect(planQuorum(stuck)).toMatchObject({ next: { kind: "voter", handle: "n5" }, beside: null });
+    expect(planQuorum(stuck)).toMatchObject({ next: null, beside: null });
+  });
+
+  it.each([{ alive: false }, { isNotVoting: true }])("adds no voter while a voter has %j", (fault) => {
+    const all = members(7, (n) => (n === 3 ? fault : {}));
+    const plan = planQuorum(facts({ members: all, voters: [1, 2, 3].map(peer), monitors: null }));
+    expect(plan.next).toBeNull();
+    expect(plan.reasons).toContain(
+      "no voter is added while an existing voter is offline or does not vote: n3",
+    );
+  });
+
+  it("removes a second lost voter before it adds a voter, which etcd would refuse", () => {
+    const all = members(7, (n) => (n === 4 || n === 5 ? { alive: false, lost: true } : {}));
+    const plan = planQuorum(facts({ members: all, voters: [1, 2, 3, 5].map(peer), monitors: null }));
+    expect(plan.next).toMatchObject({ kind: "voter-out", handle: "n5" });
   });
 
   it("adds no monitor while one is out of quorum", () => {

@@ -98,6 +98,7 @@ function controller(
     laneOf?: (entry: Entry) => string;
     repeatMs?: { first: number; longest: number };
     idleMs?: number;
+    now?: () => number;
   },
 ): Controller {
   const deps: ControllerDeps = {
@@ -108,7 +109,7 @@ function controller(
     planners: { only: parts.planner },
     executors: parts.executors,
     later: (ms) => void setTimeout(() => made.wake(), ms).unref(),
-    now: () => performance.now(),
+    now: parts.now ?? (() => performance.now()),
     log,
   };
   const { idleMs = 20, repeatMs = { first: 3_600_000, longest: 3_600_000 } } = parts;
@@ -274,6 +275,39 @@ describe("Controller", () => {
     await journal.until("done 1-a");
     await often;
     expect(journal.entries).toHaveLength(1);
+  });
+
+  it("repeats a refused decision ever more rarely, and reports it while it is proposed", async () => {
+    const journal = new FakeJournal();
+    const dayMs = 86_400_000;
+    let days = 0;
+    let isNeeded = true;
+    const made: Controller = controller(journal, {
+      // Each run of the planner takes a day.
+      planner: async () => {
+        if (days < 5 * 365) {
+          days += 1;
+          made.wake();
+        }
+        return isNeeded ? [wanted("a")] : [];
+      },
+      executors: {
+        a: async () => ({ state: "abandoned", reason: "no", cancelAcknowledged: false, isRefused: true }),
+      },
+      repeatMs: { first: 10_000, longest: 600_000 },
+      now: () => days * dayMs,
+    });
+    await expect.poll(() => days).toBe(5 * 365);
+    expect(journal.entries.length).toBeGreaterThan(20);
+    expect(journal.entries.length).toBeLessThan(30);
+    expect(made.troubles()).toMatchObject([{ entry: { kind: "a" }, error: "no", since: dayMs }]);
+
+    isNeeded = false;
+    await expect.poll(() => made.troubles()).toEqual([]);
+    // The facts have changed, so the long pause no longer applies.
+    const attempts = journal.entries.length;
+    isNeeded = true;
+    await journal.until(`open ${attempts + 1}-a`);
   });
 
   it("waits no longer each time for what was undone in between", async () => {

@@ -34,6 +34,7 @@ let answers: (MicrocephError | null)[];
 /** What the agent answers to a cancellation. */
 let acknowledges: boolean | MicrocephError;
 let removalError: MicrocephError | null;
+let voterErrors: Partial<Record<"remove" | "addLearner" | "promote", MicrocephError>>;
 let payloads: Json[];
 let secrets: Map<string, string>;
 /** Services that are wanted. */
@@ -93,6 +94,7 @@ beforeEach(() => {
   calls = [];
   answers = [];
   removalError = null;
+  voterErrors = {};
   payloads = [];
   acknowledges = true;
   maps = [{ epoch: 3, names: ["n0"], quorum: ["n0"] }];
@@ -137,16 +139,23 @@ const deps: ExecutorDeps = {
     return acknowledges;
   },
   voters: {
-    remove: async (member, name) => void calls.push(`remove ${member} ${name}`),
+    remove: async (member, name) => {
+      if (voterErrors.remove) throw voterErrors.remove;
+      calls.push(`remove ${member} ${name}`);
+    },
     removeByHandle: async (name) => {
       if (removalError) throw removalError;
       calls.push(`take out ${name}`);
     },
     addLearner: async (name) => {
+      if (voterErrors.addLearner) throw voterErrors.addLearner;
       calls.push(`learner ${name}`);
       return [{ handle: name, peer: agent }];
     },
-    promote: async (name) => void calls.push(`promote ${name}`),
+    promote: async (name) => {
+      if (voterErrors.promote) throw voterErrors.promote;
+      calls.push(`promote ${name}`);
+    },
   },
   isGone: () => false,
   isUnreachable: () => isAway,
@@ -344,6 +353,55 @@ describe("a voter", () => {
   });
 });
 
+describe("the addition of a voter", () => {
+  const body = { peer: agent, handle: "n1" };
+  const unhealthy = gatewayError("etcdserver: unhealthy cluster", "cluster/member/add");
+  const behind = gatewayError(
+    "etcdserver: can only promote a learner member which is in sync with leader",
+    "cluster/member/promote",
+  );
+  const timeout = gatewayError("etcdserver: request timed out", "cluster/member/add");
+  const refused = (cause: RegExp) => ({
+    state: "abandoned",
+    isRefused: true,
+    agentGone: true,
+    reason: expect.stringMatching(cause),
+  });
+
+  it("is withdrawn if etcd keeps refusing the learner", async () => {
+    voterErrors = { addLearner: unhealthy };
+    expect(await run(kinds.voter, body)).toMatchObject(
+      refused(/^n1 did not become a voter.*unhealthy cluster/),
+    );
+    expect(calls).toEqual(["take out n1"]);
+  });
+
+  it("is withdrawn with its learner if etcd keeps refusing the promotion, although the agent has finished", async () => {
+    voterErrors = { promote: behind };
+    acknowledges = false;
+    expect(await run(kinds.voter, body)).toMatchObject(refused(/did not catch up/));
+    expect(calls).toEqual(["learner n1", "handed", "order 5 to true", "take out n1"]);
+  });
+
+  it("stays open until the learner is removed", async () => {
+    voterErrors = { promote: behind };
+    removalError = timeout;
+    await expect(run(kinds.voter, body)).rejects.toBe(timeout);
+  });
+
+  it.each(["addLearner", "promote"])("stays open if the outcome of %s is unknown", async (step) => {
+    voterErrors = { [step]: timeout };
+    await expect(run(kinds.voter, body)).rejects.toBe(timeout);
+    expect(calls).not.toContain("take out n1");
+  });
+
+  it("stays open while the member that it replaces is still a voter", async () => {
+    voterErrors = { remove: unhealthy };
+    await expect(run(kinds.voter, { ...body, replaces: "77" })).rejects.toBe(unhealthy);
+    expect(calls).toEqual([]);
+  });
+});
+
 describe("the removal of a voter", () => {
   const body = { peer: agent, handle: "n1" };
   const refusal = gatewayError("etcdserver: unhealthy cluster", "cluster/member/remove");
@@ -353,6 +411,7 @@ describe("the removal of a voter", () => {
     removalError = refusal;
     expect(await run(kinds.voterOut, body, { agent: null })).toMatchObject({
       state: "abandoned",
+      isRefused: true,
       reason: expect.stringMatching(/^n1 remains a voter, .*unhealthy cluster/),
     });
   });

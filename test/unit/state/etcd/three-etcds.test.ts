@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { handle } from "../../../../src/ids/ids.ts";
 import type { Voter } from "../../../../src/state/etcd/peer-sockets.ts";
 import { addLearner, promoteLearner, removeMember } from "../../../../src/state/etcd/voters.ts";
 import { LeaseKeeper } from "../../../../src/state/lease/lease-keeper.ts";
@@ -10,6 +11,7 @@ const hosts = [1, 2, 3].map((number) => cluster.host(number));
 const [n1, n2, n3] = hosts as [EtcdHost, EtcdHost, EtcdHost];
 const voters: Voter[] = hosts.map(({ handle, peer }) => ({ handle, peer }));
 const change = { deadlineMs: 15_000 };
+const oneAttempt = { deadlineMs: 5_000, retryMs: 5_000 };
 const keepers = new Map(
   hosts.map((host) => [
     host,
@@ -134,8 +136,15 @@ describe("three etcds joined by sockets", () => {
 
   test("the removal of a running voter is refused with NOT_READY while another voter is down", async () => {
     const [asked, other] = hosts.filter((host) => host.process.pid !== null) as [EtcdHost, EtcdHost];
-    const oneAttempt = { deadlineMs: 5_000, retryMs: 5_000 };
     await expect(removeMember(asked.client, other.handle, oneAttempt)).rejects.toMatchObject({
+      code: "NOT_READY",
+    });
+    expect(await asked.client.memberList()).toHaveLength(3);
+  });
+
+  test("a learner is refused with NOT_READY while a voter is down", async () => {
+    const asked = hosts.find((host) => host.process.pid !== null) as EtcdHost;
+    await expect(addLearner(asked.client, handle("n4"), oneAttempt)).rejects.toMatchObject({
       code: "NOT_READY",
     });
     expect(await asked.client.memberList()).toHaveLength(3);
@@ -160,5 +169,20 @@ describe("three etcds joined by sockets", () => {
     });
     await until("it knows", () => cause !== null);
     expect(cause).toBe("removed");
+  });
+
+  test("the promotion of a learner that is behind is refused with NOT_READY, and the learner can be removed", async () => {
+    const running = hosts.filter((host) => host.process.pid !== null);
+    const [first] = running as [EtcdHost];
+    await addLearner(first.client, handle("n4"), change);
+    // A follower forwards the request, so its refusal takes another path than the Raft leader's.
+    for (const { client } of running) {
+      await until("the learner is listed", async () => (await client.memberList()).length === 3);
+      await expect(promoteLearner(client, handle("n4"), oneAttempt)).rejects.toMatchObject({
+        code: "NOT_READY",
+      });
+    }
+    await removeMember(first.client, handle("n4"), oneAttempt);
+    expect(await first.client.memberList()).toHaveLength(2);
   });
 });

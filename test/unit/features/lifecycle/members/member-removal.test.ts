@@ -230,24 +230,29 @@ it.each([
   expect((await plan({ force: true, node: "n1" })).steps.join()).not.toContain("gateway");
 });
 
-it("a removal whose member dies meanwhile says so, and what helps", async () => {
+/** The steps that the removal of n3 reports before and after one member has failed. */
+async function stepsOfRemoval(services: readonly string[], fails: "n2" | "n3"): Promise<string[]> {
   const peer = `12D3KooW${"A".repeat(44)}`;
   const steps: string[] = [];
   const end = new Error("seen enough");
   let presence = "alive";
   const cluster = {
     self: "n1",
-    voters: () => [],
+    voters: () => ["n2"],
     quorum: { report: () => ({ ok: true }) },
-    journal: { tombstones: () => new Map(), members: () => new Map(), entries: () => [] },
+    journal: {
+      tombstones: () => new Map(),
+      members: () => new Map([["n2", { name: "n2" }]]),
+      entries: () => [],
+    },
     document: {
       view: () => ({
         labels: { [peer]: { leaving: "moving" } },
         removals: {},
-        nodes: { [peer]: { services: [], osds: [{ osd: 2 }] } },
+        nodes: { [peer]: { services, osds: [{ osd: 2 }] } },
       }),
     },
-    presence: { stateOf: () => presence },
+    presence: { stateOf: (id: string) => ((id === peer ? "n3" : id) === fails ? presence : "alive") },
     deps: { steadyNow: () => 0 },
   };
   const next = async (): Promise<void> => {
@@ -271,7 +276,18 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
     report,
   });
   await expect(removal).rejects.toBe(end);
-  expect(steps).toEqual([
+  return steps;
+}
+
+it("a removal names the offline voter that delays it", async () => {
+  expect(await stepsOfRemoval(["mon"], "n2")).toEqual([
+    "moving its monitor",
+    expect.stringMatching(/^moving its monitor; .* offline or does not vote: n2$/),
+  ]);
+});
+
+it("a removal whose member dies meanwhile says so, and what helps", async () => {
+  expect(await stepsOfRemoval([], "n3")).toEqual([
     "moving the data of osd.2 to other disks",
     expect.stringMatching(
       /^n3 is unreachable; .*`microceph cluster take-back n3`.*`microceph cluster remove n3 --dead`$/,

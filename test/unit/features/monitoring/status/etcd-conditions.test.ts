@@ -1,7 +1,14 @@
 import { expect, it } from "vitest";
-import { etcdConditions } from "../../../../../src/features/monitoring/status/etcd-conditions.ts";
+import { kinds } from "../../../../../src/control/decisions.ts";
+import {
+  etcdConditions,
+  voterChangeConditions,
+} from "../../../../../src/features/monitoring/status/etcd-conditions.ts";
+import { stuckVoterChange } from "../../../../../src/node/member/stuck-voter-change.ts";
 import type { EtcdFacts } from "../../../../../src/state/document/cluster-document.ts";
+import type { Entry } from "../../../../../src/state/journal/types.ts";
 import { described } from "../../../../support/conditions.ts";
+import { testPeer } from "../../../../support/etcd-cluster.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const damaged = { damaged: ["/microceph/secret/ceph"], keyLost: false };
@@ -34,4 +41,34 @@ it("ignores what a former voter has published", () => {
 
 it("warns of a lost signing key", () => {
   expect(conditionsOf(["n1"], { damaged: [], keyLost: true })).toMatchObject([{ code: "SIGNING_KEY_LOST" }]);
+});
+
+function afterFailing(kind: string, minutes: number, holder = "n1") {
+  const entry = { kind, body: { peer: testPeer(2), handle: "n2" } } as Partial<Entry> as Entry;
+  const stuck = stuckVoterChange([{ entry, error: "unhealthy cluster", since: 0 }], minutes * 60_000);
+  const members = new Map(["n1", "n2"].map((name) => [name, { name, handle: name }]));
+  const cluster = partialMember({
+    self: "n2",
+    journal: { members: () => members },
+    presence: { stateOf: () => "alive" },
+    document: {
+      view: () => ({ labels: { n2: { name: "attic" } }, nodes: { n1: { stuckVoterChange: stuck } } }),
+    },
+  });
+  return voterChangeConditions(cluster, holder).map(described);
+}
+
+it.each([
+  [kinds.voter, "make attic a voter: unhealthy cluster"],
+  [kinds.voterOut, "remove the voter role of attic: unhealthy cluster"],
+])("shows on another member why the leader's %s keeps failing", (kind, problem) => {
+  expect(afterFailing(kind, 2)).toMatchObject([
+    { code: "VOTER_CHANGE_STUCK", problem: expect.stringContaining(problem) },
+  ]);
+});
+
+it("reports no brief failure, no other decision, and nothing that a former leader has published", () => {
+  expect(afterFailing(kinds.voter, 1)).toEqual([]);
+  expect(afterFailing(kinds.monitor, 2)).toEqual([]);
+  expect(afterFailing(kinds.voter, 2, "n2")).toEqual([]);
 });
