@@ -103,6 +103,15 @@ const jobs: readonly Job[] = [
     },
   },
   {
+    job: "creates a temporary directory",
+    isDoneBy: (code) => /\bmkdtemp/.test(code),
+    allowed: {
+      "files/temporary-file.ts": mechanism,
+      "features/protection/backup/repository.ts":
+        "names its directories by process, to find those of a crash",
+    },
+  },
+  {
     job: "starts a Python module",
     isDoneBy: (code) => /\bpython3\b|MICROCEPH_PYTHON_MODULE/.test(code),
     allowed: { "ceph/command/python-module.ts": mechanism },

@@ -1,6 +1,6 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile, writeFile } from "node:fs/promises";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { withTemporaryFile } from "../../files/temporary-file.ts";
 import { isOsdId, type OsdId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { runProgram } from "../../process/run-program.ts";
@@ -243,19 +243,15 @@ export class CephClient implements CephCommands {
     const dump = await this.#ceph.read(["osd", "dump"], options);
     const version = parseAnswer("osd dump", crushVersionSchema, dump).crush_version;
     const map = await this.crushMapBinary(options);
-    const directory = await mkdtemp(join(this.#paths.run, "crush-"));
-    try {
-      const [before, after] = [join(directory, "before"), join(directory, "after")];
-      await writeFile(before, map);
+    await withTemporaryFile(this.#paths.run, map, async (before) => {
+      const after = `${before}.edited`;
       await edit(before, after, async (...args) => {
         await this.#runProgram("crushtool", args, { deadlineMs: options?.deadlineMs ?? processDeadlineMs });
       });
       // `version` is the version of the CRUSH map that was read. Ceph refuses the edited map if the cluster's map has
       // changed since, so that no concurrent change is overwritten.
       await this.#ceph.once(["osd", "setcrushmap", String(version)], options, { args: ["-i", after] });
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    });
   }
 
   async poolUsage(options?: CallOptions): Promise<ReadonlyMap<string, number>> {

@@ -1,7 +1,7 @@
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile } from "node:fs/promises";
 import type { Logger } from "pino";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { withTemporaryFile } from "../../files/temporary-file.ts";
 import type { Json } from "../../ids/json.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
@@ -92,15 +92,11 @@ export class CephRunner {
   }
 
   /** Runs a command that writes to a file (`-o`), and returns the file's content. */
-  async binary(command: readonly string[], options?: CallOptions): Promise<Uint8Array> {
-    const directory = await mkdtemp(join(this.#paths.run, "answer-"));
-    try {
-      const path = join(directory, "file");
+  binary(command: readonly string[], options?: CallOptions): Promise<Uint8Array> {
+    return withTemporaryFile(this.#paths.run, null, async (path) => {
       await this.once(command, options, { args: ["-o", path] });
-      return await readFile(path);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+      return readFile(path);
+    });
   }
 
   /** Runs one command in its own process. Commands with input or output files need this. */

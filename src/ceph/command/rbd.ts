@@ -1,7 +1,6 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
-import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { withTemporaryFile } from "../../files/temporary-file.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { CallOptions } from "./commands.ts";
@@ -41,7 +40,7 @@ export class CephProgram {
     { monHost, client, key }: ForeignAccess,
     work: (program: CephProgram) => Promise<T>,
   ): Promise<T> {
-    return withKeyFile({ run }, key, (file) => {
+    return withTemporaryFile(run, key, (file) => {
       // This node's ceph.conf must not apply to the other cluster.
       const connection = ["-c", "/dev/null", "--mon-host", monHost, "--id", client, "--keyfile", file];
       return work(new CephProgram(connection, [key]));
@@ -91,20 +90,4 @@ export class CephProgram {
 /** The errno name of an exit code, such as `ENOENT` for 2; null if the code is not an errno. */
 function errnoOf(exitCode: number | null | undefined): string | null {
   return Object.entries(constants.errno).find(([, number]) => number === exitCode)?.[0] ?? null;
-}
-
-/** Writes a key to a temporary file for a tool to read, and deletes the file when `work` ends. */
-export async function withKeyFile<T>(
-  { run }: Pick<CephPaths, "run">,
-  key: string,
-  work: (file: string) => Promise<T>,
-): Promise<T> {
-  const directory = await mkdtemp(join(run, "key-"));
-  try {
-    const file = join(directory, "key");
-    await writeFile(file, key, { mode: 0o600 });
-    return await work(file);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
 }

@@ -1,6 +1,6 @@
-import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { withTemporaryFile } from "../../files/temporary-file.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { PlacedMonitor } from "../plan/moves.ts";
 import type { MonitorStore } from "../plan/quorum-survivor.ts";
@@ -34,9 +34,7 @@ export async function readMonStore(
       .split("\n")
       .flatMap((line) => (line.startsWith(`${prefix}\t`) ? line.slice(prefix.length + 1) : []));
   };
-  const scratch = await mkdtemp(join(deps.paths.run, "monmap-"));
-  const file = join(scratch, "monmap");
-  try {
+  return withTemporaryFile(deps.paths.run, null, async (file) => {
     const versions = await storeTool("show-versions", "--", "--map-type", "paxos");
     const lastCommitted = numberIn(versions, /^last\s+committed:\s+(\d+)$/m);
     const proposals = await keysOf("paxos");
@@ -52,9 +50,7 @@ export async function readMonStore(
       hasOpenProposal: proposals.includes(String(lastCommitted + 1)),
       isSynchronizing: (await keysOf("mon_sync")).includes("in_sync"),
     };
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  });
 }
 
 function numberIn(text: string, pattern: RegExp): number {

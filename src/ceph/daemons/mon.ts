@@ -1,9 +1,10 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
+import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { withTemporaryFile } from "../../files/temporary-file.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import type { Fsid, Handle } from "../../ids/ids.ts";
 import type { RunOptions } from "../../process/run-program.ts";
@@ -194,10 +195,8 @@ export async function injectMonMap(
   const { paths } = deps;
   const { handle, monitors, home = paths.dataDir("mon", handle) } = mon;
   const options = { deadlineMs: mkfsDeadlineMs, ...(mon.signal ? { signal: mon.signal } : {}) };
-  const scratch = await mkdtemp(join(paths.run, "monmap-"));
-  const file = join(scratch, "monmap");
   const own = ["-i", handle, "-c", paths.cephConf, "--mon-data", home];
-  try {
+  await withTemporaryFile(paths.run, null, async (file) => {
     const present = await extractMonMap(deps, own, file, options);
     // This takes two runs, because within one run `monmaptool` adds before it removes, whatever the order of
     // its arguments.
@@ -210,9 +209,7 @@ export async function injectMonMap(
     ];
     for (const change of changes) await deps.run("monmaptool", [...change, file], options);
     await runBound(deps, "ceph-mon", [...own, "--inject-monmap", file], options);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  });
 }
 
 /** The monitors in the map of a stopped monitor. */
@@ -223,14 +220,8 @@ export async function readMonMap(
 ): Promise<readonly PlacedMonitor[]> {
   const { paths } = deps;
   const options = { deadlineMs: mkfsDeadlineMs, ...(signal ? { signal } : {}) };
-  const scratch = await mkdtemp(join(paths.run, "monmap-"));
-  const file = join(scratch, "monmap");
   const own = ["-i", handle, "-c", paths.cephConf, "--mon-data", paths.dataDir("mon", handle)];
-  try {
-    return await extractMonMap(deps, own, file, options);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  return withTemporaryFile(paths.run, null, (file) => extractMonMap(deps, own, file, options));
 }
 
 /**

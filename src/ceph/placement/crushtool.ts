@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { writeFile } from "node:fs/promises";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { withTemporaryFile } from "../../files/temporary-file.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import { ruleNamed } from "./changes.ts";
 import { crushText } from "./crush-text.ts";
@@ -68,9 +68,8 @@ export class Crushtool {
     if (missing.length === 0) return mappings;
 
     const options = signal === undefined ? { deadlineMs } : { deadlineMs, signal };
-    const directory = await mkdtemp(join(this.#deps.directory, "crush-"));
-    try {
-      const [source, compiled] = [join(directory, "map.txt"), join(directory, "map")];
+    return withTemporaryFile(this.#deps.directory, null, async (compiled) => {
+      const source = `${compiled}.txt`;
       await writeFile(source, text);
       await this.#deps.run("crushtool", ["-c", source, "-o", compiled], options);
       const work = async (): Promise<void> => {
@@ -86,9 +85,7 @@ export class Crushtool {
       const results = await Promise.allSettled(Array.from({ length: parallelRuns }, work));
       for (const result of results) if (result.status === "rejected") throw result.reason;
       return mappings;
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    });
   }
 
   #remember(key: string, mapping: PoolMapping): void {

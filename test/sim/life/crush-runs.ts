@@ -31,7 +31,7 @@ export function mappingLines(source: string, options: readonly string[]): string
 
 /** Takes the place of `runProgram` in the product's placement model. */
 export const runCrushtool = (async (_program: string, args: readonly string[]) => {
-  // The model compiles `map.txt` to `map`, and then tests `map` once for each pool.
+  // The model compiles `FILE.txt` to `FILE`, and then tests `FILE` once for each pool.
   if (args[0] === "-c") return { stdout: "" };
   const optionOf = (option: string): string => args[args.indexOf(option) + 1] ?? "";
   const weights = args.includes("--weight") ? args.slice(args.indexOf("--weight")) : [];

@@ -1,8 +1,9 @@
 // Ceph stores a copy of the other site's key and addresses for each mirrored pool and file system.
 import { z } from "zod";
 import { tolerate } from "../../../ceph/command/arguments.ts";
-import { type ForeignAccess, withKeyFile } from "../../../ceph/command/rbd.ts";
+import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
+import { withTemporaryFile } from "../../../files/temporary-file.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type Asker, callMs, here, imagePools, type PoolInfo, type Rbd } from "./site-rbd.ts";
 
@@ -30,7 +31,7 @@ async function updatePoolPeer(
   const set = ["mirror", "pool", "peer", "set", pool, uuid];
   await rbd.run(...set, "client", `client.${client}`);
   await rbd.run(...set, "mon-host", monHost);
-  await withKeyFile(paths, key, (file) => rbd.run(...set, "key-file", file));
+  await withTemporaryFile(paths.run, key, (file) => rbd.run(...set, "key-file", file));
   // The other site's daemon has added this peer, and this site receives nothing from such a peer.
   if (direction === "tx-only") await rbd.run(...set, "direction", "rx-tx");
 }
@@ -63,7 +64,7 @@ export async function ensurePoolPeer(
 ): Promise<void> {
   if ((await rbd.pool(pool)).peers.some(({ site_name }) => site_name === site)) return;
   const add = ["mirror", "pool", "peer", "add", pool, `client.${access.client}@${site}`];
-  await withKeyFile(paths, access.key, (file) =>
+  await withTemporaryFile(paths.run, access.key, (file) =>
     rbd.run(...add, "--remote-mon-host", access.monHost, "--remote-key-file", file),
   );
 }

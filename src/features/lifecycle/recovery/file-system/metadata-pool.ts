@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, open, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
+import { mkdir, open, readFile, rename, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { adminConnection } from "../../../../ceph/command/rbd.ts";
@@ -6,6 +6,7 @@ import { parseAnswer } from "../../../../ceph/command/schemas.ts";
 import { runBound } from "../../../../ceph/daemons/run-bound.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { syncDirectory } from "../../../../files/atomic-file.ts";
+import { withTemporaryFile } from "../../../../files/temporary-file.ts";
 import { formatBytes } from "../../../../ids/byte-size.ts";
 import { isOffline } from "../../../../mesh/presence/presence-member.ts";
 import type { CephWork } from "../../../../node/define-job.ts";
@@ -41,10 +42,13 @@ async function spareBytesIn(directory: string): Promise<number> {
 export class MetadataPool {
   readonly #work: PoolWork;
   readonly #name: string;
+  /** Binary data is exchanged with `rados` through files in this directory, because `runProgram` passes only text. */
+  readonly #runDirectory: string;
 
   constructor(work: PoolWork, name: string) {
     this.#work = work;
     this.#name = name;
+    this.#runDirectory = work.cluster.deps.cephNode.deps.paths.run;
   }
 
   /** Runs one of Ceph's tools as the administrator. Throws the errors of `runProgram`. */
@@ -64,7 +68,7 @@ export class MetadataPool {
 
   /** Null if the object does not exist. */
   readObject(name: string): Promise<Buffer | null> {
-    return this.#withFile(Buffer.alloc(0), async (file) => {
+    return withTemporaryFile(this.#runDirectory, "", async (file) => {
       try {
         await this.rados("get", name, file);
       } catch (error) {
@@ -77,12 +81,14 @@ export class MetadataPool {
 
   /** Replaces the object's data. This is atomic for up to 4 MiB. */
   async writeObject(name: string, data: Buffer): Promise<void> {
-    await this.#withFile(data, (file) => this.rados("put", name, file));
+    await withTemporaryFile(this.#runDirectory, data, (file) => this.rados("put", name, file));
   }
 
   /** Sets a key in the object's omap. */
   async writeKey(name: string, key: string, value: Buffer): Promise<void> {
-    await this.#withFile(value, (file) => this.rados("setomapval", name, key, "--input-file", file));
+    await withTemporaryFile(this.#runDirectory, value, (file) =>
+      this.rados("setomapval", name, key, "--input-file", file),
+    );
   }
 
   /** Metadata that only seems damaged because of a disk must not be rebuilt. Throws RECOVERY_REFUSED. */
@@ -227,17 +233,5 @@ export class MetadataPool {
 
   #inNamespace(...args: string[]): Promise<RunResult> {
     return this.rados("-N", lockNamespace, ...args);
-  }
-
-  /** Binary data reaches `rados` in a temporary file, because `runProgram` passes only text. */
-  async #withFile<T>(data: Buffer, work: (file: string) => Promise<T>): Promise<T> {
-    const directory = await mkdtemp(join(this.#work.cluster.deps.cephNode.deps.paths.run, "object-"));
-    try {
-      const file = join(directory, "data");
-      await writeFile(file, data);
-      return await work(file);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
   }
 }
