@@ -255,6 +255,7 @@ rootSuite("a reinstalled host", "block devices", () => {
     expect(await job()).toMatchObject({ state: "success", result: { name: "n2", warnings: [] } });
     await expectRestored();
     await expectAnotherBackup();
-    expect(await cluster.run("n1", "cluster", "take-back", "n2")).toContain("n2 is already back");
+    for (const node of trio)
+      expect(await cluster.run(node, "cluster", "take-back", "n2")).toContain("n2 is already back");
   });
 });

@@ -260,7 +260,7 @@ export interface RollbackFacts {
   readonly journalGeneration?: number | undefined;
 }
 
-/** The labels that an operator has set on a node. */
+/** The labels that an operator or an operation has set on a node. */
 export interface NodeLabels {
   readonly zone?: string;
   readonly name?: string;
@@ -275,6 +275,11 @@ export interface NodeLabels {
    * roles off this node, and the value `preferred` moves them onto this node.
    */
   readonly seats?: string;
+  /**
+   * The PeerId that the host had before it was reinstalled. Set once `cluster take-back` has completed all steps.
+   * Earlier versions ignore this label.
+   */
+  readonly predecessor?: string;
 }
 
 /** A request to remove an OSD from Ceph. */

@@ -149,7 +149,13 @@ export function readEntries(source: EntrySource, decode: Decode): Entries {
  * The names of the node labels that this version understands. The label `seats` holds the operator's preference for
  * whether the node takes roles such as voter and monitor.
  */
-export const labelNames = ["zone", "name", "leaving", "seats"] as const satisfies (keyof NodeLabels)[];
+export const labelNames = [
+  "zone",
+  "name",
+  "leaving",
+  "seats",
+  "predecessor",
+] as const satisfies (keyof NodeLabels)[];
 const isLabel = (label: string): label is keyof NodeLabels => labelNames.some((each) => each === label);
 
 const kinds = ["admission", "setting", "service", "label", "approval", "token", "removal", "node"] as const;

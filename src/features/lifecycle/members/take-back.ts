@@ -82,7 +82,7 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
   const offer = offers.find(({ former, host }) => former.id === id || host.id === id);
   if (offer === undefined) {
     throw new MicrocephError("NOT_FOUND", `the cluster does not recognise ${node} as a reinstalled host`, {
-      hint: "If the host was already taken back, there is nothing left to do. Otherwise it must be admitted and have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
+      hint: "If another member is taking the host back, wait until that has finished. Otherwise the host must be admitted and have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
     });
   }
   if (offer.missing.length > 0 && !consent) {
@@ -102,17 +102,33 @@ function isInService(cluster: KnowsDisks, { id, alive }: NamedMember): boolean {
   return alive && osdsOf(cluster, id).length > 0 && !isOffered;
 }
 
+/** The member that `node` names. The ID and the handle of a former member name the host that was taken back for it. */
+function memberOrSuccessor(cluster: KnowsMembers, node: string): NamedMember {
+  const members = namedMembers(cluster);
+  try {
+    return resolveNode(node, members, "dead");
+  } catch (error) {
+    if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+  }
+  const { labels } = cluster.document.view();
+  const identities = members.flatMap((member) => {
+    const id = labels[member.id]?.predecessor;
+    const current = { ...member, member };
+    if (!isPeerId(id)) return [current];
+    return [current, { ...current, id, handle: cluster.journal.tombstones().get(id)?.handle ?? null }];
+  });
+  return resolveNode(node, identities).member;
+}
+
 export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daemon, start }) => {
   // The job changes names and ends the offer, so only the members' IDs identify a repeated request.
-  const member = resolveNode(node, namedMembers(cluster), "dead");
-  const earlier = daemon.jobs.list().filter(({ kind, request }) => {
+  const member = memberOrSuccessor(cluster, node);
+  const running = daemon.jobs.list().find(({ kind, state, request }) => {
     const asked = kind === takeBackJob.kind ? requestSchema.safeParse(request).data : undefined;
-    return asked?.former.id === member.id || asked?.host.id === member.id;
+    return state === "running" && (asked?.former.id === member.id || asked?.host.id === member.id);
   });
-  const running = earlier.find(({ state }) => state === "running");
   if (running !== undefined) return publicJob(running);
-  // Only the job's record proves that every step was completed, and only the member that ran the job has it.
-  if (earlier.some(({ state }) => state === "success") && isInService(cluster, member)) {
+  if (cluster.document.view().labels[member.id]?.predecessor !== undefined && isInService(cluster, member)) {
     const osds = osdsOf(cluster, member.id).map(({ osd }) => osd);
     return start(takeBackJob, { back: identity.parse(member), osds });
   }
@@ -200,6 +216,8 @@ export const takeBackJob = defineJob({
       });
       remember({ rekeyed: [...memory.rekeyed, osd] });
     }
+    // This label proves to every member that all steps were completed, so it is written last.
+    cluster.document.setLabels(host.id, { predecessor: former.id });
     return { name: former.name, osds, warnings };
   },
 });

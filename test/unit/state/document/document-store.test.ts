@@ -29,7 +29,7 @@ describe("a document of one's own", () => {
     a.document.setSettings({ c: "2", d: "3" });
     a.document.setSetting("d", null);
     a.document.setService("rgw", { count: 2 });
-    a.document.setLabels(peer(7), { zone: "z1", name: "front" });
+    a.document.setLabels(peer(7), { zone: "z1", name: "front", predecessor: peer(6) });
     a.document.setLabels(peer(7), { name: null });
     a.document.setAdmission("auto", "2026-11-24T12:00:00.000Z");
     a.document.approve(peer(8));
@@ -41,7 +41,7 @@ describe("a document of one's own", () => {
     expect(before).toEqual({
       settings: { "a.b": "1", c: "2" },
       services: { rgw: { count: 2 } },
-      labels: { [peer(7)]: { zone: "z1" } },
+      labels: { [peer(7)]: { zone: "z1", predecessor: peer(6) } },
       admission: expect.objectContaining({ mode: "auto", until: "2026-11-24T12:00:00.000Z" }),
       approvals: {
         [peer(8)]: { verdict: "approve", at: "2026-11-23T12:00:00.000Z", by: a.self },
@@ -56,6 +56,8 @@ describe("a document of one's own", () => {
     expect(a.document.problems()).toEqual([]);
     a.restart();
     expect(a.document.view()).toEqual(before);
+    a.document.forget(peer(7));
+    expect(a.document.view().labels).toEqual({});
     a.document.forget(peer(8));
     a.document.forget(a.self);
     a.document.forgetApproval(peer(9));

@@ -212,24 +212,37 @@ describe("taking a host back", () => {
     expect(repeat).toThrow("does not recognise");
   });
 
-  it("succeeds without a change for a host that is already back, but only with the record of the job", async () => {
-    const { cluster, daemon, document, journal, former, host, request, tools, adopt } = jobWith(() => []);
+  it("succeeds without a change on every member, but only once the job has completed all steps", async () => {
+    let keyRequests = 0;
+    const { cluster, daemon, document, journal, former, host, tools, adopt, run } = jobWith(() => {
+      // The job is about to replace a key, which is its last step.
+      expect(() => repeat("n2")).toThrow("does not recognise");
+      keyRequests += 1;
+      return [];
+    });
     const start = (job: typeof takeBackJob, input: Json) =>
       job.run(daemon as never, input, { ...tools, memory: null });
-    const repeat = (node: string, ...jobs: object[]) =>
-      takeBack({ node, consent: false }, { cluster, start, daemon: { jobs: { list: () => jobs } } } as never);
+    // This member has no record of the job.
+    const repeat = (node: string): unknown =>
+      takeBack({ node, consent: false }, { cluster, start, daemon: { jobs: { list: () => [] } } } as never);
     adopt([1, 2]);
     expect(() => repeat(host.id)).toThrow("does not recognise");
     journal.remove(former.id);
     document.forget(former.id);
-    expect(() => repeat("n2")).toThrow("does not recognise");
-    const job = { kind: takeBackJob.kind, state: "success", request };
+    expect(await run({ wasVoter: false })).toMatchObject({ warnings: [] });
+    expect(keyRequests).toBeGreaterThan(0);
+
     const { changes } = document;
-    expect(await repeat("n2", job)).toEqual({ name: "n2", osds: [1, 2], warnings: [], unchanged: true });
+    expect(await repeat("n2")).toEqual({ name: "n2", osds: [1, 2], warnings: [], unchanged: true });
     expect(document.changes).toBe(changes);
 
     document.setLabels(host.id, { name: "nas" });
-    expect(await repeat("nas", job)).toMatchObject({ name: "nas", unchanged: true });
+    for (const node of ["nas", host.id, former.id, former.handle])
+      expect(await repeat(node)).toMatchObject({ name: "nas", unchanged: true });
+    expect(() => repeat("n1")).toThrow("does not recognise");
+    expect(() => repeat("n9")).toThrow("no node matches");
+    adopt([]);
+    expect(() => repeat("nas")).toThrow("does not recognise");
   });
 });
 
