@@ -1,8 +1,13 @@
-// NFS gateways on Ceph's blocklist, and without their pool.
-import { afterAll, beforeAll, it } from "vitest";
+// NFS gateways on Ceph's blocklist, without their pool, and unable to mount an export at their start.
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { checkout } from "../../scripts/lab/layout.ts";
 import { minutes } from "../lab/support/cluster.ts";
+import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { NfsPair } from "../lab/support/nfs-pair.ts";
+
+const unitDirectory = "/var/lib/microceph/supervisors/nfs.n1";
 
 labSuite("two NFS gateways", () => {
   let nfs: NfsPair;
@@ -44,5 +49,87 @@ labSuite("two NFS gateways", () => {
       { ...minutes(1), everyMs: 1000 },
     );
     await Promise.all(["n1", "n2"].map(untilWritable));
+  });
+
+  describe("that restart while a client holds a lock", () => {
+    const often = { ...minutes(3), everyMs: 200 };
+    const gatewayLog = (): Promise<string> => nfs.lab.run("n1", ["cat", `${unitDirectory}/log`]);
+
+    async function client(...args: string[]): Promise<string> {
+      const program = [process.execPath, join(checkout, "test/lab/support/nfs-client.ts")];
+      const server = [nfs.addresses.get("n1") ?? "", "2049"];
+      return (
+        await nfs.lab.run("n3", [...program, "/run/nfs-client", ...server, ...args], minutes(1))
+      ).trim();
+    }
+
+    /** Kills the supervisor too, so that its back-off does not grow from test to test. */
+    async function crashGateway(): Promise<void> {
+      const script = `cd ${unitDirectory}; kill -9 $(cut -d ' ' -f 1 supervisor.pid child); : >log`;
+      await nfs.lab.run("n1", ["sh", "-ec", script]);
+    }
+
+    async function untilLogged(text: RegExp): Promise<void> {
+      await nfs.lab.waitFor(`the gateway to log ${text}`, async () => text.test(await gatewayLog()), often);
+    }
+
+    /** A real client retries while the gateway is unreachable, but passes any error on to its programs. */
+    async function expectClientToContinue(): Promise<void> {
+      const claim = async (): Promise<string | false> => {
+        const answer = await client("claim");
+        return answer !== "UNREACHABLE" && answer;
+      };
+      expect(await nfs.lab.waitFor("the gateway to answer", claim, often)).toMatch(/^ok/);
+      expect(await client("read")).toBe("ok kept");
+    }
+
+    beforeAll(async () => {
+      expect(await client("open", "/shared/locked")).toMatch(/^ok/);
+      expect([await client("lock"), await client("write", "kept")]).toEqual(["ok", "ok"]);
+    });
+    afterEach(async ({ task }) => {
+      if (task.result?.state === "fail") process.stderr.write(await gatewayLog());
+    });
+
+    it("do not answer while the file system refuses them", async () => {
+      const refuse = (value: string) =>
+        nfs.cluster.ceph("n3", "fs", "set", "home", "refuse_client_session", value);
+      await refuse("true");
+      try {
+        await crashGateway();
+        await untilLogged(/Could not create export.*(?:Fatal errors|SERVER INITIALIZED)/s);
+        expect(await client("claim")).toBe("UNREACHABLE");
+      } finally {
+        await refuse("false");
+      }
+      await expectClientToContinue();
+    });
+
+    it("serve the other exports if a directory was deleted, and that export when it is back", async () => {
+      const { lab, cluster } = nfs;
+      const directory = (verb: string) => cluster.ceph("n3", "fs", "subvolumegroup", verb, "home", "gone");
+      const isListed = (): Promise<boolean> =>
+        nfs.sh(`nfs-ls 'nfs://${nfs.addresses.get("n1")}/gone?version=4'`).then(() => true);
+      await directory("create");
+      await cluster.run("n1", "nfs", "export", "create", "/gone", "--fs", "home", "--path", "/volumes/gone");
+      await lab.waitFor("the new export", isListed, often);
+      await directory("rm");
+      await crashGateway();
+      await expectClientToContinue();
+      await expect
+        .poll(() => conditionTexts(lab, "n3", "NFS_EXPORT_MISSING"), { timeout: 60_000, interval: 1000 })
+        .toEqual([expect.stringContaining("/gone")]);
+      await directory("create");
+      await lab.waitFor("the export to return", isListed, often);
+    });
+
+    it("serve the other exports if ganesha rejects the settings of one", async () => {
+      const twice = ["--client", "192.0.2.1", "--client", "192.0.2.1/32"];
+      await nfs.cluster.run("n1", "nfs", "export", "create", "/twice", "--fs", "home", ...twice);
+      const config = "/var/lib/microceph/data/nfs/ceph-n1/ganesha.conf";
+      await nfs.lab.waitFor("the new export", () => nfs.lab.run("n1", ["grep", "/twice", config]), often);
+      await crashGateway();
+      await expectClientToContinue();
+    });
   });
 });

@@ -157,15 +157,17 @@ export class ProcessRunner implements Runner {
   async #ensure(directory: UnitDirectory, spec: UnitSpec, restartIfChanged: boolean): Promise<EnsureResult> {
     if ((await isAlive(await directory.supervisor())) && !(await directory.forbidden())) {
       const present = await directory.spec();
-      if (present && spec.account && !isDeepStrictEqual(present.account, spec.account)) {
-        // Store the new account, so that the next `restart` uses it. A failed write is only logged, because a full disk
-        // must not keep a running program from being adopted.
+      const { account, extraArgs } = spec;
+      const updated = present && { ...present, ...(account && { account }), ...(extraArgs && { extraArgs }) };
+      if (updated && !isDeepStrictEqual(present, updated)) {
+        // Store the new account and arguments, so that the next `restart` uses them. A failed write is only logged,
+        // because a full disk must not keep a running program from being adopted.
         await directory
-          .writeSpec({ ...present, account: spec.account })
+          .writeSpec(updated)
           .catch((err: unknown) =>
             this.#log.warn(
               { unit: directory.unit, err },
-              "could not record which system user a daemon runs as",
+              "could not record the system user and the arguments for the next start of a daemon",
             ),
           );
       }

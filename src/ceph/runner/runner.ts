@@ -43,6 +43,11 @@ export interface Account {
 export interface UnitSpec {
   /** Program (found through PATH of `env`) and its arguments. */
   readonly argv: readonly [string, ...string[]];
+  /**
+   * Extra arguments for every start. They are ignored when specs are compared, so a change takes effect only when the
+   * unit is next started or restarted.
+   */
+  readonly extraArgs?: readonly string[];
   /** Extra arguments for a start after a crash or a reboot. They are ignored when specs are compared. */
   readonly afterOutage?: readonly string[];
   /** The whole environment of the program; nothing is inherited. Default: PATH and LANG. */

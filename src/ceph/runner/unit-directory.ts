@@ -13,6 +13,7 @@ import type { Account, UnitSpec } from "./runner.ts";
 
 const specSchema = z.object({
   argv: z.tuple([z.string().min(1)], z.string()),
+  extraArgs: z.array(z.string()).optional(),
   afterOutage: z.array(z.string()).optional(),
   env: z.record(z.string(), z.string()).optional(),
   runtime: z.string().optional(),
@@ -81,7 +82,8 @@ export function renderRunScript(spec: UnitSpec, launcher?: string): string {
     }
     return quoteForShell(`${name}=${name === "PATH" ? pathWithRuntime(value, runtime) : value}`);
   });
-  const command = [...environment, ...spec.argv.map(quoteForShell), '"$@"'].join(" ");
+  const argv = [...spec.argv, ...(spec.extraArgs ?? [])];
+  const command = [...environment, ...argv.map(quoteForShell), '"$@"'].join(" ");
   const path = pathWithRuntime((spec.env ?? programEnvironment()).PATH ?? "", runtime);
   const program = `"$(PATH=${quoteForShell(path)} command -v ${quoteForShell(spec.argv[0])})"`;
   const unprivileged = spec.account && launcher ? launchLines(spec.account, launcher, program, command) : "";
@@ -138,9 +140,10 @@ export class UnitDirectory {
   async spec(): Promise<UnitSpec | undefined> {
     const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
     if (!parsed) return undefined;
-    const { argv, afterOutage, env, runtime, account, cwd, stopSeconds } = parsed;
+    const { argv, extraArgs, afterOutage, env, runtime, account, cwd, stopSeconds } = parsed;
     return {
       argv,
+      ...(extraArgs === undefined ? {} : { extraArgs }),
       ...(afterOutage === undefined ? {} : { afterOutage }),
       ...(env === undefined ? {} : { env }),
       ...(runtime === undefined ? {} : { runtime }),

@@ -118,6 +118,11 @@ export function ganeshaConfig(
   ]);
 }
 
+/** The IDs of the exports in a configuration that `ganeshaConfig` has rendered. */
+export function exportIdsIn(config: string): Set<number> {
+  return new Set([...config.matchAll(/^\tExport_Id = (\d+);$/gm)].map(([, id]) => Number(id)));
+}
+
 function exportBlock(one: NfsExport, user: string): string[] {
   const access = one.readOnly ? "RO" : "RW";
   const isOpen = one.clients.length === 0;
@@ -141,7 +146,8 @@ function exportBlock(one: NfsExport, user: string): string[] {
       ? []
       : [
           "\tCLIENT {",
-          `\t\tClients = ${one.clients.map(client).join(", ")};`,
+          // ganesha 9 rejects an export that lists a client twice.
+          `\t\tClients = ${[...new Set(one.clients)].map(client).join(", ")};`,
           `\t\tAccess_Type = ${access};`,
           `\t\t${squash}`,
           "\t}",

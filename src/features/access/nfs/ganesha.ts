@@ -10,10 +10,12 @@ import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import {
+  exportIdsIn,
   ganeshaConfig,
   graceObjectOf,
   type NfsExport,
@@ -21,6 +23,8 @@ import {
   nfsExport,
   nfsSettings,
 } from "./ganesha-config.ts";
+import { deletedIn, hasRejectedConfig, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
+import { nfsVersion } from "./ganesha-program.ts";
 import { graceWatchers, joinGrace, type NfsClients, nfsRecovery, waitClaimed } from "./grace.ts";
 import { nfsRank, nfsUser } from "./names.ts";
 
@@ -86,10 +90,56 @@ export async function startNfs(
   if (stored === null || stored.unfenced) return;
   const hasChanged = !isConfigured && (await configureNfs(deps, handle, stored));
   const unit = unitName("nfs", handle);
+  const desired = { ...spec(deps.paths, handle, stored), extraArgs: await strictArgs(deps, handle) };
   const { action } = await orDiskFull(unit, () =>
-    deps.runner.ensure(unit, spec(deps.paths, handle, stored), { restartIfChanged: true }),
+    deps.runner.ensure(unit, desired, { restartIfChanged: true }),
   );
   if (hasChanged && action === "unchanged") await reloadNfs(deps, handle);
+}
+
+/**
+ * With `-x`, ganesha exits before it listens if it cannot mount an export, and its supervisor tries again. Without `-x`,
+ * ganesha would tell the clients of that export that their file handles are stale. ganesha 4 lacks the option, and
+ * ganesha 5 would exit on the parameter `Allow_Set_Io_Flusher_Fail`.
+ */
+async function strictArgs(deps: Pick<DaemonDeps, "paths" | "run">, handle: Handle): Promise<string[]> {
+  if (unfinishedStarts(await readNfsLog(deps, handle)).some(hasRejectedConfig)) return [];
+  return Number.parseInt((await nfsVersion(deps)) ?? "", 10) >= 6 ? ["-x"] : [];
+}
+
+/**
+ * Keeps `-x` from taking all exports offline for a fault that no retry can cure. An export whose directory does not
+ * exist is omitted from the configuration until the gateway serves. A gateway that objects to a parameter is started
+ * without `-x`. Idempotent.
+ */
+export async function reconcileStart(deps: DaemonDeps, handle: Handle): Promise<void> {
+  const stored = await readStoredNfs(deps, handle);
+  const config = await readFileIfPresent(files(deps.paths, handle).config);
+  if (stored === null || stored.unfenced || config === undefined) return;
+  const log = await readNfsLog(deps, handle);
+  const unit = unitName("nfs", handle);
+  const lastStart = unfinishedStarts(log).at(-1) ?? "";
+  if (hasRejectedConfig(lastStart) && (await deps.runner.status(unit))?.state === "waiting") {
+    deps.log.warn(
+      { unit },
+      "the NFS gateway rejects a part of its configuration, and will run without that part",
+    );
+    // This step may need a monitor. If it failed after the stop, nothing would start the gateway again.
+    await configureNfs(deps, handle, stored);
+    await deps.runner.stop(unit);
+    return startNfs(deps, handle, { isConfigured: true });
+  }
+  const desiredIds = new Set(exportsToConfigure(stored, log).map(({ id }) => id));
+  if (desiredIds.symmetricDifference(exportIdsIn(config)).size === 0) return;
+  await configureNfs(deps, handle, stored);
+  if (unfinishedStarts(log).length === 0) await reloadNfs(deps, handle);
+}
+
+/** Exports are omitted by ID, because another export with the same ID would otherwise take the omitted one's place. */
+function exportsToConfigure({ exports }: StoredNfs, log: string): NfsExport[] {
+  const deleted = deletedIn(log);
+  const omittedIds = new Set(exports.filter(({ pseudo }) => deleted.has(pseudo)).map(({ id }) => id));
+  return exports.filter(({ id }) => !omittedIds.has(id));
 }
 
 /** Makes the gateway read its exports again (ganesha.nfsd(8)). Clients of unchanged exports are not disturbed. */
@@ -105,9 +155,10 @@ export async function configureNfs(
   stored: StoredNfs,
   { rejoin = false }: { readonly rejoin?: boolean } = {},
 ): Promise<boolean> {
-  const { settings, rank, exports } = stored;
+  const { settings, rank } = stored;
   const { config } = files(deps.paths, handle);
   const recovery = await nfsRecovery(deps);
+  const exports = exportsToConfigure(stored, await readNfsLog(deps, handle));
   const text = ganeshaConfig(settings, exports, { rank, conf: deps.paths.cephConf, recovery });
   const before = await readFileIfPresent(config);
   // A gateway that runs with this grace object has already joined it, so a change of exports needs no monitor.
@@ -164,13 +215,20 @@ function spec(paths: CephPaths, handle: Handle, { settings, rank }: StoredNfs): 
 
 /** Waits until the gateway's port accepts connections. Throws DEADLINE_EXCEEDED. */
 export async function waitNfsServing(
+  deps: DaemonDeps,
   { port, bind }: NfsSettings,
   handle: Handle,
   wait: WaitOptions,
 ): Promise<void> {
   await waitUntil(
     `the NFS gateway of ${handle} to listen on port ${port}`,
-    async () => ((await listens({ host: bind ?? "127.0.0.1", port })) ? true : undefined),
+    async () => {
+      if (await listens({ host: bind ?? "127.0.0.1", port })) return true;
+      await reconcileStart(deps, handle).catch((error: unknown) =>
+        deps.log.debug({ error: messageOf(error) }, "could not prepare the next start of the NFS gateway"),
+      );
+      return undefined;
+    },
     { intervalMs: 200, ...wait },
   );
 }

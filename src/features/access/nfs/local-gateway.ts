@@ -23,6 +23,7 @@ import {
   prepareNfs,
   readStoredNfs,
   reconcileExports,
+  reconcileStart,
   removeNfs,
   runsNfs,
   type StoredNfs,
@@ -98,7 +99,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       await storeNfs(deps, handle, stored);
       const since = Date.now();
       await startNfs(deps, handle, { isConfigured });
-      await waitNfsServing(settings, handle, { deadlineMs: startTimeoutMs, signal });
+      await waitNfsServing(deps, settings, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
       // The gateway serves without this. Checking makes it end its grace period as soon as its clients are back.
       waitNfsClaimed(deps, handle, since, { deadlineMs: promptReclaimMs, signal }).catch(() => undefined);
@@ -138,7 +139,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       await configureNfs(deps, handle, stored, { rejoin: true });
       since = Date.now();
       await deps.runner.restart(unitName("nfs", handle));
-      await waitNfsServing(stored.settings, handle, { deadlineMs: startTimeoutMs, signal });
+      await waitNfsServing(deps, stored.settings, handle, { deadlineMs: startTimeoutMs, signal });
       await this.#endFormerSessions(stored, signal);
     });
     report("waiting for clients to reclaim their locks");
@@ -184,6 +185,11 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   /** Applies the current exports. @returns whether they have changed */
   updateExports(exports: readonly NfsExport[]): Promise<boolean> {
     return this.#here.inOrder(() => reconcileExports(this.#node, this.#node.handle, exports));
+  }
+
+  /** Lets a gateway start that exits because of a permanent fault, and restores its exports afterwards. */
+  reconcileStart(): Promise<void> {
+    return this.#here.inOrder(() => reconcileStart(this.#node, this.#node.handle));
   }
 
   remove(by: DecisionNumber): Promise<boolean> {

@@ -1,30 +1,17 @@
-import { join } from "node:path";
-import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
-import { readTail } from "../../../files/tail.ts";
+import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { readStoredNfs } from "./ganesha.ts";
+import { missingIn, readNfsLog } from "./ganesha-log.ts";
 
-const logBytes = 256 * 1024;
-/** What ganesha logs before it reads its exports, at its start and at a reload. */
-const reloadMarkers = ["nfs-ganesha Starting", "Received SIGHUP"];
-
-/**
- * The exports that this node's running gateway could not mount when it last read them. ganesha then serves without
- * them, never retries, and reports the failure only in its log.
- */
+/** The exports that this node's gateway could not mount when it last read them. A running ganesha never retries. */
 export async function missingExports(
   deps: Pick<DaemonDeps, "paths" | "runner">,
   handle: Handle,
 ): Promise<string[]> {
-  const unit = unitName("nfs", handle);
-  const log = (await readTail(join(deps.paths.supervisors, unit, "log"), logBytes)) ?? "";
-  const latestLog = log.slice(Math.max(0, ...reloadMarkers.map((marker) => log.lastIndexOf(marker))));
-  const complaint = "Could not create export for (";
-  if (!latestLog.includes(complaint)) return [];
+  const missing = missingIn(await readNfsLog(deps, handle));
+  if (missing.size === 0) return [];
   const exports = (await readStoredNfs(deps, handle))?.exports ?? [];
-  return exports
-    .map(({ pseudo }) => pseudo)
-    .filter((pseudo) => latestLog.includes(`${complaint}${pseudo}) to (`));
+  return exports.map(({ pseudo }) => pseudo).filter((pseudo) => missing.has(pseudo));
 }
 
 /** The time that a retry gets to fail again. */

@@ -16,6 +16,7 @@ const retryDelayMs = { first: 5_000, last: 120_000 };
 
 export const nfsReconcilers: ReconcilerFactory = (member) => [
   applyExports(member),
+  unblockStart(member),
   mountMissing(member),
   replaceLostPool(member),
   endEarlyReplies(member),
@@ -47,6 +48,18 @@ function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publi
       if (!gateway.isHere) return;
       if (await gateway.updateExports(shownExports(clusterState(member))))
         log.info("updated the exports of the NFS gateway");
+    },
+  };
+}
+
+/** The supervisor also starts the gateway, after a crash. Nothing else waits for such a start. */
+function unblockStart({ deps }: Pick<MemberContext, "deps">): Reconciler {
+  return {
+    triggers: ["journal"],
+    failureMessage: "could not prepare the next start of the NFS gateway",
+    run: async () => {
+      const gateway = deps.cephNode.daemons.of(nfsKind);
+      if (gateway.isHere) await gateway.reconcileStart();
     },
   };
 }

@@ -100,6 +100,22 @@ describe("the process runner", () => {
     await starts().toBe("[]\n[]\n[in haste]\n");
   });
 
+  it("applies changed extra arguments at the next restart, and restarts nothing for them", async () => {
+    const file = join(folder, "starts");
+    const starts = () => expect.poll(() => readFile(file, "utf8"), { timeout: 20_000 });
+    const plain: UnitSpec = { argv: ["sh", "-c", `echo "[$*]" >>${file}; exec sleep 1000`, "sh"] };
+    await runner.ensure("nfs.a", plain);
+    await starts().toBe("[]\n");
+    const { action } = await runner.ensure(
+      "nfs.a",
+      { ...plain, extraArgs: ["-x"] },
+      { restartIfChanged: true },
+    );
+    expect(action).toBe("unchanged");
+    await runner.restart("nfs.a");
+    await starts().toBe("[]\n[-x]\n");
+  });
+
   it("runs the program in a session of its own, without our streams, with exactly its environment", async () => {
     const file = join(folder, "out");
     const script = `ps -o sid= -p $$ >${file}; env >>${file}; exec sleep 1000`;

@@ -15,6 +15,7 @@ import { exportKey } from "../../../../support/entry-keys.ts";
 import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 import { emptyCluster, localNode } from "../../../control/services/local-node.ts";
 import { testListener } from "../../../control/test-listener.ts";
+import { deleted, exited, failed, reloaded, serving, started, writeLog } from "./log-lines.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);
 const self = handle("n1");
@@ -56,6 +57,8 @@ const ceph = {
   },
 } as unknown as CephCommands;
 let pid: number | null;
+/** Whether the supervisor waits to start the gateway again. */
+let isWaiting: boolean;
 let port = 0;
 let formerClients: string;
 /** What was written to the list of those that wait for their clients. */
@@ -69,6 +72,7 @@ beforeEach(async () => {
   version = "4.3";
   formerClients = "5432109876543210\n";
   pid = null;
+  isWaiting = false;
   joined = [];
   isSilent = false;
   state = "serves";
@@ -107,7 +111,7 @@ beforeEach(async () => {
     },
     status: async (unit) => {
       const status = await runner.status(unit);
-      return status === undefined ? undefined : { ...status, pid };
+      return status === undefined ? undefined : { ...status, pid, ...(isWaiting && { state: "waiting" }) };
     },
   };
   nfs = new LocalNfsGateway(localNode(fake.deps, { runner: withPid, commands: () => ceph }), {
@@ -151,6 +155,68 @@ async function placeWithSessions(revision: number): Promise<void> {
   await place(revision);
   sessions = before;
 }
+
+describe("an NFS gateway that cannot mount an export", () => {
+  const other = { ...home, id: 8, pseudo: "/other" };
+  const pseudoPaths = async (): Promise<string[]> => (await config()).match(/(?<=Pseudo = ")[^"]+/g) ?? [];
+  const extraArgs = () => fake.units.get("nfs.n1")?.extraArgs;
+
+  it.each([
+    ["4.3", []],
+    ["6.5", ["-x"]],
+  ])("is made to exit if ganesha %s can do that", async (installed, args) => {
+    version = installed;
+    await place(5);
+    expect(extraArgs()).toEqual(args);
+  });
+
+  const afterDeletion = [started, deleted("/home"), exited];
+  it.each([
+    [
+      "keeps an export whose mount may succeed later",
+      [started, failed("/home"), exited],
+      ["/home", "/other"],
+    ],
+    ["omits only a deleted export", [started, deleted("/home"), failed("/other"), exited], ["/other"]],
+    ["omits it until a start succeeds", [...afterDeletion, started, failed("/other"), exited], ["/other"]],
+    ["gets it back when it serves", [...afterDeletion, started, serving], ["/home", "/other"]],
+    [
+      "keeps an export that did not exist during an earlier run",
+      [started, serving, reloaded, deleted("/home"), reloaded, started],
+      ["/home", "/other"],
+    ],
+  ])("%s", async (_, lines, expected) => {
+    await place(5);
+    await nfs.updateExports([home, other, { ...home, pseudo: "/same-id" }]);
+    for (let length = 1; length <= lines.length; length += 1) {
+      await writeLog(fake, lines.slice(0, length));
+      await nfs.reconcileStart();
+    }
+    expect(await pseudoPaths()).toEqual(expected);
+  });
+
+  it("is deployed without a deleted export", async () => {
+    const placed = place(5, async () => undefined);
+    await expect.poll(() => fake.units.size, { timeout: 10_000 }).toBe(1);
+    await writeLog(fake, afterDeletion);
+    await expect.poll(pseudoPaths, { timeout: 10_000 }).toEqual([]);
+    await listen(port);
+    await placed;
+  });
+
+  it.each([
+    ["a parameter", [], []],
+    ["a failed mount", [failed("/home")], ["-x"]],
+    ["a missing pool", ["main :NFS STARTUP :CRIT :Recovery backend initialization failed!"], ["-x"]],
+  ])("loses -x only if that option is why it exits: %s", async (_, lines, args) => {
+    version = "6.5";
+    await place(5);
+    await writeLog(fake, [started, ...lines, exited]);
+    isWaiting = true;
+    await nfs.reconcileStart();
+    expect(extraArgs()).toEqual(args);
+  });
+});
 
 describe("the NFS gateway of a node", () => {
   it("is started with what it is told, and is found there again at boot", async () => {

@@ -1,18 +1,12 @@
-import { mkdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
 import { prepareNfs } from "../../../../../src/features/access/nfs/ganesha.ts";
 import { MissingExports, missingExports } from "../../../../../src/features/access/nfs/missing-exports.ts";
 import { handle } from "../../../../../src/ids/ids.ts";
 import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
+import { deleted, exited, failed, reloaded, started, writeLog } from "./log-lines.ts";
 
 const self = handle("n1");
-const started = "main :MAIN :EVENT :nfs-ganesha Starting: Ganesha Version 9.14";
-const reloaded =
-  "sigmgr_thread :MAIN :EVENT :SIGHUP_HANDLER: Received SIGHUP.... initiating export list reload";
-const failed = (pseudo: string): string =>
-  `fsal_cfg_commit :CONFIG :CRIT :Could not create export for (${pseudo}) to (/a)`;
 let fake: FakeNode;
 
 beforeEach(async () => {
@@ -46,11 +40,11 @@ it.each([
   ["the same behind a long log", ["x".repeat(2 ** 20), reloaded, failed("/home")], ["/home"]],
   ["nothing of an earlier run", [started, failed("/home"), started], []],
   ["nothing that it has read again since", [started, failed("/home"), reloaded], []],
+  ["what was omitted from its start", [started, deleted("/home"), exited, started], ["/home"]],
+  ["no omitted export that it has read since", [started, deleted("/home"), exited, started, reloaded], []],
   ["nothing that is no longer exported", [started, failed("/gone")], []],
 ])("a gateway lacks %s", async (_, lines, missing) => {
-  const folder = join(fake.deps.paths.supervisors, "nfs.n1");
-  await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, "log"), `${lines.join("\n")}\n`);
+  await writeLog(fake, lines);
   expect(await missingExports(fake.deps, self)).toEqual(missing);
 });
 
