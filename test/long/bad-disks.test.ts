@@ -177,6 +177,8 @@ rootSuite("a share on bad disks", "block devices", () => {
     );
     expect([...watched.presence.keys()].filter((seen) => seen.endsWith("failed"))).toEqual([]);
     expect(await roles()).toEqual(before);
+    const { headroom } = await lab.cephStatus("n1");
+    expect(headroom?.survives).toMatchObject({ hosts: 1, slowHosts: trio });
   });
 
   it("moves the share while the leader's system disk hangs", async () => {

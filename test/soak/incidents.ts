@@ -19,6 +19,7 @@ const expectedCodes: Readonly<Record<FaultName, readonly string[] | null>> = {
   "disk-dead": ["DISK_FAILED"],
   "disk-hang": ["DISK_HUNG"],
   // A slow disk still works, and an unreadable disk is noticed only when something is read from it.
+  // SYSTEM_DISK_SLOW may appear, but only if the round lasts for five minutes.
   "system-slow": null,
   "disk-slow": null,
   "disk-errors": null,

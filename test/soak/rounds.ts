@@ -2,6 +2,7 @@ import { loadavg } from "node:os";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { messageOf } from "../../src/errors/microceph-error.ts";
 import type { ShareRow } from "../../src/features/access/shares/contract.ts";
+import type { Survival } from "../../src/features/storage/capacity/contract.ts";
 import { activateMdsOn } from "../lab/support/active-mds.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";
@@ -14,6 +15,8 @@ import { untilWritten, whole } from "./waits.ts";
 
 /** A client that cannot write for this long, although the cluster promised to survive the fault, has not continued. */
 const longestStall = minutes(2);
+/** The same if the promise says that the interruption can last minutes. */
+const longestSlowStall = minutes(5);
 /** A fault is prolonged until the times that are announced within this period. */
 const announcementHorizonMs = 90_000;
 
@@ -52,16 +55,17 @@ export class Rounds {
     const mend = await inflict(cluster.lab, fault);
     await this.#endure(fault, `${fault.name}${where}`);
     const witness = witnessOf(fault);
-    if (fault.cutDuring !== null && (await this.#promises(witness)))
-      await (await this.#testPromise(fault.cutDuring, `during ${fault.name}${where}`))();
+    const promise = fault.cutDuring !== null && (await this.#promiseOf(witness));
+    if (fault.cutDuring !== null && promise)
+      await (await this.#testPromise(promise, fault.cutDuring, `during ${fault.name}${where}`))();
     await mend();
     if (fault.cutAfter !== null) {
-      await cluster.lab.waitFor(
+      const renewed = await cluster.lab.waitFor(
         `${witness} to report that the cluster survives any one host`,
-        () => this.#promises(witness),
+        () => this.#promiseOf(witness),
         { ...minutes(4), everyMs: 500 },
       );
-      await (await this.#testPromise(fault.cutAfter, `after ${fault.name}${where}`))();
+      await (await this.#testPromise(renewed, fault.cutAfter, `after ${fault.name}${where}`))();
     }
     await whole(cluster, clients);
     this.#measure(null);
@@ -79,24 +83,28 @@ export class Rounds {
       say("  the fault lasted until an announced time");
   }
 
-  async #promises(node: string): Promise<boolean> {
+  /** False unless the node promises that the cluster survives any one host. */
+  async #promiseOf(node: string): Promise<Survival | false> {
     const { headroom } = await this.#deps.cluster.lab.cephStatus(node);
-    return (headroom?.survives.hosts ?? 0) > 0;
+    return headroom !== undefined && (headroom.survives.hosts ?? 0) > 0 && headroom.survives;
   }
 
-  async #testPromise(host: string, when: string): Promise<Mend> {
+  async #testPromise({ text, slowHosts }: Survival, host: string, when: string): Promise<Mend> {
     this.#measure("promise");
     this.#deps.say(
-      `  ${new Date().toISOString()} the status promises to survive any host, so ${host} loses power`,
+      `  ${new Date().toISOString()} the status promises to survive "${text}", so ${host} loses power`,
     );
     const mend = await powerOff(this.#deps.cluster.lab, [host]);
-    await this.#requireService(`without ${host}, although the status promised to survive any host ${when}`);
+    await this.#requireService(
+      `without ${host}, although the status promised to survive any host ${when}`,
+      slowHosts === undefined ? longestStall : longestSlowStall,
+    );
     return mend;
   }
 
-  async #requireService(when: string): Promise<void> {
+  async #requireService(when: string, limit = longestStall): Promise<void> {
     const { cluster, clients, violated } = this.#deps;
-    await untilWritten(cluster, clients, longestStall).catch((error: unknown) =>
+    await untilWritten(cluster, clients, limit).catch((error: unknown) =>
       violated(`clients did not continue ${when}: ${messageOf(error)}`),
     );
   }

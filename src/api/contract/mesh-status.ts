@@ -48,6 +48,13 @@ const memberStatus = z.object({
     .boolean()
     .optional()
     .describe("true if the member is a voter whose system disk Ceph reports as critically full"),
+  slowSystemDisk: z
+    .object({
+      flushMs: z.int().describe("the typical duration of the flushes that showed the disk to be slow"),
+      seconds: z.int().describe("for how long the disk has been slow"),
+    })
+    .optional()
+    .describe("present while the member's system disk is slow"),
   /** mon, mgr, mds, osd, rgw, nfs.<group> … */
   services: z.array(z.string()),
   zone: z.string().nullable(),

@@ -23,6 +23,7 @@ import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
+import { slowDiskOf } from "./slow-disks.ts";
 import { isStoppedVoter } from "./stopped-voters.ts";
 
 /**
@@ -105,6 +106,10 @@ export function memberStatuses(
   const timeOfDay = (steady: number | null): string | null =>
     steady === null ? null : new Date(Math.round(deps.now() - (deps.steadyNow() - steady))).toISOString();
   const leaving = leavingNow(runtime);
+  const slowness = (id: PeerId): Pick<MemberStatus, "slowSystemDisk"> => {
+    const slowSystemDisk = slowDiskOf(runtime, id);
+    return slowSystemDisk && ["alive", "suspect"].includes(presenceOf(runtime, id)) ? { slowSystemDisk } : {};
+  };
   const members = namedMembers(runtime).sort((a, b) => (a.handle < b.handle ? -1 : 1));
   return members.map(({ id, name, handle }) => ({
     id,
@@ -115,6 +120,7 @@ export function memberStatuses(
     lastSeen: timeOfDay(id === self ? deps.steadyNow() : (states.get(id)?.lastSeen ?? null)),
     voter: voters.includes(id),
     ...(isStoppedVoter(runtime, id) && { notVoting: true }),
+    ...slowness(id),
     services: nodes[id]?.services ?? [],
     zone: labels[id]?.zone ?? null,
     maintenance: isMaintained(runtime, handle),

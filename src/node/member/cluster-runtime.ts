@@ -260,6 +260,14 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     return this.#news.stoppedVoters;
   }
 
+  get slowDisks(): MemberContext["slowDisks"] {
+    return this.#news.slowDisks;
+  }
+
+  reportSlowDisk(flushMs: number | null): void {
+    this.#news.reportSlowDisk(flushMs);
+  }
+
   /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void {
     this.deps.log.debug({ reason }, "woken");

@@ -1,4 +1,5 @@
 import type { Logger } from "pino";
+import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { CephAccess } from "../../control/decisions.ts";
@@ -117,6 +118,9 @@ export interface MemberContext {
   readonly lostVoters: ReadonlySet<PeerId>;
   /** The voters that are online but do not vote, because their etcd is lost, is not running or does not answer. */
   readonly stoppedVoters: ReadonlySet<PeerId>;
+  readonly slowDisks: { of(peer: PeerId): NonNullable<MemberStatus["slowSystemDisk"]> | null };
+  /** Gossips how long a flush of this node's slow system disk takes, or null if the disk is no longer slow. */
+  reportSlowDisk(flushMs: number | null): void;
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: number;
   /**

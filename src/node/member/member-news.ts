@@ -4,6 +4,7 @@ import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
+import { SlowDisks } from "./slow-disks.ts";
 
 /** A gossip message that only prompts the other members to refresh their view of Ceph or of the lease. */
 type Hint = "ceph" | "lease";
@@ -11,8 +12,9 @@ type Hint = "ceph" | "lease";
 /** A voter stops counting after this many polls in a row, because a starting daemon runs no etcd for a moment. */
 const stoppedAfterPolls = 2;
 
-/** The short notices that members gossip to each other and never store: hints, and reports of lost etcd data. */
+/** The short notices that members gossip to each other and never store: hints, lost etcd data and slow disks. */
 export class MemberNews {
+  readonly slowDisks = new SlowDisks(() => this.#member.deps.steadyNow());
   readonly #member: MemberContext;
   /**
    * The members that have reported the loss of their etcd data. Each maps to the ID of the last decision that had made
@@ -87,13 +89,14 @@ export class MemberNews {
   /**
    * The information that this member gossips about itself: whether it has lost its etcd data, the nodes in its lobby,
    * and the number of its newest relayed event. Other members poll this in case they have missed the gossip. The poll
-   * also shows them whether this member votes.
+   * also shows them whether this member votes, and whether its system disk is slow.
    */
   own(): Json {
     const { self, lobby, relay } = this.#member;
     return {
       lost: this.#losses.has(self),
       votes: this.isVoting,
+      slowDisk: this.slowDisks.of(self),
       neighbours: lobby.answer(),
       eventHead: relay.head,
     };
@@ -103,14 +106,25 @@ export class MemberNews {
     this.#member.mesh.publish("events", { v: 1, hint: what }).catch(() => undefined);
   }
 
-  /** Handles a gossip message that is either a hint or another member's event. */
+  reportSlowDisk(flushMs: number | null): void {
+    const { self, mesh, deps } = this.#member;
+    if (flushMs === null && this.slowDisks.of(self) === null) return;
+    const slowDisk = flushMs === null ? null : { flushMs, seconds: 0 };
+    this.slowDisks.heard(self, slowDisk);
+    if (flushMs === null) deps.log.info("the system disk no longer counts as slow");
+    else deps.log.warn({ flushMs }, "the system disk is slow");
+    mesh.publish("events", { v: 1, slowDisk }).catch(() => undefined);
+  }
+
+  /** Handles a gossip message that is a hint, a report about a slow disk, or another member's event. */
   eventHeard(from: PeerId, body: Json): void {
     const { cephView, quorum, relay } = this.#member;
-    const { hint } = fieldsOf(body);
+    const { hint, slowDisk } = fieldsOf(body);
     if (hint === "ceph") {
       cephView.refresh();
       this.cephChanged();
     } else if (hint === "lease") quorum.refresh();
+    else if (slowDisk !== undefined) this.slowDisks.heard(from, slowDisk);
     else relay.receive(from, body);
   }
 

@@ -19,6 +19,7 @@ const mostRenewedReports = 8;
 const newsSchema = z.looseObject({
   lost: z.boolean(),
   votes: z.boolean().optional(),
+  slowDisk: z.unknown().optional(),
   neighbours: z.array(z.custom<Json>()),
   eventHead: z.int().min(0),
 });
@@ -71,8 +72,9 @@ export class NewsPoll extends Poller {
     const { mesh, lobby, relay, deps } = this.#member;
     try {
       const reply = await mesh.request(peer, methods.news, null, { deadlineMs, signal, mayArriveLate: true });
-      const { lost, votes, neighbours, eventHead } = newsSchema.parse(reply);
+      const { lost, votes, slowDisk, neighbours, eventHead } = newsSchema.parse(reply);
       this.#news.voteHeard(peer, { lost });
+      this.#news.slowDisks.heard(peer, slowDisk);
       lobby.receive(peer, neighbours);
       relay.receive(peer, { v: 1, head: eventHead });
       this.#news.votePolled(peer, votes ?? (await this.#confirmsQuorum(peer, signal)));

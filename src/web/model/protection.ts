@@ -3,11 +3,15 @@ import { counted } from "../../ids/counted.ts";
 
 /** Which further failures the cluster survives. It speaks of data loss only if the placement model predicts one. */
 export function survivalWords(survival: Survival): readonly [headline: string, text: string] {
-  const { hosts, disks, isBlocked, risksData } = survival;
+  const { hosts, disks, isBlocked, risksData, slowHosts } = survival;
   if (hosts === null || disks === null)
     return ["Unknown", "The cluster cannot tell right now which failures it would survive."];
   if (isBlocked)
     return ["No margin", "Some data is already unavailable, because too few of its copies are online."];
+  if (hosts > 0 && slowHosts !== undefined) {
+    const text = `Your data would stay safe, but access could pause for minutes, because of a slow system disk in ${slowHosts.join(", ")}.`;
+    return [`${counted(hosts, "node")} can fail`, text];
+  }
   if (hosts > 0) return [`${counted(hosts, "node")} can fail`, "Your data would stay safe and available."];
   // An older member does not report whether a failure would lose data.
   if (risksData === undefined) {

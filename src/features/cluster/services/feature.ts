@@ -11,6 +11,7 @@ import { serviceJob } from "../../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { probeConditions, probeServices } from "./probes.ts";
 import { removeDaemons } from "./reconcilers.ts";
+import { slowDiskConditions } from "./system-disk/slow-conditions.ts";
 import { SystemDiskWatch } from "./system-disk/watch.ts";
 
 /** Places the services that other features register, and pins monitors, managers and metadata servers to members. */
@@ -19,8 +20,10 @@ export const feature: Feature<typeof serviceEndpoints> = {
   jobs: [serviceJob],
   resident: SystemDiskWatch,
   reconcilers: (member) => [...removeDaemons(member), ...probeServices(member)],
-  conditions: ({ kinds, cluster }, { members }) =>
-    probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
+  conditions: ({ kinds, cluster }, { members }) => [
+    ...probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
+    ...slowDiskConditions(members),
+  ],
   decisions: (_, leader) => ({
     planners: Object.fromEntries(
       leader.kinds.services.map((kind) => [kind.type, servicePlanner(kind, leader)]),

@@ -19,7 +19,7 @@ import {
 import type { Reading } from "./reading.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import { SpaceView } from "./space.ts";
-import type { Daemons } from "./survival.ts";
+import type { Daemons, SlowHosts } from "./survival.ts";
 import {
   blockedByHungDisks,
   type HostNames,
@@ -37,6 +37,8 @@ export interface LiveFacts {
   readonly monitors: Monitors;
   /** The voters that can be relied on; omitted if that is every online voter. */
   readonly voters?: Role | undefined;
+  /** Omitted if no system disk is slow. */
+  readonly slow?: SlowHosts | undefined;
   readonly downOsds: readonly number[];
   /** The OSDs whose disks hang. Until such an OSD is down, the requests to its placement groups wait. */
   readonly hungOsds?: readonly number[];
@@ -170,7 +172,7 @@ function racksOf({ members }: Pick<LiveFacts, "members">): Map<string, string> {
 
 export function daemonsOf(
   { metadataServers }: Reading,
-  live: Pick<LiveFacts, "members" | "monitors" | "voters">,
+  live: Pick<LiveFacts, "members" | "monitors" | "voters" | "slow">,
   forecast: Forecast,
 ): Daemons {
   const isOnline = (host: string): boolean =>
@@ -181,6 +183,7 @@ export function daemonsOf(
   return {
     ...live.monitors,
     voters: live.voters,
+    slow: live.slow,
     metadataServers: metadataServers && { ...metadataServers, hosts: metadataServers.hosts.filter(isOnline) },
     racks: hasRacks(forecast) ? new Map([...inCrush, ...racksOf(live)]) : undefined,
   };

@@ -1,5 +1,4 @@
 import { notInitialized } from "../../../api/not-initialized.ts";
-import type { Role } from "../../../ceph/placement/roles.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
@@ -7,6 +6,7 @@ import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { slowDiskOf } from "../../../node/member/slow-disks.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
@@ -199,7 +199,7 @@ export class MemberWatch {
         total: cephView.health?.monitors.total ?? 0,
         inQuorum: cephView.quorum.filter((monitor) => !isSilent(monitor)),
       },
-      voters: this.#dependableVoters(),
+      ...this.#voterFacts(),
       downOsds: [...(cephView.osds ?? [])].flatMap(([id, { up }]) => (up ? [] : [id])),
       hungOsds: hungOsds(this.cluster),
       members,
@@ -207,10 +207,11 @@ export class MemberWatch {
     };
   }
 
-  #dependableVoters(): Role | undefined {
+  #voterFacts(): Pick<LiveFacts, "voters" | "slow"> {
     const { cluster } = this;
     const ids = cluster.voters();
-    const voters = namedMembers(cluster).flatMap(({ id, handle }) =>
+    const members = namedMembers(cluster);
+    const voters = members.flatMap(({ id, handle }) =>
       ids.includes(id)
         ? {
             id,
@@ -224,7 +225,11 @@ export class MemberWatch {
     const checks = cluster.cephView.health?.checks ?? [];
     const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks));
     const online = voters.filter(({ presence }) => presence === "alive");
-    return dependable.hosts.length < online.length ? dependable : undefined;
+    const slow = members.flatMap(({ id, handle }) => (slowDiskOf(cluster, id) === null ? [] : handle));
+    return {
+      voters: dependable.hosts.length < online.length ? dependable : undefined,
+      slow: slow.length > 0 ? { hosts: slow, voters: dependable } : undefined,
+    };
   }
 
   #doubt(): string | null {

@@ -23,6 +23,12 @@ const survival = z.object({
     'the tolerated failures in words, for example "any one host", or "any one disk, but not host n1"',
   ),
   reasons: z.array(text).describe("the effect of each failure that the cluster would not survive"),
+  slowHosts: z
+    .array(z.string())
+    .optional()
+    .describe(
+      "the hosts with slow system disks, because of which a tolerated failure can interrupt I/O for minutes; omitted if there are none",
+    ),
   isBlocked: z.boolean().optional().describe("true if some I/O is blocked already; omitted otherwise"),
   risksData: z
     .boolean()

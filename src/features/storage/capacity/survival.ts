@@ -18,6 +18,13 @@ export interface Daemons extends Monitors {
   readonly voters?: Role | undefined;
   /** The rack of each host. Omitted unless every host with data is in a rack, and there are several racks. */
   readonly racks?: ReadonlyMap<string, string> | undefined;
+  readonly slow?: SlowHosts | undefined;
+}
+
+/** The hosts whose system disks are slow, with all voters that can be relied on, whether they are slow or not. */
+export interface SlowHosts {
+  readonly hosts: readonly string[];
+  readonly voters: Role;
 }
 
 /** Turns the name of a CRUSH host bucket into the name of the node. */
@@ -35,6 +42,38 @@ export function blockedByHungDisks(osds: readonly number[]): Survival {
 
 /** The further failures after which the I/O of these pools continues. Without `daemons`, only the OSDs count. */
 export function survivalOf(
+  pools: readonly PoolForecast[],
+  daemons: Daemons | null,
+  nameOf: HostNames,
+): Survival {
+  const survival = toleratedFailures(pools, daemons, nameOf);
+  const slowHosts = daemons === null ? [] : neededSlowHosts(survival, daemons).map(nameOf).sort();
+  if (slowHosts.length === 0) return survival;
+  const text = `${survival.text}; the interruption can last minutes, because ${slowDisksText(slowHosts)}`;
+  return { ...survival, text, slowHosts };
+}
+
+export function slowDisksText(names: readonly string[]): string {
+  return names.length === 1
+    ? `the system disk of ${listed(names)} is slow`
+    : `the system disks of ${listed(names)} are slow`;
+}
+
+/** The slow hosts that the majority of the monitors or of the voters would need after one of the tolerated failures. */
+function neededSlowHosts({ hosts, racks = 0 }: Survival, daemons: Daemons): string[] {
+  const { slow, total, inQuorum } = daemons;
+  if (slow === undefined || !hosts) return [];
+  const isNeeded = (role: Role): boolean =>
+    roleTolerances({
+      monitors: { ...role, hosts: role.hosts.filter((host) => !slow.hosts.includes(host)) },
+      metadataServers: { hosts: [], needed: 0 },
+      racks: daemons.racks ?? new Map(),
+    }).some((fast) => fast.hosts < hosts || (racks > 0 && fast.racks < racks));
+  const roles = [{ hosts: inQuorum, needed: majorityOf(total) }, slow.voters].filter(isNeeded);
+  return slow.hosts.filter((host) => roles.some((role) => role.hosts.includes(host)));
+}
+
+function toleratedFailures(
   pools: readonly PoolForecast[],
   daemons: Daemons | null,
   nameOf: HostNames,

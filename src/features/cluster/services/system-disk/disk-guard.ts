@@ -30,14 +30,24 @@ export class DiskGuard {
   readonly #directory: string;
   readonly #log: Logger;
   readonly #onFailure: () => void;
+  readonly #onSlow: (flushMs: number | null) => void;
   #process: ChildProcessWithoutNullStreams | null = null;
   #sentPlan = "";
 
-  /** @param onFailure is called repeatedly while the disk accepts no writes and the other voters can go on */
-  constructor(directory: string, log: Logger, onFailure: () => void) {
+  /**
+   * @param onFailure is called repeatedly while the disk accepts no writes and the other voters can go on
+   * @param onSlow is called when the disk becomes slow, and with null when it is no longer known to be slow
+   */
+  constructor(
+    directory: string,
+    log: Logger,
+    onFailure: () => void,
+    onSlow: (flushMs: number | null) => void,
+  ) {
     this.#directory = directory;
     this.#log = log;
     this.#onFailure = onFailure;
+    this.#onSlow = onSlow;
   }
 
   /**
@@ -56,6 +66,7 @@ export class DiskGuard {
     const child = this.#process;
     this.#process = null;
     for (const stream of child?.stdio ?? []) stream?.destroy();
+    if (child !== null) this.#onSlow(null);
   }
 
   #start(): ChildProcessWithoutNullStreams {
@@ -83,11 +94,14 @@ export class DiskGuard {
           { error: reason },
           "could not lock the guard of the system disk into memory, so it may fail with the disk",
         );
+      const slow = [...`${part}`.matchAll(/^slow: (\d+)$/gm)].at(-1);
+      if (slow !== undefined) this.#onSlow(Number(slow[1]) || null);
       if (part.includes("step aside")) this.#onFailure();
     });
     child.on("close", () => {
       if (this.#process !== child) return;
       this.#process = null;
+      this.#onSlow(null);
       this.#log.warn({ error }, "the process that watches the system disk has exited, and will be restarted");
     });
     child.unref();

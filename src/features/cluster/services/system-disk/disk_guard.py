@@ -4,10 +4,11 @@ A host without its system disk can neither load a program nor read a file. This 
 memory, imports everything at its start, and afterwards uses only /proc, /sys and sockets. Only the thread of the probe
 touches the disk.
 
-Each line of the standard input is a `GuardPlan`. A line of the standard output asks microcephd to step aside, or says
-that the memory could not be locked.
+Each line of the standard input is a `GuardPlan`. A line of the standard output asks microcephd to step aside, says
+how slow the disk is, or says that the memory could not be locked.
 """
 
+import collections
 import contextlib
 import ctypes
 import errno
@@ -43,6 +44,21 @@ PRESENCE_SECONDS = 4
 RECOVERY_SECONDS = 15
 # A microcephd that has not replaced this guard after so long needs none, for example because it is an earlier version.
 REPLACEMENT_SECONDS = 60
+# A sound hard disk flushes within a tenth of this time. etcd warns at twice this time.
+SLOW_FLUSH_SECONDS = 0.5
+# The disk is slow if the slow probes of one window add up to SLOW_TOTAL_SECONDS. Each probe counts only up to a limit,
+# so that at least three are needed, and a disk that spins up is not slow.
+SLOW_WINDOW_SECONDS = 15
+SLOW_TOTAL_SECONDS = 3
+MOST_COUNTED_SECONDS = 1.25
+CALM_SECONDS = 60
+# A probe that takes this long starts a burst of probes, because a slow disk completes many of its flushes quickly.
+SUSPECT_FLUSH_SECONDS = 0.25
+BURST_SECONDS = 8
+BURST_INTERVAL_SECONDS = 0.1
+# A tick that is this late shows that the host was paused or is short of CPU, so the probes around it prove nothing.
+LATE_TICK_SECONDS = 0.25
+DISTRUST_SECONDS = 2
 # A full disk is not among these, because it works again as soon as files are deleted.
 DISK_ERRORS = (errno.EIO, errno.EROFS, errno.ENXIO, errno.ENODEV, errno.EUCLEAN)
 
@@ -79,6 +95,41 @@ class Verdict:
         self.fault = "errors" if has_error else "hang" if is_suspect else None
 
 
+class Slowness:
+    """Decides whether the disk is slow. That is only reported to microcephd, and never affects the verdict."""
+
+    def __init__(self) -> None:
+        # The typical duration of the probes that showed the disk to be slow, or 0 while the disk is not slow.
+        self.flush_ms = 0
+        self.burst_until = self.trusted_from = self.calm_from = 0.0
+        self.last_tick: float | None = None
+        self.slow_probes: list[tuple[float, float]] = []
+
+    def tick(self, now: float, probes: list[tuple[float, float]]) -> None:
+        """`probes` has the start and the end of each probe that has succeeded since the last tick."""
+        if self.last_tick is not None and now - self.last_tick > TICK_SECONDS + LATE_TICK_SECONDS:
+            self.trusted_from = now + DISTRUST_SECONDS
+        self.last_tick = now
+        self.slow_probes = [(end, took) for end, took in self.slow_probes if now - end <= SLOW_WINDOW_SECONDS]
+        for start, end in probes:
+            if start < self.trusted_from:
+                continue
+            if end - start >= SUSPECT_FLUSH_SECONDS:
+                self.burst_until = now + BURST_SECONDS
+            if end - start >= SLOW_FLUSH_SECONDS:
+                self.slow_probes.append((end, end - start))
+                self.calm_from = now + CALM_SECONDS
+        durations = sorted(took for _, took in self.slow_probes)
+        if now >= self.calm_from:
+            self.flush_ms = 0
+        elif not self.flush_ms and sum(min(took, MOST_COUNTED_SECONDS) for took in durations) >= SLOW_TOTAL_SECONDS:
+            self.flush_ms = round(1000 * durations[len(durations) // 2])
+
+    def wants_burst(self, now: float) -> bool:
+        """A disk that is known to be slow is spared the additional writes."""
+        return not self.flush_ms and now < self.burst_until
+
+
 class Probe:
     """Overwrites one block of a file without a name, again and again."""
 
@@ -89,6 +140,8 @@ class Probe:
         self.finished = 0
         self.pending: int | None = None
         self.has_error = False
+        self.timings: collections.deque[tuple[float, float]] = collections.deque()
+        self.hurry = threading.Event()
 
     def run(self) -> NoReturn:
         file = None
@@ -96,14 +149,17 @@ class Probe:
             self.pending = self.finished
             try:
                 file = file or tempfile.TemporaryFile(dir=self.directory)
+                start = time.monotonic()
                 os.pwrite(file.fileno(), os.urandom(4096), 0)
                 os.fdatasync(file.fileno())
+                self.timings.append((start, time.monotonic()))
                 self.has_error = False
             except OSError as error:
                 self.has_error = error.errno in DISK_ERRORS
             self.pending = None
             self.finished += 1
-            time.sleep(PROBE_INTERVAL_SECONDS)
+            time.sleep(BURST_INTERVAL_SECONDS)
+            self.hurry.wait(PROBE_INTERVAL_SECONDS - BURST_INTERVAL_SECONDS)
 
     def completed_writes(self) -> int | None:
         """Field 5 of the device's statistics (Documentation/block/stat.rst in Linux)."""
@@ -180,11 +236,13 @@ def delete_address(address: str) -> None:
             kernel.recv(4096)
 
 
-def tell_microcephd(line: str) -> None:
-    """The line is dropped if microcephd has exited, or has stopped reading."""
+def tell_microcephd(line: str) -> bool:
+    """Drops the line, and returns False, if microcephd has exited or has stopped reading."""
     with contextlib.suppress(OSError):
         os.set_blocking(1, False)
         os.write(1, f"{line}\n".encode())
+        return True
+    return False
 
 
 def lock_memory(libc: ctypes.CDLL) -> None:
@@ -223,6 +281,8 @@ class Guard:
         self.port = port
         self.probe = Probe(directory)
         self.verdict = Verdict()
+        self.slowness = Slowness()
+        self.reported_flush_ms = 0
         self.plan: dict[str, Any] | None = None
         # The supervisors that wait for the end of the fault. An earlier guard may have left any of them stopped.
         self.stopped: list[dict[str, Any]] | None = None
@@ -301,6 +361,19 @@ class Guard:
                 with self.listener.accept()[0] as connection:
                     connection.send(f"system disk: {fault}\n".encode())
 
+    def report_slowness(self) -> None:
+        """The port stays closed, because other guards consider every host with an open port unfit."""
+        timings = [self.probe.timings.popleft() for _ in range(len(self.probe.timings))]
+        now = time.monotonic()
+        self.slowness.tick(now, timings)
+        if self.slowness.wants_burst(now):
+            self.probe.hurry.set()
+        else:
+            self.probe.hurry.clear()
+        flush_ms = self.slowness.flush_ms
+        if flush_ms != self.reported_flush_ms and tell_microcephd(f"slow: {flush_ms}"):
+            self.reported_flush_ms = flush_ms
+
     def is_needed(self) -> bool:
         """Without microcephd, the guard stays during a fault, and for as long as the host can hold the virtual IP."""
         if self.probe.has_error or self.stopped:
@@ -326,6 +399,7 @@ class Guard:
                     self.plan = json.loads(lines[-1])
             self.verdict.tick(self.probe.pending, self.probe.has_error, self.probe.completed_writes())
             self.report()
+            self.report_slowness()
 
 
 def main() -> NoReturn:

@@ -33,7 +33,12 @@ export class SystemDiskWatch implements Resident {
 
   constructor(node: NodeContext) {
     this.#node = node;
-    this.#guard = new DiskGuard(node.settings.stateDir, node.log, () => this.#stepAside());
+    this.#guard = new DiskGuard(
+      node.settings.stateDir,
+      node.log,
+      () => this.#stepAside(),
+      (flushMs) => node.cluster?.reportSlowDisk(flushMs),
+    );
     this.#planTask = new PeriodicTask(
       (signal) => this.#updatePlan(signal),
       (error) => node.log.warn({ error: messageOf(error) }, "could not update the guard of the system disk"),

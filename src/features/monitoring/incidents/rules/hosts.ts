@@ -11,6 +11,7 @@ import {
   withDiskFaults,
 } from "../../../cluster/services/system-disk/dependable-voters.ts";
 import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
+import { slowDisksText } from "../../../storage/capacity/survival.ts";
 import { listed } from "../../../storage/capacity/words.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { healingOf } from "../healing.ts";
@@ -303,6 +304,8 @@ function isFailingOver(situation: Situation, service: ServiceFacts): boolean {
 function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: Text): Text | null {
   const obstacle = takeoverObstacle(situation, gateways);
   if (obstacle !== null) return obstacle;
+  const slow = slowTakeover(situation, gateways);
+  if (slow !== null) return slow;
   const data = situation.data();
   if (lastSeen === null || data?.state === "unknown" || isDataUnavailable(situation, data)) return null;
   return situation.now - Date.parse(lastSeen) < overdueFailoverMs
@@ -317,11 +320,24 @@ function takeoverObstacle({ mesh, health, voterDiskFaults }: Situation, services
   return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
 }
 
+/** No time can be announced while the majority of the voters or of the monitors needs a slow disk. Null otherwise. */
+function slowTakeover({ mesh: { members } }: Situation, services: Text): Text | null {
+  const isSlow = ({ slowSystemDisk }: MemberStatus): boolean => slowSystemDisk !== undefined;
+  const isFit = (one: MemberStatus): boolean => one.presence === "alive" && !one.notVoting && !isSlow(one);
+  const needed = [members.filter(({ voter }) => voter), members.filter((one) => one.services.includes("mon"))]
+    .filter((role) => 2 * role.filter(isFit).length <= role.length)
+    .flatMap((role) => role.filter(isSlow).map(({ name }) => name));
+  if (needed.length === 0) return null;
+  return say`Another {member|node} takes over the {host|node}'s ${services}, but that can take minutes longer than usual, because ${slowDisksText([...new Set(needed)])}.`;
+}
+
 /** When the services of a host that is down will run elsewhere. */
 function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, services: Text): Text {
   const { now, delays } = situation;
   const obstacle = takeoverObstacle(situation, services);
   if (obstacle !== null) return obstacle;
+  const slow = slowTakeover(situation, services);
+  if (slow !== null) return slow;
   const secondsAway = lastSeen === null ? 0 : (now - Date.parse(lastSeen)) / 1000;
   const wait = announcedTime(delays.moveService - secondsAway);
   return wait === null

@@ -53,6 +53,18 @@ it.each([
   expect(HOST_DOWN).toContain("No other member can take over");
 });
 
+it("announces no time for a takeover that needs a slow system disk", () => {
+  const facts = factsAfter(gateway(["n3"], ["n3"]), hostDead(3));
+  const members = facts.mesh.members.map((one) =>
+    one.name === "n2" ? { ...one, slowSystemDisk: { flushMs: 900, seconds: 5 } } : one,
+  );
+  const text = deriveIncidents({ ...facts, mesh: { ...facts.mesh, members } })
+    .map(textOf)
+    .join();
+  expect(text).toContain("minutes longer than usual, because the system disk of n2 is slow");
+  expect(text).not.toMatch(/takes over.* within/);
+});
+
 it("does not show HEALTH_OK while Ceph has not noticed the failed disk", () => {
   const facts = factsAfter(set({ voterDiskFaults: faults }));
   expect(shownHealth(facts.health, [], deriveIncidents(facts))?.status).toBe("HEALTH_WARN");

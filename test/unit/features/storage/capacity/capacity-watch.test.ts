@@ -1,7 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { evaluateNow } from "../../../../../src/ceph/placement/evaluate.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
 import { MemberWatch } from "../../../../../src/features/storage/capacity/capacity-watch.ts";
+import { headroomSummary } from "../../../../../src/features/storage/capacity/headroom-text.ts";
 import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
+import { survivalOf } from "../../../../../src/features/storage/capacity/survival.ts";
+import { survivalWords } from "../../../../../src/web/model/protection.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { snapshotOf } from "../../../../support/placement.ts";
 
@@ -33,7 +37,7 @@ class CountingWatch extends MemberWatch {
   }
 }
 
-function watchedMember(failedDisks: readonly string[] = []) {
+function watchedMember(failedDisks: readonly string[] = [], slowDisks: readonly string[] = []) {
   const usage = { usedBytes: 0, totalBytes: 1000 };
   const cephView = {
     stamp: "epoch 1",
@@ -51,6 +55,7 @@ function watchedMember(failedDisks: readonly string[] = []) {
     document: { view: () => ({ labels: {}, nodes: {}, settings: {} }) },
     presence: { stateOf: () => "alive" },
     voters: () => names,
+    slowDisks: { of: (peer) => (slowDisks.includes(peer) ? { flushMs: 900, seconds: 0 } : null) },
   });
   const watch = new CountingWatch(member, (voter) => failedDisks.includes(voter));
   watch.start();
@@ -106,6 +111,32 @@ describe("the capacity watch", () => {
     const { watch } = watchedMember(voters);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(watch.headroom().survives.text).toContain(text);
+  });
+
+  it("says in every view that a failover can last minutes if it needs a slow system disk", async () => {
+    const { watch } = watchedMember([], ["n2"]);
+    await vi.advanceTimersByTimeAsync(60_000);
+    const headroom = watch.headroom();
+    expect(headroom.survives).toMatchObject({
+      hosts: 1,
+      slowHosts: ["n2"],
+      text: "any one host; the interruption can last minutes, because the system disk of n2 is slow",
+    });
+    expect(headroomSummary(headroom)).toContain("any one host; the interruption can last minutes");
+    expect(survivalWords(headroom.survives)[1]).toContain("pause for minutes");
+  });
+
+  it.each([
+    [["n2"], undefined],
+    [["n2", "n6"], undefined],
+    [
+      ["n2", "n4"],
+      ["n2", "n4"],
+    ],
+  ])("names slow hosts only if a majority of five would need them: %j", (hosts, named) => {
+    const five = [...names, "n4", "n5"];
+    const daemons = { total: 5, inQuorum: five, slow: { hosts, voters: { hosts: five, needed: 3 } } };
+    expect(survivalOf(evaluateNow(snapshot, []).pools, daemons, (name) => name).slowHosts).toEqual(named);
   });
 
   it("stops promising when readings keep failing", async () => {
