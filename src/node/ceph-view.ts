@@ -52,6 +52,8 @@ const gapMs = 250;
 const callMs = 15_000;
 /** Ceph counts as not answering once a request has been pending for this long. A monitor election takes less time. */
 const silentAfterMs = 3_000;
+/** A member that has started needs up to this long to reach Ceph and the other members. */
+const firstContactMs = 30_000;
 
 /**
  * Caches Ceph's status and refreshes it in the background. Every read is therefore answered at once, together
@@ -88,6 +90,7 @@ export class CephView {
   /** When the last poll ended. */
   #polledAt = Number.NEGATIVE_INFINITY;
   #misses = 0;
+  #startedAt: number;
   /** The callers of `renewed`, each with the number of the poll that it waits for. */
   readonly #waiting = new Set<{ readonly poll: number; readonly resolve: () => void }>();
   #nextPoll = Promise.withResolvers<void>();
@@ -95,9 +98,11 @@ export class CephView {
 
   constructor(deps: CephViewDeps) {
     this.#deps = deps;
+    this.#startedAt = deps.steadyNow();
   }
 
   start(): void {
+    this.#startedAt = this.#deps.steadyNow();
     this.#stop = new AbortController();
     this.refresh();
   }
@@ -121,6 +126,11 @@ export class CephView {
     if (inQuorum * 2 <= last.monitors.total) return silentHealth(last);
     const counted = { ...last, monitors: { ...last.monitors, inQuorum } };
     return inQuorum >= last.monitors.total || this.#missesMonitor ? counted : withMonitorDown(counted);
+  }
+
+  /** True just after this member has started. An answer that is still missing is then not a sign of a fault. */
+  get isJustStarted(): boolean {
+    return this.#deps.steadyNow() - this.#startedAt < firstContactMs;
   }
 
   /** The names of the monitors in quorum, according to the last status. */

@@ -253,3 +253,13 @@ it("wakes who waits for the next look when that has ended, and asks no sooner fo
   await vi.advanceTimersByTimeAsync(1);
   expect(woken).toHaveBeenCalledOnce();
 });
+
+it("counts as just started for half a minute, whether or not Ceph can be asked", async () => {
+  answers = false;
+  await vi.advanceTimersByTimeAsync(20_000);
+  view.start();
+  await vi.advanceTimersByTimeAsync(29_000);
+  expect(view.isJustStarted).toBe(true);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(view.isJustStarted).toBe(false);
+});

@@ -50,6 +50,8 @@ export function verdictOf(status: StatusReport, addingOn: readonly string[] = []
     };
   }
   const [first] = incidents;
+  if (first?.code === "HEALTH_UNKNOWN")
+    return { tone: "info", label: "Checking", sentence: first.plain?.title ?? first.title, more: [] };
   if (first !== undefined) {
     const tone = first.severity === "error" ? "error" : "warning";
     return {

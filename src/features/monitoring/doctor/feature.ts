@@ -153,6 +153,7 @@ function cephFindings(
     severity: "HEALTH_ERR",
     summary: "Ceph has not responded since microcephd started",
   };
+  if (health === null && hasCode(ours, "HEALTH_UNKNOWN")) return [];
   const checks = (health?.checks ?? [unheard]).map((check) => checkCondition(check));
   const isRepeated = ({ code }: Condition): boolean =>
     code.endsWith("FULL") &&

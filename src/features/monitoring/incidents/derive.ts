@@ -13,7 +13,7 @@ import {
   noDisks,
   systemDisks,
 } from "./rules/ceph.ts";
-import { daemons, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
+import { daemons, justStarted, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
 import { disks } from "./rules/disks.ts";
 import { damagedRanks } from "./rules/file-systems.ts";
 import {
@@ -43,6 +43,7 @@ const rules: readonly Rule[] = [
   silentHosts,
   votersWithFailedDisks,
   disconnectedHosts,
+  justStarted,
   noLeader,
   rollback,
   noMonitors,

@@ -1,5 +1,5 @@
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import type { Condition } from "../../../health/condition.ts";
+import { type Condition, hasCode } from "../../../health/condition.ts";
 import { isHung } from "../../../health/osd-faults.ts";
 import { say, type Text } from "../../../health/text.ts";
 import type { Incident } from "./contract.ts";
@@ -69,7 +69,9 @@ export function situationOf(facts: IncidentFacts): Situation {
 /** A member is suspect after one lost packet, and while this daemon starts, so Ceph must confirm the suspicion. */
 function isSilent(member: MemberStatus, facts: IncidentFacts): boolean {
   if (member.presence !== "suspect") return member.presence !== "alive";
-  return (member.voter && facts.mesh.lease.quorum === "lost") || daemonsUp(member, facts).includes(false);
+  return (
+    (member.voter && hasCode(facts.conditions, "QUORUM_LOST")) || daemonsUp(member, facts).includes(false)
+  );
 }
 
 /** Whether only microcephd is gone: Ceph has had the time to miss the member's daemons, and does not. */

@@ -1,5 +1,5 @@
 import { cephChecks, checkCondition } from "../../../health/ceph-checks.ts";
-import type { Condition } from "../../../health/condition.ts";
+import { type Condition, hasCode } from "../../../health/condition.ts";
 import type { IncidentFacts } from "./facts.ts";
 
 const daemonName = /\b(?:osd\.\d+|(?:mon|mgr|mds|client)\.[\w.-]*\w)/;
@@ -15,7 +15,8 @@ export function symptomsOf({ conditions, health, details, mesh }: IncidentFacts)
     severity: "HEALTH_ERR",
     summary: "no monitor has answered this node yet",
   };
-  const checks = health?.checks ?? (mesh.cluster?.fsid ? [unheard] : []);
+  const isAnswerDue = mesh.cluster?.fsid && !hasCode(conditions, "HEALTH_UNKNOWN");
+  const checks = health?.checks ?? (isAnswerDue ? [unheard] : []);
   const cephs = checks.flatMap((check) => {
     const lines = cephChecks[check.code]?.isPerDaemon ? (details[check.code] ?? []) : [];
     if (lines.length > 0)

@@ -8,7 +8,7 @@ import { protectionSummary } from "../../protection/backup/backup-text.ts";
 import { mirrorSummary } from "../../protection/replication/status-text.ts";
 import { incidentLines } from "../incidents/incident-lines.ts";
 import { deploymentSummary, healthSummary } from "./deployment-summary.ts";
-import { statusOverview } from "./overview.ts";
+import { isQuorumAwaited, statusOverview } from "./overview.ts";
 import { waitreadyCommand } from "./waitready-command.ts";
 
 export const commands: CliCommand[] = [
@@ -23,7 +23,7 @@ async function showStatus(session: Session): Promise<void> {
   if (session.format === "table" && !session.io.stdout.isTTY) {
     // Scripts and charms read MicroCeph's layout, and its words where there is no cluster yet.
     if (report.cluster === null) throw notInitialized(report.self.state);
-    if (report.lease.quorum === "lost" && !isElecting(report)) {
+    if (report.lease.quorum === "lost" && !isElecting(report) && !isQuorumAwaited(report)) {
       session.tell(
         "Warning: no quorum: a majority of the voters is unreachable, so the cluster cannot make changes.",
         line,

@@ -30,6 +30,14 @@ const monitorsSilent = defineCondition({
   advice: say`if the monitor stores are lost on every {host|node}, ${run("previewMonitorRebuild")}`,
 });
 
+const healthUnknown = defineCondition({
+  code: "HEALTH_UNKNOWN",
+  severity: "info",
+  isLocal: true,
+  problem: say`the health of the cluster is not known yet, because {microcephd|the software} has only just started on ${thisNode}`,
+  advice: say`check again in half a minute`,
+});
+
 const voterStopped = defineCondition<string>({
   code: "VOTER_STOPPED",
   severity: "error",
@@ -61,12 +69,17 @@ const missesShown = 4;
 export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatus): Condition[] {
   const { lease } = mesh;
   const found: Condition[] = [];
-  if (isElecting(mesh)) found.push(electing.raise());
-  else if (lease.quorum === "lost") found.push(quorumLost.raise(lease.lostSince ?? null));
   const hasCeph = cluster !== null && fsidOf(cluster.journal.entries()) !== null;
+  const isJustStarted = cluster?.cephView.isJustStarted === true;
+  const awaitsCeph = isJustStarted && hasCeph && cluster.cephView.health === null;
+  const awaitsQuorum = isJustStarted && isQuorumUnknown(mesh);
+  if (awaitsCeph || awaitsQuorum) found.push(healthUnknown.raise());
+  if (lease.quorum === "lost" && !awaitsQuorum)
+    found.push(isElecting(mesh) ? electing.raise() : quorumLost.raise(lease.lostSince ?? null));
   if (
     lease.quorum === "ok" &&
     hasCeph &&
+    !awaitsCeph &&
     cluster.cephView.misses >= missesShown &&
     publishedWitnesses(cluster) === null
   ) {
@@ -79,4 +92,11 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
   if (cluster !== null && lease.quorum === "ok") found.push(...voterChangeConditions(cluster, lease.holder));
   if (loop.slow) found.push(eventLoopSlow.raise());
   return cluster === null ? found : [...found, ...documentConditions(cluster)];
+}
+
+/** True if this node has not seen a leader yet, and has not seen so many voters fail that there can be none. */
+function isQuorumUnknown({ lease, members }: MeshStatus): boolean {
+  const voters = members.filter(({ voter }) => voter);
+  const possible = voters.filter(({ presence }) => presence === "alive" || presence === "suspect");
+  return lease.quorum === "lost" && lease.epoch === null && possible.length * 2 > voters.length;
 }

@@ -2,7 +2,7 @@ import type { CephHealth } from "../../../api/contract/health.ts";
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../../cli/render/words.ts";
-import type { Severity } from "../../../health/condition.ts";
+import { hasCode, type Severity } from "../../../health/condition.ts";
 import { admissionText, openAdmissionWarning } from "../../cluster/mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../../cluster/mesh/status-text.ts";
 import { protectionRows } from "../../protection/backup/backup-text.ts";
@@ -37,7 +37,7 @@ const stateStyles: Readonly<Record<string, Style>> = {
 export function statusOverview(report: StatusReport, paint: Paint): string {
   const isSlow = report.health !== null && isOnlySlow(report);
   return [
-    quorumAlarm(report, paint),
+    isQuorumAwaited(report) ? "" : quorumAlarm(report, paint),
     heading(report, isSlow, paint),
     incidentLines(isSlow ? [] : (report.incidents ?? []), paint),
     notes(report, paint),
@@ -46,6 +46,11 @@ export function statusOverview(report: StatusReport, paint: Paint): string {
   ]
     .filter((part) => part !== "")
     .join("\n");
+}
+
+/** True if the daemon has only just started, and has not found that the quorum is lost. */
+export function isQuorumAwaited({ conditions }: StatusReport): boolean {
+  return hasCode(conditions, "HEALTH_UNKNOWN") && !hasCode(conditions, "QUORUM_LOST");
 }
 
 function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {

@@ -11,7 +11,7 @@ import {
   serviceName,
   servingNodes,
 } from "../service-effect.ts";
-import type { Cause, Rule, Situation } from "../situation.ts";
+import { type Cause, type Rule, type Situation, wordingOf } from "../situation.ts";
 import { isPaused } from "../symptoms.ts";
 
 const daemonTitles: Readonly<Record<string, string>> = {
@@ -19,6 +19,18 @@ const daemonTitles: Readonly<Record<string, string>> = {
   mgr: "manager",
   mds: "metadata server",
 };
+
+/** Without this notice, a node that knows nothing yet would list no incident, as if the cluster were healthy. */
+export const justStarted: Rule = ({ mesh, health }, open) =>
+  withCodes(open, "HEALTH_UNKNOWN").map((notice) => ({
+    id: `started:${mesh.self.name}`,
+    code: notice.code,
+    severity: "info",
+    ...wordingOf(notice),
+    data: health === null ? { state: "unknown", text: say`The state of your data is not known yet.` } : null,
+    local: true,
+    explains: [notice],
+  }));
 
 /** The voters have no leader, although most of them are online. */
 export const noLeader: Rule = ({ mesh }, open) => {
@@ -84,7 +96,7 @@ export const daemons: Rule = (situation) => {
   const missingMonitors = hasCode(symptoms, "MON_DOWN", "MONITORS_FEW") ? situation.missingMonitors : [];
   // A gateway that waits for blocked storage is a consequence of the blockage.
   const isStorageBlocked =
-    hasCode(symptoms, "PG_AVAILABILITY", "OSD_FULL", "NO_ANSWER") || isPaused(symptoms);
+    hasCode(symptoms, "PG_AVAILABILITY", "OSD_FULL", "NO_ANSWER", "HEALTH_UNKNOWN") || isPaused(symptoms);
   const probes = isStorageBlocked ? [] : withCodes(symptoms, notAnswering);
   return mesh.members.flatMap((member) => {
     const { id, handle } = member;

@@ -16,7 +16,14 @@ const longestIdleMs = (returnTimeoutMinutes + settlingMinutes) * 60_000;
 /** A host that is busy with starting its daemons can miss heartbeats for this long. */
 const longestBusyMs = 90_000;
 /** What busy hosts and starting daemons cause, besides the symptoms of daemons that are down. */
-const startSymptoms = ["QUORUM_LOST", "VOTER_SILENT", "EVENT_LOOP_SLOW", "LINK_BROKEN", ...noMonitors];
+const startSymptoms = [
+  "HEALTH_UNKNOWN",
+  "QUORUM_LOST",
+  "VOTER_SILENT",
+  "EVENT_LOOP_SLOW",
+  "LINK_BROKEN",
+  ...noMonitors,
+];
 
 type Excused = Required<Pick<Cause, "explains" | "absorbs">>;
 
