@@ -32,7 +32,10 @@ const hungAfterMs = 34_000;
 const takeDownAfterMs = hungAfterMs + 6_000;
 /** Counters can be wrong, so an OSD is taken down only while a probe of its disk has waited for this long. */
 const unansweredMs = 10_000;
-/** The placement groups are read at this interval, and more often while a disk stalls or Ceph does not answer. */
+/**
+ * The placement groups are read at this interval, and more often while a disk stalls, while Ceph does not answer, and
+ * after Ceph's state has changed. A reading proves nothing about an OSD that has started or recovered since.
+ */
 const historyIntervalMs = 600_000;
 const urgentHistoryIntervalMs = 60_000;
 const retryMs = 6_000;
@@ -60,6 +63,8 @@ export interface HungDiskDeps {
   readonly hungOsds: () => readonly number[];
   /** Whether the last OSD map that this node has seen lists the OSD as down. */
   readonly isDown: (osd: OsdId) => boolean;
+  /** A fingerprint that changes with the OSD map and with the states of the placement groups. */
+  readonly cephStamp: () => string;
   readonly report: (hung: readonly HungOsd[]) => void;
   readonly store: Pick<LocalStore, "get" | "put">;
   /** Sends SIGKILL. */
@@ -88,7 +93,8 @@ export class HungDiskWatch {
   readonly #probing = new Map<string, number>();
   readonly #failedProbes = new Map<string, { readonly at: number; readonly error: string }>();
   #history: GroupHistory | null = null;
-  #historyRead = { at: -Infinity, hasSucceeded: false };
+  /** `stamp` is null if the last reading has failed. */
+  #historyRead: { readonly at: number; readonly stamp: string | null } = { at: -Infinity, stamp: null };
   #hasSampled = false;
   #judgedAt = -Infinity;
   /** These three are by the uuid of each OSD. */
@@ -152,13 +158,14 @@ export class HungDiskWatch {
    */
   async recordGroups(call: CallOptions): Promise<void> {
     const at = this.#deps.steadyNow();
-    const isUrgent = !this.#historyRead.hasSucceeded || this.#stalls(retryMs).length > 0;
+    const stamp = this.#deps.cephStamp();
+    const isUrgent = this.#historyRead.stamp !== stamp || this.#stalls(retryMs).length > 0;
     const intervalMs = isUrgent ? urgentHistoryIntervalMs : historyIntervalMs;
     if (this.#parts.length === 0 || at - this.#historyRead.at < intervalMs) return;
-    this.#historyRead = { at, hasSucceeded: false };
+    this.#historyRead = { at, stamp: null };
     const { placement, store, now } = this.#deps;
     const groups = this.#record(await placement.read(call)).toStored();
-    this.#historyRead = { at, hasSucceeded: true };
+    this.#historyRead = { at, stamp };
     // The time is rounded down, so that unchanged readings are rarely written.
     const readAt = now() - (now() % (maxStoredAgeMs / 2));
     const stored = { osds: this.#parts.map(({ uuid }) => uuid), readAt, groups };
@@ -276,6 +283,7 @@ export function watchHungDisks(member: MemberContext): { watch: HungDiskWatch; r
     layersOf,
     hungOsds: () => hungOsds(member),
     isDown: (osd) => member.cephView.osds?.get(osd)?.up === false,
+    cephStamp: () => member.cephView.stamp,
     report: (hung) => member.reconcilers.reportHungDisks(hung),
     store,
     kill: (pid) => process.kill(pid, "SIGKILL"),

@@ -98,6 +98,7 @@ async function startWatch(): Promise<void> {
     hungOsds: () => world.others,
     // The node's view of the OSD map lags.
     isDown: () => false,
+    cephStamp: () => String(current.epoch),
     report: (hung) => {
       reported = hung;
     },
@@ -154,6 +155,20 @@ describe("a disk that hangs", () => {
     await writeFile(join(node.deps.paths.dataDir("osd", 3), "fsid"), "new\n");
   };
 
+  const readAroundOsdStart = async (): Promise<void> => {
+    current = { ...snapshot, epoch: snapshot.epoch - 1 };
+    await watch.recordGroups({});
+    current = snapshot;
+    world.now += 60_000;
+    await watch.recordGroups({});
+  };
+
+  it("reads the placement groups rarely while Ceph's state stays the same", async () => {
+    world.onRead = vi.fn(async () => undefined);
+    for (; world.now < 600_000; world.now += 60_000) await watch.recordGroups({});
+    expect(world.onRead).toHaveBeenCalledOnce();
+  });
+
   it("stores a reading only if it has changed", async () => {
     const put = vi.spyOn(store, "put");
     await readAndRestart();
@@ -164,6 +179,7 @@ describe("a disk that hangs", () => {
   it.each<[string, () => Promise<void>, string[]]>([
     ["no reading", async () => undefined, []],
     ["an earlier reading", () => watch.recordGroups({}), takenDown],
+    ["OSDs that have started a minute ago", readAroundOsdStart, takenDown],
     ["a reading from before microcephd restarted", readAndRestart, takenDown],
     ["a reading from hours before a restart", () => readAndRestart(passHours), []],
     ["a reading that may be of another cluster", () => readAndRestart(replaceOsd), []],
