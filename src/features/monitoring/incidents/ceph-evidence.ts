@@ -27,7 +27,7 @@ export interface Observation {
   /** The number of missing copies of objects. */
   readonly degraded: number;
   readonly snapshot: PlacementSnapshot | null;
-  /** The UUID of each member's OSD, by the OSD's number. Needed only while Ceph reports RECENT_CRASH. */
+  /** The UUID of each member's OSD, by the OSD's number, without purged OSDs. Not needed while Ceph is healthy. */
   readonly uuids: ReadonlyMap<number, string>;
   /** The handles of the members that are in a maintenance that has set `noout`. */
   readonly nooutHosts: readonly string[];
@@ -61,6 +61,8 @@ export class CephEvidence {
   #detailsKey = "";
   /** The OSDs with a damaged copy, for each inconsistent placement group. */
   readonly #damage = new Map<string, readonly number[]>();
+  /** The UUID of each OSD at the last update. */
+  #uuids: Observation["uuids"] = new Map();
   readonly #downSince = new Map<number, number>();
   #healing: { readonly osds: string; readonly epoch: number; readonly isPossible: boolean } | null = null;
   #markOutSeconds: number | null = null;
@@ -84,15 +86,6 @@ export class CephEvidence {
 
   damagedGroups(osd: number): string[] {
     return [...this.#damage].flatMap(([group, osds]) => (osds.includes(osd) ? [group] : []));
-  }
-
-  /** An OSD keeps its number when its disk is replaced, but the new disk is not to blame. */
-  forgetDamage(osd: number): void {
-    for (const [group, osds] of this.#damage)
-      this.#damage.set(
-        group,
-        osds.filter((other) => other !== osd),
-      );
   }
 
   get formerCrashes(): string[] {
@@ -129,6 +122,7 @@ export class CephEvidence {
   async update(seen: Observation, deps: EvidenceDeps, call: CallOptions): Promise<void> {
     for (const osd of this.#downSince.keys()) if (!seen.downOsds.includes(osd)) this.#downSince.delete(osd);
     for (const osd of seen.downOsds) if (!this.#downSince.has(osd)) this.#downSince.set(osd, seen.now);
+    this.#forgetReplacedDisks(seen);
     this.#noteRecovery(seen);
     this.#noteMaintenance(seen);
     const since = Math.min(this.#unavailable?.since ?? seen.now, seen.now);
@@ -137,6 +131,14 @@ export class CephEvidence {
     this.#attributeCrashes(seen);
     await this.#predictHealing(seen, deps, call);
     await this.#locateDamage(deps, call);
+  }
+
+  /** An OSD keeps its number when its disk is replaced, but the new disk is not to blame. */
+  #forgetReplacedDisks({ uuids }: Observation): void {
+    const before = this.#uuids;
+    const isSameDisk = (osd: number): boolean => !before.has(osd) || before.get(osd) === uuids.get(osd);
+    for (const [group, osds] of this.#damage) this.#damage.set(group, osds.filter(isSameDisk));
+    this.#uuids = uuids;
   }
 
   #noteRecovery({ now, checks, downOsds, degraded }: Observation): void {

@@ -3,8 +3,7 @@ import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
 import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import { hasCode } from "../../../health/condition.ts";
-import { memberFacts, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
+import { memberFacts, namedMembers } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
@@ -60,8 +59,6 @@ export class MemberEvidence {
       ),
     ),
   );
-  /** The uuid of each OSD at the last update. */
-  #uuids = new Map<number, string>();
 
   constructor(capacity: MemberWatch) {
     this.capacity = capacity;
@@ -100,7 +97,6 @@ export class MemberEvidence {
     const { commands, placement, deps } = cluster.deps.cephNode;
     this.#timeStart();
     if (commands === null || health === null || health.answers === false) return;
-    if (health.checks.length > 0) this.#forgetReplacedDisks();
     const listInconsistent: EvidenceDeps["listInconsistent"] = async (group, call) => {
       const args = [...adminConnection(deps.paths), "list-inconsistent-obj", group];
       const { exitCode, stdout } = await deps.run("rados", args, {
@@ -127,7 +123,7 @@ export class MemberEvidence {
         downOsds: this.downOsds,
         degraded: health.recovery?.degraded ?? 0,
         snapshot,
-        uuids: hasCode(health.checks, "RECENT_CRASH") ? osdUuids(cluster) : new Map(),
+        uuids: health.checks.length > 0 ? osdUuids(cluster) : new Map(),
         nooutHosts: namedMembers(cluster).flatMap(({ handle }) =>
           maintainedOf(cluster.document, handle)?.noout ? handle : [],
         ),
@@ -153,14 +149,6 @@ export class MemberEvidence {
         ...cephView.maps.osds.flatMap(({ id, up }) => (up ? `osd.${id}` : [])),
       ],
     });
-  }
-
-  #forgetReplacedDisks(): void {
-    const { cluster } = this.capacity;
-    const current = osdHosts(cluster);
-    for (const [osd, uuid] of this.#uuids) if (!current.has(uuid)) this.evidence.forgetDamage(osd);
-    const osds = memberFacts(cluster).flatMap(([, facts]) => facts.osds);
-    this.#uuids = new Map(osds.map(({ osd, uuid }) => [osd, uuid]));
   }
 }
 

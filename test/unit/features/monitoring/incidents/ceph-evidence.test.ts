@@ -75,15 +75,24 @@ it("measures for how long data has been unavailable without a break", async () =
   expect(durations).toEqual([0, 0, 1, 2, 0, 0]);
 });
 
-it("withholds details that were read for another summary, and does not blame a replaced disk", async () => {
+it("withholds details that were read for another summary", async () => {
   const { deps } = recordingDeps();
   const evidence = new CephEvidence();
   await evidence.update({ ...calm, checks: damaged }, deps, {});
   expect(evidence.details(damaged)).toEqual({ PG_DAMAGED: [detail] });
   expect(evidence.details([{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary: "2 pgs" }])).toEqual({});
-  evidence.forgetDamage(3);
-  await evidence.update({ ...calm, checks: damaged }, deps, {});
-  expect(evidence.damagedGroups(3)).toEqual([]);
+});
+
+it.each<[string, string | null, string[]]>([
+  ["is kept", "old", ["2.2"]],
+  ["is purged", null, []],
+  ["is replaced", "new", []],
+])("attributes a damaged copy correctly if the disk %s", async (_, later, groups) => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  for (const uuid of ["old", later])
+    await evidence.update({ ...calm, checks: damaged, uuids: new Map(uuid ? [[3, uuid]] : []) }, deps, {});
+  expect(evidence.damagedGroups(3)).toEqual(groups);
 });
 
 it("attributes a crash to the disk that the OSD had at that time", async () => {
