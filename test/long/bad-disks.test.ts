@@ -265,6 +265,11 @@ rootSuite("a share on bad disks", "block devices", () => {
       const [holder, ...others] = await holders();
       process.stderr.write(`The disk of ${host} is full, and ${holder} has the address.\n`);
       expect(others).toEqual([]);
+      await incidents.only(
+        othersThan(host)[0] ?? "",
+        "SYSTEM_DISK_FULL",
+        `The system disk of ${host} is full`,
+      );
     } finally {
       await lab.drain(host);
     }

@@ -13,7 +13,7 @@ const expectedCodes: Readonly<Record<FaultName, readonly string[] | null>> = {
   cable: ["HOST_DOWN"],
   pause: ["HOST_DOWN"],
   "one-way": ["LINK_BROKEN"],
-  "full-disk": ["SYSTEM_DISK_FULL", "MON_DOWN"],
+  "full-disk": ["SYSTEM_DISK_FULL"],
   "system-dead": ["SYSTEM_DISK_FAILED"],
   "system-hang": ["SYSTEM_DISK_FAILED"],
   "disk-dead": ["DISK_FAILED"],

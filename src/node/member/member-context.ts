@@ -226,6 +226,8 @@ export interface ReconcilersContext {
   reportOtherDisks(disks: readonly OtherDisk[]): void;
   /** Publishes which OSDs of this node have a disk that hangs. */
   reportHungDisks(hung: readonly HungOsd[]): void;
+  /** Publishes whether the file system of the state directory is full. */
+  reportFullDisk(isFull: boolean): void;
   /** Publishes which OSDs of offline members are on this node's disks. */
   reportFoundDisks(found: readonly FoundDisks[]): void;
 }

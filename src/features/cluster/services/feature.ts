@@ -11,6 +11,7 @@ import { serviceJob } from "../../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { probeConditions, probeServices } from "./probes.ts";
 import { removeDaemons } from "./reconcilers.ts";
+import { fullDiskConditions, watchFreeSpace } from "./system-disk/free-space.ts";
 import { slowDiskConditions } from "./system-disk/slow-conditions.ts";
 import { SystemDiskWatch } from "./system-disk/watch.ts";
 
@@ -19,10 +20,11 @@ export const feature: Feature<typeof serviceEndpoints> = {
   endpoints: serviceEndpoints,
   jobs: [serviceJob],
   resident: SystemDiskWatch,
-  reconcilers: (member) => [...removeDaemons(member), ...probeServices(member)],
+  reconcilers: (member) => [...removeDaemons(member), ...probeServices(member), ...watchFreeSpace(member)],
   conditions: ({ kinds, cluster }, { members }) => [
     ...probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
     ...slowDiskConditions(members),
+    ...fullDiskConditions(members, cluster?.document.view().nodes ?? {}),
   ],
   decisions: (_, leader) => ({
     planners: Object.fromEntries(

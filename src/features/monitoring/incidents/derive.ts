@@ -16,6 +16,7 @@ import {
 import { daemons, justStarted, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
 import { disks } from "./rules/disks.ts";
 import { damagedRanks } from "./rules/file-systems.ts";
+import { fullSystemDisks } from "./rules/full-disks.ts";
 import {
   disconnectedHosts,
   lostMajority,
@@ -43,6 +44,7 @@ const rules: readonly Rule[] = [
   silentHosts,
   votersWithFailedDisks,
   disconnectedHosts,
+  fullSystemDisks,
   justStarted,
   noLeader,
   rollback,

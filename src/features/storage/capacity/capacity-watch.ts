@@ -223,7 +223,10 @@ export class MemberWatch {
         : [],
     );
     const checks = cluster.cephView.health?.checks ?? [];
-    const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks));
+    const { nodes } = cluster.document.view();
+    const reportsFullDisk = (id: string): boolean =>
+      ids.some((voter) => voter === id && nodes[voter]?.isSystemDiskFull);
+    const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks, reportsFullDisk));
     const online = voters.filter(({ presence }) => presence === "alive");
     const slow = members.flatMap(({ id, handle }) => (slowDiskOf(cluster, id) === null ? [] : handle));
     return {

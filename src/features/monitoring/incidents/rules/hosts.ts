@@ -255,7 +255,7 @@ function diskFaultOf(name: string, fault: SystemDiskFault): string {
 }
 
 /** A monitor aborts when it cannot write its store. */
-function monitorCrashes({ symptoms }: Situation, { handle }: MemberStatus): Condition[] {
+export function monitorCrashes({ symptoms }: Situation, { handle }: MemberStatus): Condition[] {
   return withCodes(symptoms, "RECENT_CRASH").filter(({ subject }) => subject.daemon === `mon.${handle}`);
 }
 
@@ -314,8 +314,17 @@ function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: 
 }
 
 /** Null if the voters can decide to move these services. */
-function takeoverObstacle({ mesh, health, voterDiskFaults }: Situation, services: Text): Text | null {
-  const members = withDiskFaults(mesh.members, (id) => voterDiskFaults.has(id), health?.checks ?? []);
+function takeoverObstacle(
+  { mesh, health, voterDiskFaults, conditions }: Situation,
+  services: Text,
+): Text | null {
+  const full = withCodes(conditions, "SYSTEM_DISK_FULL").map(({ subject }) => subject.member?.id);
+  const members = withDiskFaults(
+    mesh.members,
+    (id) => voterDiskFaults.has(id),
+    health?.checks ?? [],
+    (id) => full.includes(id),
+  );
   if (!lacksMajority(dependableVoters(members))) return null;
   return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
 }

@@ -9,6 +9,7 @@ import {
   condition,
   disk,
   factsAfter,
+  fullDisk,
   gateway,
   hostDead,
   member,
@@ -78,6 +79,17 @@ it("keeps independent causes apart", () => {
 
 it("does not blame a dead host for the monitor of another host", () => {
   expect(idsAfter(hostDead(3), monitorDown("n2"))).toEqual(["host:n3", "service:mon:n2"]);
+});
+
+it("blames full system disks for lost quorums only if the quorums need those hosts", () => {
+  const stalled = all(monitorsSilent, quorumLost(60));
+  expect(idsAfter(fullDisk("n1"), fullDisk("n2"), stalled)).toEqual(["system-disk:n1", "system-disk:n2"]);
+  expect(idsAfter(fullDisk("n2"), stalled).sort()).toEqual(["monitors", "quorum", "system-disk:n2"]);
+});
+
+it("does not blame a full system disk for another host's monitor, or for its own host's failure", () => {
+  expect(idsAfter(fullDisk("n2"), monitorDown("n3"))).toEqual(["system-disk:n2", "service:mon:n3"]);
+  expect(idsAfter(hostDead(2), fullDisk("n2"))).toEqual(["host:n2"]);
 });
 
 it("keeps reporting a failed disk while its host is off", () => {

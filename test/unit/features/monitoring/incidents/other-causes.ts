@@ -1,3 +1,4 @@
+import { lastErrorIn } from "../../../../../src/ceph/daemons/last-error.ts";
 import { linkConditions } from "../../../../../src/features/lifecycle/members/link-conditions.ts";
 import { checkTraits } from "../../../../../src/health/ceph-checks.ts";
 import { say, thisNode } from "../../../../../src/health/text.ts";
@@ -8,6 +9,7 @@ import {
   check,
   condition,
   crashes,
+  fullDisk,
   gateway,
   health,
   hostDead,
@@ -64,6 +66,10 @@ const filling = {
 };
 
 const reinstalled = condition("HOST_REINSTALLED", "n3 was reinstalled", { subject: { member: ref("n3") } });
+
+const refusedStart = lastErrorIn(
+  "2026-11-22T09:00:00.000+0000 7f3a -1 error: monitor data filesystem reached concerning levels of available storage space (available: 3% 600 MiB)\nyou may adjust 'mon data avail crit' to a lower value to make this go away (default: 5%)\n",
+);
 
 export const otherCauses: Case[] = [
   [
@@ -313,8 +319,38 @@ export const otherCauses: Case[] = [
       monitorDown("n2"),
       set({ exits: [{ member: ref("n2"), kind: "mon", error: "No space left on device" }] }),
     ),
-    "warning service:mon:n2 MON_DOWN",
-    "Free up space on the system disk of n2.",
+    "error system-disk:n2 SYSTEM_DISK_FULL",
+    "Free up space on n2",
+  ],
+  [
+    "a monitor that refuses to start on a nearly full disk",
+    all(monitorDown("n2"), set({ exits: [{ member: ref("n2"), kind: "mon", error: refusedStart }] })),
+    "error system-disk:n2 SYSTEM_DISK_FULL",
+    "available: 3%",
+  ],
+  [
+    "a full system disk on which the daemons could log nothing",
+    all(
+      fullDisk("n2"),
+      monitorDown("n2"),
+      crashes("mon.n2", 1),
+      gateway(["n2"]),
+      set({ exits: [{ member: ref("n2"), kind: "share", error: null }] }),
+    ),
+    "error system-disk:n2 SYSTEM_DISK_FULL",
+    "The system disk of n2 is full",
+    "The monitor on n2 is out of quorum.",
+    "All shares are offline.",
+  ],
+  [
+    "a full system disk of this node, which Ceph reports too",
+    all(
+      fullDisk("n1"),
+      check("MON_DISK_CRIT!", "mon n1 is very low on available space"),
+      condition("VOTER_SILENT", "etcd is silent"),
+      condition("DOCUMENT_DIFFERS", "cannot synchronise"),
+    ),
+    "error system-disk:n1 SYSTEM_DISK_FULL",
   ],
   [
     "monitors that lost their stores",

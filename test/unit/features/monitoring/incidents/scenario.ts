@@ -3,6 +3,7 @@
 import type { CephHealth } from "../../../../../src/api/contract/health.ts";
 import type { MemberStatus } from "../../../../../src/api/contract/mesh-status.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
+import { fullDiskConditions } from "../../../../../src/features/cluster/services/system-disk/free-space.ts";
 import type { DiskFacts, IncidentFacts } from "../../../../../src/features/monitoring/incidents/facts.ts";
 import { noStart } from "../../../../../src/features/monitoring/incidents/start-timer.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../../../src/health/condition.ts";
@@ -179,6 +180,12 @@ export const silent = (name: string, seconds = 120): Change =>
     member(name, { presence: "failed", lastSeen: secondsAgo(seconds) }),
     condition("MEMBER_FAILED", `${name} does not answer`),
   );
+
+/** The member has published that its system disk is full. */
+export const fullDisk =
+  (name: string): Change =>
+  (facts) =>
+    raised(...fullDiskConditions(facts.mesh.members, { [ref(name).id]: { isSystemDiskFull: true } }))(facts);
 
 export const hostDead = (number: number): Change =>
   all(
