@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { closest } from "../ids/closest.ts";
+import { shortestTtlSeconds } from "../state/etcd/etcd-arguments.ts";
 import { initialFormat } from "../version/formats.ts";
 import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
 import { readSettingsFile, splitArguments } from "./settings-file.ts";
@@ -107,7 +108,7 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
                            (default: the newest format)
   --lobby-port PORT        Port for join requests (default: 7443)
   --mesh-port PORT         Port for traffic between members (default: 7444)
-  --lease-ttl SECONDS      Time after which an unresponsive leader can be replaced (default: 10)
+  --lease-ttl SECONDS      Time after which an unresponsive leader can be replaced (default: 10; less than 8 counts as 8)
   --extra-ceph-config FILE ceph.conf fragment that overrides the generated configuration
   --runner KIND            How Ceph's daemons run: "process", or "systemd" for one systemd service each
                            (default: process; env: MICROCEPH_RUNNER)
@@ -274,7 +275,7 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
       oneOf(window, "the join window", ["shut", "closed", "open"]) !== "open" ||
       values["window-shut"] === true,
     extraCephConfig: values["extra-ceph-config"],
-    leaseTtlSeconds: wholeNumber(values["lease-ttl"], "--lease-ttl", 10, 2, 60),
+    leaseTtlSeconds: Math.max(wholeNumber(values["lease-ttl"], "--lease-ttl", 10, 2, 60), shortestTtlSeconds),
     lobbyPort,
     meshPort,
     interfaces: values.interface && interfaceNames(values.interface),

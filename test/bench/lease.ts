@@ -1,7 +1,6 @@
 // The leader dies: until another member holds the lease. Against a bare etcd with the same timers, whose leader,
 // or the client of it that holds a key with a TTL of 2 s, dies.
 import { setTimeout as delay } from "node:timers/promises";
-import { defaultTimers } from "../../src/state/etcd/etcd-arguments.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { EtcdCluster, type EtcdHost, until } from "../support/etcd-cluster.ts";
@@ -59,7 +58,7 @@ function killEtcd(lab: Lab, node: string): void {
 
 /** The same of three bare etcd: a candidate on another one takes the key as soon as it is gone. */
 async function bare(death: Death): Promise<number> {
-  const cluster = new EtcdCluster(defaultTimers);
+  const cluster = new EtcdCluster({ heartbeatMs: 200, electionMs: 1000 });
   try {
     const hosts = [1, 2, 3].map((number) => cluster.host(number));
     const voters = hosts.map(({ handle, peer }) => ({ handle, peer }));

@@ -374,7 +374,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.clusterEvents.presenceChanged(peer, state);
     this.quorum.refresh();
     this.#noteLosses();
-    if (state === "failed") this.voter.memberFailed(peer);
+    if (state === "failed" || state === "left") this.voter.memberFailed(peer);
     if (state === "suspect") this.reconcilers.links.memberSilent(peer);
     if (state === "alive") this.reconcilers.links.memberAnswers(peer);
     // Poll Ceph now. If the member has failed, its monitor may have failed too. Or this node may be the one that is cut

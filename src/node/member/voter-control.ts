@@ -52,6 +52,8 @@ export interface VoterControlDeps {
   readonly client: EtcdClient;
   /** Opens the etcd sockets for all voters and learners. */
   readonly updateVoterSockets: () => Promise<void>;
+  /** Called when a voter has been removed from etcd. */
+  readonly onRemoved: (voter: Handle) => void;
   /** Called once the cluster's key has been read, so that decisions can be signed. */
   readonly onKey: () => void;
   /** Checks and repairs this voter's etcd. Returns false if damage remains or cannot be ruled out. */
@@ -129,8 +131,12 @@ export class VoterControl {
           const members = await client.memberList();
           if (!members.some((member) => member.id === id)) return;
           await removeMember(client, name, { deadlineMs: voterTimeoutMs });
+          this.#deps.onRemoved(name);
         },
-        removeByHandle: (name, signal) => removeMember(client, name, { deadlineMs: voterTimeoutMs, signal }),
+        removeByHandle: async (name, signal) => {
+          await removeMember(client, name, { deadlineMs: voterTimeoutMs, signal });
+          this.#deps.onRemoved(name);
+        },
         addLearner: (name) => this.#addLearner(name),
         promote: (name, signal) => promoteLearner(client, name, { deadlineMs: voterTimeoutMs, signal }),
       },

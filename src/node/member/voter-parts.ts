@@ -1,5 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Controller } from "../../control/engine/controller.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
@@ -8,6 +9,7 @@ import { type ClusterKey, signWithClusterKey } from "../../mesh/identity/cluster
 import { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { PeerSockets } from "../../state/etcd/peer-sockets.ts";
+import { replaceRaftLeader } from "../../state/etcd/replace-raft-leader.ts";
 import { placeRestored } from "../../state/etcd/snapshot.ts";
 import { Decider } from "../../state/journal/decider.ts";
 import { JournalFeed } from "../../state/journal/journal-feed.ts";
@@ -37,6 +39,8 @@ export interface VoterParts {
   readonly control: VoterControl;
   readonly controller: Controller;
   readonly audit: EtcdAudit;
+  /** Has another Raft leader elected without delay, if the voter that has failed or left was the leader. */
+  readonly electWithout: (gone: Handle) => void;
   /** Removes the event listeners that connect these components. */
   readonly undo: () => void;
 }
@@ -127,6 +131,22 @@ export async function openParts(
   );
   /** Opens a socket for every other voter and learner. */
   const updateVoterSockets = (): Promise<void> => sockets.setVoters(otherVoters(runtime));
+  const electWithout = (gone: Handle): void => {
+    replaceRaftLeader(gone, {
+      etcd: client,
+      campaign: (member) => etcd.campaign(member),
+      isAlive: (voter) =>
+        otherVoters(runtime).some(
+          (other) => other.handle === voter && runtime.presence.stateOf(other.peer) === "alive",
+        ),
+      sleep: (ms) => sleep(ms, undefined, { ref: false }),
+    }).catch((error: unknown) =>
+      log.debug(
+        { error: messageOf(error) },
+        "could not start etcd's election early; etcd starts it by itself",
+      ),
+    );
+  };
   const onKey = hooks.wake;
   const isIntact = (): Promise<boolean> => audit.checkAll();
   const control: VoterControl = new VoterControl(runtime, {
@@ -134,6 +154,7 @@ export async function openParts(
     lease,
     client,
     updateVoterSockets,
+    onRemoved: electWithout,
     onKey,
     isIntact,
   });
@@ -173,7 +194,7 @@ export async function openParts(
     }),
   ];
   return {
-    ...{ etcd, sockets, client, lease, feed, decider, control, controller, audit },
+    ...{ etcd, sockets, client, lease, feed, decider, control, controller, audit, electWithout },
     undo: () => {
       for (const end of undo) end();
     },

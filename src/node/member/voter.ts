@@ -132,9 +132,11 @@ export class Voter {
 
   /**
    * Called when a member has failed or its daemon has exited. If that member holds the lease, the lease is
-   * revoked instead of left to expire.
+   * revoked instead of left to expire. If it is etcd's Raft leader, another one is elected without a timeout.
    */
   memberFailed(peer: PeerId): void {
+    const member = this.#runtime.journal.members().get(peer);
+    if (member) this.#parts?.electWithout(member.handle);
     this.#parts?.lease.revokeHolder(peer).catch((error) => {
       this.#runtime.deps.log.debug({ error: messageOf(error) }, "could not release the leader lease");
     });

@@ -17,8 +17,15 @@ export interface EtcdTimers {
  * The heartbeat interval is longer than etcd's default, because Raft heartbeats are most of an idle voter's work.
  * Heartbeats are tunnelled through microcephd. Each heartbeat therefore wakes microcephd twice on the Raft leader and
  * twice on each follower.
+ *
+ * The election timeout is longer than etcd's default too, because a voter neither sends nor answers heartbeats while it
+ * flushes its log. On an SD card or a busy hard disk, a flush takes seconds. With a shorter timeout, a majority that
+ * needs such a voter never keeps a leader. `replaceRaftLeader` avoids the wait when the leader has really failed.
  */
-export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 1000 };
+export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 5000 };
+
+/** etcd raises the TTL of a lease to one and a half election timeouts. */
+export const shortestTtlSeconds: number = Math.ceil((1.5 * defaultTimers.electionMs) / 1000);
 
 /** The database size above which etcd refuses writes. The journal is small, so etcd's default of 2 GiB is enough. */
 const quotaBytes = 2 * 1024 * 1024 * 1024;

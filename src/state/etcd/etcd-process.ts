@@ -21,9 +21,9 @@ import {
 import { EtcdClient } from "./etcd-client.ts";
 import { EtcdDirectory, logFile } from "./etcd-directory.ts";
 import { type ExitCause, exitCauseOf, fatalLines } from "./exit-cause.ts";
-import { electLoneVoter } from "./lone-voter.ts";
 import { identify } from "./proc-identity.ts";
 import { servesPeers } from "./serves-peers.ts";
+import { electLoneVoter, sendTimeoutNow } from "./timeout-now.ts";
 import { etcdUpgradeObstacle } from "./upgrade-check.ts";
 
 export interface EtcdProcessOptions {
@@ -193,6 +193,11 @@ export class EtcdProcess {
     await this.#check();
   }
 
+  /** Makes this etcd, whose member ID is `member`, start a Raft election without waiting for its election timeout. */
+  async campaign(member: string): Promise<void> {
+    await sendTimeoutNow(this.peerSocketPath(this.#options.name), this.#version?.text ?? "", () => member);
+  }
+
   /** Moves the data aside, so that the next start joins as a new member. etcd must be stopped. */
   async setDataAside(now: Date): Promise<void> {
     if (!this.#stopping) throw new Error("etcd still runs");
@@ -275,10 +280,18 @@ export class EtcdProcess {
     this.#pauseMs = Math.min(pauseMs * 2, this.#restartMs.longest);
     this.#restartTimer = setTimeout(() => {
       if (this.#stopping) return;
-      this.#spawn().catch((error: unknown) => {
-        this.#log.error({ error: messageOf(error) }, "etcd could not be restarted");
-        if (!this.#stopping) this.#restartLater(this.#pauseMs);
-      });
+      this.#spawn().then(
+        () =>
+          this.#untilRunning().then(
+            () => this.#electAlone(),
+            // The listeners of `onExit` report why etcd has ended.
+            () => undefined,
+          ),
+        (error: unknown) => {
+          this.#log.error({ error: messageOf(error) }, "etcd could not be restarted");
+          if (!this.#stopping) this.#restartLater(this.#pauseMs);
+        },
+      );
     }, pauseMs);
     this.#restartTimer.unref();
   }

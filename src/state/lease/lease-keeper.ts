@@ -52,6 +52,11 @@ const retryMs = { first: 200, longest: 2000 };
 /** The delay before a failed renewal is retried. */
 const renewRetryMs = 100;
 /**
+ * The part of the TTL that one attempt to renew the lease may take. An etcd without a Raft leader holds a renewal for
+ * a whole election timeout, even if a leader is elected sooner.
+ */
+const renewalShare = 1 / 4;
+/**
  * These two times apply when this node revokes a failed leader's lease. `revokeReadMs` is the deadline for reading the
  * lease, and `revokeRetryMs` is the delay between attempts.
  */
@@ -299,7 +304,7 @@ export class LeaseKeeper {
     // must be emitted when half of the lease's TTL has passed without a renewal, and `lost` when the whole TTL has
     // passed.
     const until = own.shakyEmitted ? own.renewal.sentAt + own.renewal.ttlMs : shakyAt(own.renewal);
-    const deadlineMs = Math.max(1, Math.ceil(until - sending.sentAt));
+    const deadlineMs = Math.max(1, Math.ceil(Math.min(until - sending.sentAt, sending.ttlMs * renewalShare)));
     try {
       const { ttlSeconds } = await this.#deps.etcd.leaseKeepAlive(lease.leaseId, { deadlineMs, signal });
       if (ttlSeconds <= 0) return "gone";

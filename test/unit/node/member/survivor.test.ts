@@ -212,7 +212,7 @@ describe("with real etcd", () => {
     await n2.kill();
     quorum = false;
     gone.add(other);
-    await until("n1 knows that it is alone", async () => (await seat.etcd())?.leads === false);
+    await until("n1 knows that it is alone", async () => (await seat.etcd())?.leads === false, 20_000);
     await one.pollNow();
     now += goneMs;
     await one.pollNow();

@@ -2,11 +2,8 @@ import { type IncomingMessage, request } from "node:http";
 import { z } from "zod";
 import { readBody } from "./read-body.ts";
 
-/**
- * The deadline for making a single-member etcd start its election early. Trying for longer is pointless, because etcd
- * elects itself after about a second anyway.
- */
-const deadlineMs = 500;
+/** The deadline for starting an election early. After a failure, etcd starts it by itself within a few seconds. */
+const deadlineMs = 2_000;
 const replyLimit = 64 * 1024;
 /**
  * The `MessageType` in etcd's raftpb that starts an election immediately (TimeoutNow, Raft dissertation section 3.10).
@@ -17,21 +14,35 @@ const timeoutNow = 14;
 const members = z.array(z.object({ id: z.string().regex(/^\d{1,20}$/) }));
 
 /**
- * Makes the only member of an etcd cluster elect itself now, instead of after its random election timeout. To do so, it
- * sends Raft's TimeoutNow message to the member's own peer socket. That is safe, because no other member votes. The
- * function does nothing if the cluster has other members, including learners. If the function throws, etcd still elects
- * itself after the timeout.
+ * Makes the only member of an etcd cluster elect itself now, instead of after its random election timeout. The function
+ * does nothing if the cluster has other members, including learners. If the function throws, etcd still elects itself
+ * after the timeout.
  */
-export async function electLoneVoter(socketPath: string, version: string): Promise<boolean> {
+export function electLoneVoter(socketPath: string, version: string): Promise<boolean> {
+  return sendTimeoutNow(socketPath, version, (ids) => (ids.length === 1 ? ids[0] : undefined));
+}
+
+/**
+ * Sends Raft's TimeoutNow message to the peer socket of the local etcd. If that etcd is a follower, it starts an
+ * election, and the other voters answer even if they still count on their leader. Raft is safe whenever an election
+ * starts, so a needless message costs only time.
+ * @param ownId picks the local etcd's ID from the IDs of all members, or returns undefined to send nothing
+ * @returns whether the message was sent
+ */
+export async function sendTimeoutNow(
+  socketPath: string,
+  version: string,
+  ownId: (ids: readonly string[]) => string | undefined,
+): Promise<boolean> {
   const signal = AbortSignal.timeout(deadlineMs);
   const list = await call({ socketPath, path: "/members", signal });
   const cluster = list.headers["x-etcd-cluster-id"];
   const found = members.parse(
     JSON.parse((await readBody(list, replyLimit)).replace(/"id":\s*(\d+)/g, '"id":"$1"')),
   );
-  const [only] = found;
-  if (only === undefined || found.length > 1 || typeof cluster !== "string") return false;
-  const id = BigInt(only.id);
+  const own = ownId(found.map((member) => member.id));
+  if (own === undefined || typeof cluster !== "string") return false;
+  const id = BigInt(own);
   const message = Buffer.from([...field(1, BigInt(timeoutNow)), ...field(2, id), ...field(3, id)]);
   const reply = await call({
     ...{ socketPath, path: "/raft", method: "POST", signal, body: message },
