@@ -171,7 +171,8 @@ export class EventLog {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#unwritten.length === 0 && this.#newCursors.size === 0 && this.#seq <= this.#reserved) return;
-    const reserved = Math.max(this.#reserved, this.#seq + block);
+    // Only a batch that reserves more numbers waits for the disk, so the reservation is not extended every time.
+    const reserved = this.#reserved - this.#seq < block / 2 ? this.#seq + block : this.#reserved;
     const events = this.#unwritten;
     try {
       this.#deps.ring.append({ events, cursors: this.#newCursors, reserved });

@@ -121,14 +121,17 @@ export class Observations {
 
   /**
    * Like `merge`, for observations that can be collected or fetched again after a crash. While the disk is full, they
-   * are kept in memory, and the next successful write stores them.
+   * are kept in memory, and the next successful write stores them. The members' facts change often, and every member
+   * collects its own again at its start, so a change of facts alone does not wait for the disk.
    */
   mergeRecoverable(items: readonly Observation[]): boolean {
+    const next = this.#mergedWith(items);
+    const areFacts = newIn(next, this.#saved).every(({ key }) => key.startsWith("node/"));
     try {
-      return this.merge(items);
+      return areFacts ? this.#store.withoutFlush(() => this.merge(items)) : this.merge(items);
     } catch (error) {
       if (!isMicrocephError(error, "DISK_FULL")) throw error;
-      return this.#adopt(this.#mergedWith(items));
+      return this.#adopt(next);
     }
   }
 

@@ -58,6 +58,12 @@ export class EventRing {
   }
 
   append(batch: RingBatch): void {
+    const isReserved = this.#store.get<number>(reservedKey) === batch.reserved;
+    if (isReserved) this.#store.withoutFlush(() => this.#write(batch));
+    else this.#write(batch);
+  }
+
+  #write(batch: RingBatch): void {
     const { db } = this.#store;
     this.#store.transaction(() => {
       const insert = db.prepare("INSERT OR REPLACE INTO events (seq, told, line) VALUES (?, ?, ?)");

@@ -63,11 +63,15 @@ export class LocalStore {
     });
   }
 
+  /** Stores a value. If the key already has this value, nothing is written, so the call does not wait for the disk. */
   put(key: string, value: Json): void {
     const text = JSON.stringify(value);
     withStoreErrors(this.path, () => {
       this.db
-        .prepare("INSERT OR REPLACE INTO kv (key, value, checksum) VALUES (?, ?, ?)")
+        .prepare(
+          `INSERT INTO kv (key, value, checksum) VALUES (?1, ?2, ?3)
+           ON CONFLICT DO UPDATE SET value = ?2, checksum = ?3 WHERE value != ?2 OR checksum != ?3`,
+        )
         .run(key, text, checksumOf(key, text));
     });
   }
@@ -109,6 +113,22 @@ export class LocalStore {
         this.#depth -= 1;
       }
     });
+  }
+
+  /**
+   * Runs the synchronous function `fn`, whose writes do not wait for the disk. They survive `kill -9`, but a power loss
+   * can undo them until the kernel or the next ordinary write has flushed the file. Use this for frequent writes that can
+   * be lost: a flush blocks the whole daemon, and takes seconds on a slow disk. Inside a transaction, it has no effect.
+   */
+  withoutFlush<T>(fn: () => T): T {
+    if (this.#depth > 0) return fn();
+    const before = Number(this.db.prepare("PRAGMA synchronous").get()?.synchronous);
+    this.db.exec("PRAGMA synchronous = NORMAL");
+    try {
+      return fn();
+    } finally {
+      this.db.exec(`PRAGMA synchronous = ${before}`);
+    }
   }
 
   /** The cluster format that a version of the daemon must support to open this file. */

@@ -41,6 +41,23 @@ function emitMany(log: EventLog, count: number): void {
 }
 
 describe("a stream of events", () => {
+  it("waits for the disk only when it reserves numbers, and always then", () => {
+    const log = start();
+    const flushed: unknown[] = [];
+    const put = store.put.bind(store);
+    vi.spyOn(store, "put").mockImplementation((key, value) => {
+      const isFull = store.db.prepare("PRAGMA synchronous").get()?.synchronous === 2;
+      if (key === "events/reserved" && isFull) flushed.push(value);
+      put(key, value);
+    });
+    for (let n = 0; n < 60; n += 1) {
+      emitMany(log, 10);
+      log.flush();
+      expect(flushed.at(-1)).toBe(store.get("events/reserved"));
+    }
+    expect(flushed).toHaveLength(2);
+  });
+
   it("is numbered without a gap and stamped", () => {
     const log = start();
     const at = "2023-11-14T22:13:20.000Z";

@@ -33,6 +33,28 @@ function flipIn(file: string, text: string): void {
 }
 
 describe("LocalStore", () => {
+  test("writes nothing when a key already has the value", () => {
+    withStore((store) => {
+      store.put("a", [1]);
+      const { size } = statSync(`${path}-wal`);
+      store.put("a", [1]);
+      expect(statSync(`${path}-wal`).size).toBe(size);
+      store.put("a", [2]);
+      expect(store.get("a")).toEqual([2]);
+    });
+  });
+
+  test("flushes again after writes without a flush, even if they throw", () => {
+    withStore((store) => {
+      const mode = () => store.db.prepare("PRAGMA synchronous").get()?.synchronous;
+      const [normal, full] = [1, 2];
+      expect(store.withoutFlush(mode)).toBe(normal);
+      expect(() => store.withoutFlush(() => store.db.exec("nonsense"))).toThrow();
+      expect(mode()).toBe(full);
+      expect(store.transaction(() => store.withoutFlush(mode))).toBe(full);
+    });
+  });
+
   test("keeps values over a reopen", () => {
     withStore((store) => {
       store.put("a/1", { x: [1, null, "é"] });
