@@ -14,6 +14,12 @@ import type { PaxosInterval } from "./paxos-interval.ts";
  */
 const electionTimeout = "mon_election_timeout";
 
+/**
+ * How long the election timeout stays short. A monitor with a slow disk cannot answer within the short timeout, so its
+ * election succeeds only when the default applies again.
+ */
+const shortElectionsMs = 4_000;
+
 type Monitor = MonStatus["monMap"]["monitors"][number];
 
 export interface ElectDeps {
@@ -49,22 +55,28 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   // Do nothing if the unreachable monitor could win an election against this monitor, and other members can still reach
   // its host. Both monitors would then shorten their timers, and would keep restarting each other's elections.
   if ((!before.electsByRank || other.rank < before.rank) && (await deps.isReached?.())) return false;
-  const elect = async (): Promise<boolean> => {
+  const wait = (ms: number): Promise<void> =>
+    pause(ms, undefined, { signal, ref: false }).catch(() => undefined);
+  const elect = async (): Promise<void> => {
     const now = await status();
     // An election that is already running still has the long timeout, so the future leader restarts it.
     if (now.quorum.includes(failed) || (leads && now.state === "electing")) await callElection(ask);
-    await pause(takeOverMs, undefined, { signal, ref: false }).catch(() => undefined);
-    return isWithout(await status(), failed);
+  };
+  const electQuickly = async (): Promise<void> => {
+    try {
+      await ask({ prefix: "config set", var: electionTimeout, val: ["1"] });
+      await elect();
+      await wait(Math.min(shortElectionsMs, takeOverMs));
+    } finally {
+      await ask({ prefix: "config unset", var: electionTimeout });
+    }
+    await wait(Math.max(0, takeOverMs - shortElectionsMs));
   };
   // Only the future leader shortens its timer. A peon with a shorter timer than its leader would abandon each election
   // before the leader has completed it.
-  if (!leads) return elect();
-  try {
-    await ask({ prefix: "config set", var: electionTimeout, val: ["1"] });
-    return await deps.paxosInterval.shortenDuring(elect);
-  } finally {
-    await ask({ prefix: "config unset", var: electionTimeout });
-  }
+  if (leads) await deps.paxosInterval.shortenDuring(electQuickly);
+  else await elect().then(() => wait(takeOverMs));
+  return isWithout(await status(), failed);
 }
 
 /** Makes a monitor start an election with its current timeout. */

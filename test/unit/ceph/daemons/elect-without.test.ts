@@ -62,7 +62,7 @@ beforeEach(() => {
 
 it("has the monitor elect at once, and gives it its usual time back", async () => {
   expect(await elect()).toBe(true);
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
+  expect(asked).toEqual([...timers("set").reverse(), "quorum enter", ...timers("unset")]);
   expect(tried).toEqual(["192.0.2.3:3300", "192.0.2.3:3300"]);
 });
 
@@ -81,14 +81,14 @@ it("does nothing about one that the others have gone on without", async () => {
 it("shortens the timer of a higher rank, too, where monitors elect by connectivity", async () => {
   strategy = 3;
   expect(await elect("n2")).toBe(true);
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
+  expect(asked).toEqual([...timers("set").reverse(), "quorum enter", ...timers("unset")]);
 });
 
 it("leaves the election to the lower rank where only the link is broken", async () => {
   [isReached, firstLives] = [true, false];
   expect([await elect("n2", [0, 2], "n1"), asked]).toEqual([false, []]);
   expect(await elect("n1")).toBe(true);
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
+  expect(asked).toEqual([...timers("set").reverse(), "quorum enter", ...timers("unset")]);
 });
 
 it("leaves a peon its timer, which must not fire before the leader's", async () => {
@@ -99,11 +99,11 @@ it("leaves a peon its timer, which must not fire before the leader's", async () 
 it("shortens the timer of the lowest rank that is left when those before it are silent, too", async () => {
   firstLives = false;
   await elect("n2");
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
+  expect(asked).toEqual([...timers("set").reverse(), "quorum enter", ...timers("unset")]);
 });
 
 it.each([
-  ["n1", [...timers("set"), "quorum enter", ...timers("unset").reverse()]],
+  ["n1", [...timers("set").reverse(), "quorum enter", ...timers("unset")]],
   ["n2", []],
 ])("lets only the next leader hurry an election that another has called: %s", async (self, expected) => {
   quorum = [];
