@@ -1,5 +1,7 @@
+import type { CallOptions } from "../../ceph/command/commands.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import type { EntryId, PeerId } from "../../ids/ids.ts";
+import type { Entry } from "../../state/journal/types.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Executor } from "../engine/controller.ts";
 import { because, done } from "../engine/done.ts";
@@ -14,6 +16,14 @@ const outdated =
 
 /** Errors that would recur if the deployment were retried on the same host. */
 const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADDRESS_UNAVAILABLE"] as const;
+
+/**
+ * The timeout of a Ceph command after an earlier one has timed out. It exceeds the lease's TTL, but the command cannot
+ * outlast the lease: its signal aborts it when half of the TTL has passed without a renewal.
+ */
+const slowCallMs = 20_000;
+
+type DaemonExecutor = (entry: Entry, signal: AbortSignal, call: CallOptions) => ReturnType<Executor>;
 
 /** Deploys a daemon of any kind to a host, and removes it. */
 export const daemonExecutors =
@@ -47,10 +57,29 @@ export const daemonExecutors =
       );
     };
 
-    const deploy: Executor = async (entry, signal) => {
+    /**
+     * The decisions whose last attempt ended because a Ceph command timed out. Every attempt would end like that if a
+     * needed monitor has a slow disk.
+     */
+    const timedOut = new Set<EntryId>();
+
+    /** Gives an executor the options for its Ceph commands. After a timeout, the commands get more time. */
+    const withCall =
+      (execute: DaemonExecutor): Executor =>
+      async (entry, signal) => {
+        const urgent = isAwaited(daemonBody.parse(entry.body).type);
+        const deadlineMs = Math.max(deps.callMs(), timedOut.delete(entry.id) ? slowCallMs : 0);
+        try {
+          return await execute(entry, signal, { deadlineMs, signal, urgent });
+        } catch (error) {
+          if (isMicrocephError(error, "DEADLINE_EXCEEDED") && "command" in error.data) timedOut.add(entry.id);
+          throw error;
+        }
+      };
+
+    const deploy: DaemonExecutor = async (entry, signal, call) => {
       const body = daemonBody.parse(entry.body);
       const kind = registry.daemon(body.type);
-      const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
       // If the desired state no longer includes this deployment, the decision is withdrawn even while its task hangs.
       // Otherwise the decision would block the next decision about the same daemon.
       const isDesired = (): boolean => isStillDesired(registry, body, entry.agent, deps.services());
@@ -91,10 +120,9 @@ export const daemonExecutors =
     };
 
     /** The host stops its daemon when it learns that this decision is done. */
-    const remove: Executor = async (entry, signal) => {
+    const remove: DaemonExecutor = async (entry, _signal, call) => {
       const body = daemonBody.parse(entry.body);
       const kind = registry.daemon(body.type);
-      const call = { deadlineMs: deps.callMs(), signal, urgent: isAwaited(body.type) };
       await kind.beforeRemoval?.(body.handle, ceph(), call);
       // If the host is offline and returns later, its daemon has no valid key and cannot run alongside its successor.
       const entity = kind.cephx?.entity(body);
@@ -102,5 +130,5 @@ export const daemonExecutors =
       return done(because(`removed ${body.type}.${body.handle}`, entry));
     };
 
-    return { [kinds.daemon]: deploy, [kinds.daemonOut]: remove };
+    return { [kinds.daemon]: withCall(deploy), [kinds.daemonOut]: withCall(remove) };
   };
