@@ -68,6 +68,8 @@ const versionDeadlineMs = 10_000;
 /** How long `start` waits for etcd to be running. */
 const runDeadlineMs = 10_000;
 const probeMs = 1000;
+/** etcd usually needs less than this to replay its log after a start. */
+const replayMs = 1_000;
 const bootstrapDeadlineMs = 15_000;
 const stopDeadlineMs = 5_000;
 const checkMs = 30_000;
@@ -323,7 +325,15 @@ export class EtcdProcess {
     await this.#directory.recordStarted(this.#version?.text ?? "");
   }
 
+  /** etcd ignores the request while it replays its log, so the request is sent again a moment later. */
   async #electAlone(): Promise<void> {
+    await this.#requestLoneElection();
+    setTimeout(() => {
+      if (!this.#stopping) void this.#requestLoneElection();
+    }, replayMs).unref();
+  }
+
+  async #requestLoneElection(): Promise<void> {
     const socket = this.peerSocketPath(this.#options.name);
     await electLoneVoter(socket, this.#version?.text ?? "").catch((error: unknown) =>
       this.#log.debug(

@@ -218,7 +218,7 @@ describe("with real etcd", () => {
     await one.pollNow();
     expect(remembered).toEqual(["wish"]);
     expect(seat.generation).toBe(5);
-    expect((await client.memberList()).map(({ name }) => name)).toEqual(["n1"]);
+    expect((await client.memberList(change)).map(({ name }) => name)).toEqual(["n1"]);
     await client.txn({ compare: [], success: [{ do: "put", key: "/x", value: "1" }], failure: [] });
   });
 });
