@@ -100,7 +100,7 @@ const mayServe = ({ leaving, rolePreference }: QuorumMember): boolean =>
  *   the fault tolerance.
  * - Add voters, and add monitors on members that are voters or become voters next. Growth starts only if enough members
  *   are alive to reach an odd count, because an even count tolerates no more failures than the odd count below it.
- *   No voter is added while an existing voter is absent.
+ *   No voter is added while an existing voter is absent, so an absent voter is removed before its successor is added.
  * - Replace lost members, one at a time, and only if a replacement is available.
  * - Remove surplus roles, and the roles of members that are leaving or giving them up: first monitors, then voters.
  *
@@ -134,7 +134,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
     );
     if (first && absent.length > 0) {
       // etcd would refuse the addition, so a lost voter has to be removed first.
-      const step = takeVoteFromLost(facts, absent, free, reasons);
+      const step = takeVoteFromLost(facts, absent, free, reasons) ?? takeVoteFromStopped(facts, absent);
       if (step) return planned(step);
       const names = absent.map(({ handle }) => handle).join(", ");
       reasons.push(`no voter is added while an existing voter is offline or does not vote: ${names}`);
@@ -232,6 +232,25 @@ function takeVoteFromLost(
     }
   }
   return null;
+}
+
+/**
+ * Removes an online voter that does not vote and is to give up its role. It would otherwise wait for a successor that
+ * cannot be added while it is a voter.
+ */
+function takeVoteFromStopped(facts: QuorumFacts, absent: Members): QuorumStep | null {
+  const stopped = absent.find(
+    (member) =>
+      member.alive &&
+      !mayServe(member) &&
+      member.leaving !== "dead" &&
+      member.peer !== facts.self &&
+      decideWithout(facts, "voter", member),
+  );
+  if (stopped === undefined) return null;
+  const { peer, handle } = stopped;
+  const reason = `${handle} is giving up its voter role and does not vote, so it is removed before its successor is added`;
+  return { kind: "voter-out", peer, handle, reason };
 }
 
 /**

@@ -15,10 +15,13 @@ interface Refusal extends Trouble {
   readonly retryAt: number;
 }
 
+/** The pause needs a limit, because a planner does not notice every repair, such as that of a network link. */
+const longestPauseMs = 6 * 3_600_000;
+
 /**
  * The decisions that were withdrawn after a refusal, and that a planner still proposes. The pause before each new
- * attempt doubles without a limit, so a refusal that lasts for years adds only about 25 entries to the journal. A
- * refusal is forgotten as soon as no planner proposes the decision, because the facts have then changed.
+ * attempt doubles up to `longestPauseMs`, because every attempt adds an entry to the journal. A refusal is forgotten as
+ * soon as no planner proposes the decision, because the facts have then changed.
  */
 export class Refusals {
   readonly #firstPauseMs: number;
@@ -52,7 +55,7 @@ export class Refusals {
   noteOutcome(entry: Entry, error: string | null, now: number): void {
     const before = this.#refusals.find((refusal) => isSame(refusal.entry, entry));
     const others = this.#refusals.filter((refusal) => refusal !== before);
-    const pauseMs = before === undefined ? this.#firstPauseMs : before.pauseMs * 2;
+    const pauseMs = before === undefined ? this.#firstPauseMs : Math.min(longestPauseMs, before.pauseMs * 2);
     const since = before?.since ?? now;
     this.#refusals =
       error === null ? others : [...others, { entry, error, since, pauseMs, retryAt: now + pauseMs }];

@@ -1,6 +1,6 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { bootstrapBody, kinds, monitorBody, monitorOutBody, voterBody, voterOutBody } from "../decisions.ts";
@@ -11,6 +11,12 @@ import { handOver } from "../engine/hand-over.ts";
 import { whileDesired } from "../services/still-desired.ts";
 import { continueAloneExecutor } from "./continue-alone.ts";
 import { renumberExecutor } from "./renumber.ts";
+
+/**
+ * How many attempts, of a minute each, a learner has to catch up. Withdrawing the decision discards the learner's data,
+ * so a host that needs longer never becomes a voter.
+ */
+const promotionAttempts = 10;
 
 /**
  * The executors for voters and monitors, plus those that features register. An executor is rerun from its start until
@@ -62,6 +68,9 @@ export function cephExecutors(
     }
   }
 
+  /** The last decision whose promotion etcd refused, and the number of its refused attempts. */
+  let lagging: { readonly entry: EntryId; readonly attempts: number } | null = null;
+
   const voter: Executor = async (entry, signal) => {
     const { handle, replaces } = voterBody.parse(entry.body);
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
@@ -104,6 +113,9 @@ export function cephExecutors(
     try {
       await deps.voters.promote(handle, signal);
     } catch (error) {
+      if (!isRefusal(error, signal)) throw error;
+      lagging = { entry: entry.id, attempts: lagging?.entry === entry.id ? lagging.attempts + 1 : 1 };
+      if (lagging.attempts < promotionAttempts) throw error;
       return withdrawIfRefused(error, "its etcd did not catch up with the voters");
     }
     return done(because(`${handle} is a voter`, entry));

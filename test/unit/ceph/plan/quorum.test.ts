@@ -138,6 +138,22 @@ describe("planSeats", () => {
     );
   });
 
+  it.each<Partial<QuorumMember>>([{ leaving: "moving" }, { rolePreference: "away" }])(
+    "removes a voter that does not vote and has %j before it adds the successor",
+    (going) => {
+      const next = (change: Record<number, Partial<QuorumMember>>, self = 1) => {
+        const all = members(4, (n) => ({ ...(n === 3 && { ...going, isNotVoting: true }), ...change[n] }));
+        const voters = [1, 2, 3].map(peer);
+        return planQuorum(facts({ self: peer(self), members: all, voters, monitors: null })).next;
+      };
+      expect(next({})).toMatchObject({ kind: "voter-out", handle: "n3" });
+      expect(next({ 4: { alive: false } }), "without a successor").toBeNull();
+      expect(next({ 2: { alive: false } }), "without a majority").toBeNull();
+      expect(next({ 3: { alive: false } }), "within the grace period").toBeNull();
+      expect(next({}, 3), "as the leader").toBeNull();
+    },
+  );
+
   it("removes a second lost voter before it adds a voter, which etcd would refuse", () => {
     const all = members(7, (n) => (n === 4 || n === 5 ? { alive: false, lost: true } : {}));
     const plan = planQuorum(facts({ members: all, voters: [1, 2, 3, 5].map(peer), monitors: null }));

@@ -277,16 +277,16 @@ describe("Controller", () => {
     expect(journal.entries).toHaveLength(1);
   });
 
-  it("repeats a refused decision ever more rarely, and reports it while it is proposed", async () => {
+  it("repeats a refused decision at intervals that grow to six hours, and reports it while it is proposed", async () => {
     const journal = new FakeJournal();
-    const dayMs = 86_400_000;
-    let days = 0;
+    const hourMs = 3_600_000;
+    let hours = 0;
     let isNeeded = true;
     const made: Controller = controller(journal, {
-      // Each run of the planner takes a day.
+      // Each run of the planner takes an hour.
       planner: async () => {
-        if (days < 5 * 365) {
-          days += 1;
+        if (journal.entries.length < 40 && hours < 1_000) {
+          hours += 1;
           made.wake();
         }
         return isNeeded ? [wanted("a")] : [];
@@ -295,19 +295,20 @@ describe("Controller", () => {
         a: async () => ({ state: "abandoned", reason: "no", cancelAcknowledged: false, isRefused: true }),
       },
       repeatMs: { first: 10_000, longest: 600_000 },
-      now: () => days * dayMs,
+      now: () => hours * hourMs,
     });
-    await expect.poll(() => days).toBe(5 * 365);
-    expect(journal.entries.length).toBeGreaterThan(20);
-    expect(journal.entries.length).toBeLessThan(30);
-    expect(made.troubles()).toMatchObject([{ entry: { kind: "a" }, error: "no", since: dayMs }]);
+    await expect.poll(() => journal.calls.at(-1)).toBe("abandoned 40-a");
+    // The pause reaches six hours after the thirteenth attempt.
+    expect(hours).toBeGreaterThan(27 * 6);
+    expect(hours).toBeLessThan(40 * 6);
+    expect(made.troubles()).toMatchObject([{ entry: { kind: "a" }, error: "no", since: hourMs }]);
 
     isNeeded = false;
     await expect.poll(() => made.troubles()).toEqual([]);
     // The facts have changed, so the long pause no longer applies.
-    const attempts = journal.entries.length;
+    hours += 1;
     isNeeded = true;
-    await journal.until(`open ${attempts + 1}-a`);
+    await journal.until("open 41-a");
   });
 
   it("waits no longer each time for what was undone in between", async () => {

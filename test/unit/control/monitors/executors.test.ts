@@ -376,17 +376,37 @@ describe("the addition of a voter", () => {
     expect(calls).toEqual(["take out n1"]);
   });
 
-  it("is withdrawn with its learner if etcd keeps refusing the promotion, although the agent has finished", async () => {
+  /** Has etcd refuse the promotion in nine attempts of one leader, and returns a function for its further attempts. */
+  async function lagBehind() {
     voterErrors = { promote: behind };
+    // This call also creates the entry.
+    await expect(run(kinds.voter, body)).rejects.toBe(behind);
+    const executors = cephExecutors(deps, []);
+    const attempt = async () => executors[kinds.voter]?.(entry, new AbortController().signal);
+    for (let count = 0; count < 9; count += 1) await expect(attempt()).rejects.toBe(behind);
+    return attempt;
+  }
+
+  it("keeps a learner that needs several minutes to catch up", async () => {
+    const attempt = await lagBehind();
+    voterErrors = {};
+    expect(await attempt()).toMatchObject({ state: "done" });
+    expect(calls).not.toContain("take out n1");
+  });
+
+  it("is withdrawn with its learner if etcd keeps refusing the promotion, although the agent has finished", async () => {
     acknowledges = false;
-    expect(await run(kinds.voter, body)).toMatchObject(refused(/did not catch up/));
-    expect(calls).toEqual(["learner n1", "handed", "order 5 to true", "take out n1"]);
+    const attempt = await lagBehind();
+    expect(await attempt()).toMatchObject(refused(/did not catch up/));
+    expect(calls.at(-1)).toBe("take out n1");
   });
 
   it("stays open until the learner is removed", async () => {
-    voterErrors = { promote: behind };
+    const attempt = await lagBehind();
     removalError = timeout;
-    await expect(run(kinds.voter, body)).rejects.toBe(timeout);
+    await expect(attempt()).rejects.toBe(timeout);
+    removalError = null;
+    expect(await attempt()).toMatchObject(refused(/did not catch up/));
   });
 
   it.each(["addLearner", "promote"])("stays open if the outcome of %s is unknown", async (step) => {
