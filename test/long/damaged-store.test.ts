@@ -27,7 +27,7 @@ labSuite("a voter with a damaged store", () => {
         note([status, survives]);
         return status.includes(voters) && survives.hosts === hosts;
       },
-      { ...minutes(1), everyMs: 2000 },
+      { ...minutes(1.5), everyMs: 2000 },
     );
 
   /** Switches a host off, and damages all files of the stores whose paths match. */

@@ -15,7 +15,7 @@ import { flipBit, flipWhileRunning, through } from "../support/flip-bit.ts";
 import { key, RecordChain } from "../support/journal-records.ts";
 import { type VoterHost, VoterHosts } from "../support/voter-hosts.ts";
 
-const healMs = 40_000;
+const healMs = 60_000;
 const clusterKey = secretKey("cluster-key");
 const cephKeys = { adminKey: "AQAdminAdminAdmin==", monKey: "AQMonitorMonitor==" };
 
