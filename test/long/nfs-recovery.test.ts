@@ -8,6 +8,7 @@ import { labSuite } from "../lab/support/lab-suite.ts";
 import { NfsPair } from "../lab/support/nfs-pair.ts";
 
 const unitDirectory = "/var/lib/microceph/supervisors/nfs.n1";
+const config = "/var/lib/microceph/data/nfs/ceph-n1/ganesha.conf";
 
 labSuite("two NFS gateways", () => {
   let nfs: NfsPair;
@@ -123,11 +124,17 @@ labSuite("two NFS gateways", () => {
       await lab.waitFor("the export to return", isListed, often);
     });
 
-    it("serve the other exports if ganesha rejects the settings of one", async () => {
+    it("start at once with an export that names a client in two spellings", async () => {
       const twice = ["--client", "192.0.2.1", "--client", "192.0.2.1/32"];
       await nfs.cluster.run("n1", "nfs", "export", "create", "/twice", "--fs", "home", ...twice);
-      const config = "/var/lib/microceph/data/nfs/ceph-n1/ganesha.conf";
       await nfs.lab.waitFor("the new export", () => nfs.lab.run("n1", ["grep", "/twice", config]), often);
+      await crashGateway();
+      await expectClientToContinue();
+      expect(await gatewayLog()).not.toContain("Fatal errors");
+    });
+
+    it("serve their exports if ganesha objects to a parameter", async () => {
+      await nfs.lab.run("n1", ["sed", "-i", "s/Enable_RQUOTA/No_Such_Parameter/", config]);
       await crashGateway();
       await expectClientToContinue();
     });

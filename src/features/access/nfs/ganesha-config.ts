@@ -2,6 +2,7 @@ import { z } from "zod";
 import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { ipAddress, isIpNetwork } from "../../../ids/address.ts";
+import { distinctClients } from "../../storage/share-volumes/common-clients.ts";
 import { clientAddress } from "../../storage/share-volumes/names.ts";
 import { type NfsIdentity, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
 
@@ -146,8 +147,8 @@ function exportBlock(one: NfsExport, user: string): string[] {
       ? []
       : [
           "\tCLIENT {",
-          // ganesha 9 rejects an export that lists a client twice.
-          `\t\tClients = ${[...new Set(one.clients)].map(client).join(", ")};`,
+          // ganesha 9 rejects an export that lists a client twice, even in different spellings.
+          `\t\tClients = ${distinctClients(one.clients).map(client).join(", ")};`,
           `\t\tAccess_Type = ${access};`,
           `\t\t${squash}`,
           "\t}",

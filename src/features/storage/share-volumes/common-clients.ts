@@ -1,4 +1,4 @@
-import { subnetCovers, subnetOf } from "../../../mesh/membership/cidr.ts";
+import { type Subnet, subnetCovers, subnetOf } from "../../../mesh/membership/cidr.ts";
 
 export const maxClients = 64;
 /** No client can connect from this address, because it is in the discard prefix (RFC 6666). */
@@ -22,9 +22,17 @@ export function commonClients(a: readonly string[], b: readonly string[]): strin
   return common.length === 0 ? [nobody] : common;
 }
 
+/** Keeps the first spelling of each client. For example, `192.0.2.1/32` repeats `192.0.2.1`. */
+export function distinctClients(clients: readonly string[]): string[] {
+  const subnets = clients.map((client) => clientSubnet(client)?.text ?? client);
+  return clients.filter((_, at) => subnets.indexOf(subnets[at] ?? "") === at);
+}
+
+function clientSubnet(client: string): Subnet | undefined {
+  return subnetOf(client.includes("/") ? client : `${client}/${client.includes(":") ? 128 : 32}`);
+}
+
 function covers(outer: string, inner: string): boolean {
-  const [wide, narrow] = [outer, inner].map((client) =>
-    subnetOf(client.includes("/") ? client : `${client}/${client.includes(":") ? 128 : 32}`),
-  );
+  const [wide, narrow] = [outer, inner].map(clientSubnet);
   return wide !== undefined && narrow !== undefined && subnetCovers(wide, narrow);
 }

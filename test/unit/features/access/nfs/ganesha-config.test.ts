@@ -60,6 +60,14 @@ describe("the configuration of an NFS gateway", () => {
     );
   });
 
+  it.each([
+    [["192.0.2.1", "192.0.2.1/32", "192.0.2.1"], "192.0.2.1"],
+    [["2001:db8::1/128", "2001:DB8:0::1"], "2001:db8::1/128"],
+    [["192.0.2.0/24", "192.0.2.7/24", "192.0.2.0/25", "192.0.2.7"], "192.0.2.0/24, 192.0.2.0/25, 192.0.2.7"],
+  ])("lists each client of %j once", (clients, listed) => {
+    expect(ganeshaConfig(settings, [{ ...home, clients }], own)).toContain(`Clients = ${listed};`);
+  });
+
   it("has each number once: a gateway would not start with two of one", () => {
     const text = ganeshaConfig(settings, [{ ...home, pseudo: "/z" }, home], own);
     expect(text.match(/Export_Id/g)).toHaveLength(1);
