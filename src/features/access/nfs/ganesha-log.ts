@@ -2,16 +2,22 @@ import { join } from "node:path";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
 import { readTail } from "../../../files/tail.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import type { NfsExport } from "./ganesha-config.ts";
 
 // ganesha reports only in its log which exports it could not mount, and why it has exited.
 
 const logBytes = 256 * 1024;
 const startMarker = "nfs-ganesha Starting";
 const servingMarker = "NFS SERVER INITIALIZED";
+const exitMarker = "Fatal errors.";
 const reloadMarker = "Received SIGHUP";
 const exportFailure = "Could not create export for (";
 /** The directory or its file system does not exist. */
 const notFound = /Unable to mount Ceph cluster for .* : No such file or directory$/m;
+/** With the supervisor's back-off, this many starts take at least a minute. */
+const maxBlockedStarts = 7;
+
+type Exports = readonly Pick<NfsExport, "id" | "pseudo">[];
 
 /** The end of the log of this node's gateway. */
 export async function readNfsLog({ paths }: Pick<DaemonDeps, "paths">, handle: Handle): Promise<string> {
@@ -24,17 +30,43 @@ export function unfinishedStarts(log: string): string[] {
   return starts.slice(starts.findLastIndex((start) => start.includes(servingMarker)) + 1);
 }
 
-/** The pseudo paths on which a start has failed because their directories do not exist; none once the gateway serves. */
-export function deletedIn(log: string): Set<string> {
-  const failures = unfinishedStarts(log).flatMap(failuresIn);
-  return new Set(failures.filter(({ cause }) => notFound.test(cause)).map(({ pseudo }) => pseudo));
+/**
+ * The IDs of the exports to omit from the next start; none once the gateway serves. An export is omitted if its
+ * directory does not exist, or if it keeps blocking starts in which another export could be mounted. Exports are omitted
+ * by ID, because another export with the same ID would otherwise take the omitted one's place.
+ */
+export function omittedIn(log: string, exports: Exports): Set<number> {
+  const idOf = new Map(exports.map(({ id, pseudo }) => [pseudo, id]));
+  const omitted = new Set<number>();
+  const blockedStarts = new Map<number, number>();
+  for (const start of unfinishedStarts(log)) {
+    const failures = failuresIn(start);
+    const failedIds = new Set(failures.map(({ pseudo }) => idOf.get(pseudo)));
+    const blocksOthers =
+      start.includes(exitMarker) && exports.some(({ id }) => !failedIds.has(id) && !omitted.has(id));
+    for (const { pseudo, cause } of failures) {
+      const id = idOf.get(pseudo);
+      if (id === undefined) continue;
+      const count = (blockedStarts.get(id) ?? 0) + Number(blocksOthers);
+      blockedStarts.set(id, count);
+      if (notFound.test(cause) || count >= maxBlockedStarts) omitted.add(id);
+    }
+  }
+  return omitted;
+}
+
+export function hasExportFailure(log: string): boolean {
+  return log.includes(exportFailure);
 }
 
 /** The pseudo paths that the gateway could not mount when it last read its exports, or that were omitted from its start. */
-export function missingIn(log: string): Set<string> {
+export function missingIn(log: string, exports: Exports): string[] {
   const at = Math.max(0, log.lastIndexOf(startMarker), log.lastIndexOf(reloadMarker));
-  const omitted = log.startsWith(startMarker, at) ? deletedIn(log.slice(0, at)) : [];
-  return new Set([...omitted, ...failuresIn(log.slice(at)).map(({ pseudo }) => pseudo)]);
+  const omitted = log.startsWith(startMarker, at) ? omittedIn(log.slice(0, at), exports) : new Set<number>();
+  const failed = new Set(failuresIn(log.slice(at)).map(({ pseudo }) => pseudo));
+  return exports
+    .filter(({ id, pseudo }) => omitted.has(id) || failed.has(pseudo))
+    .map(({ pseudo }) => pseudo);
 }
 
 /** Each export that could not be created, with what was logged since the previous such export. */
@@ -50,6 +82,6 @@ function failuresIn(log: string): { readonly pseudo: string; readonly cause: str
  * its other reasons to exit as a critical message of the component `NFS STARTUP`.
  */
 export function hasRejectedConfig(start: string): boolean {
-  const hasOtherCause = start.includes(exportFailure) || start.includes(":NFS STARTUP :CRIT :");
-  return start.includes("Config File (") && start.includes("Fatal errors.") && !hasOtherCause;
+  const hasOtherCause = hasExportFailure(start) || start.includes(":NFS STARTUP :CRIT :");
+  return start.includes("Config File (") && start.includes(exitMarker) && !hasOtherCause;
 }

@@ -23,7 +23,7 @@ import {
   nfsExport,
   nfsSettings,
 } from "./ganesha-config.ts";
-import { deletedIn, hasRejectedConfig, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
+import { hasRejectedConfig, omittedIn, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
 import { nfsVersion } from "./ganesha-program.ts";
 import { graceWatchers, joinGrace, type NfsClients, nfsRecovery, waitClaimed } from "./grace.ts";
 import { nfsRank, nfsUser } from "./names.ts";
@@ -109,8 +109,8 @@ async function strictArgs(deps: Pick<DaemonDeps, "paths" | "run">, handle: Handl
 
 /**
  * Keeps `-x` from taking all exports offline for a fault that no retry can cure. An export whose directory does not
- * exist is omitted from the configuration until the gateway serves. A gateway that objects to a parameter is started
- * without `-x`. Idempotent.
+ * exist, or that keeps failing while others can be mounted, is omitted from the configuration until the gateway serves.
+ * A gateway that objects to a parameter is started without `-x`. Idempotent.
  */
 export async function reconcileStart(deps: DaemonDeps, handle: Handle): Promise<void> {
   const stored = await readStoredNfs(deps, handle);
@@ -135,10 +135,8 @@ export async function reconcileStart(deps: DaemonDeps, handle: Handle): Promise<
   if (unfinishedStarts(log).length === 0) await reloadNfs(deps, handle);
 }
 
-/** Exports are omitted by ID, because another export with the same ID would otherwise take the omitted one's place. */
 function exportsToConfigure({ exports }: StoredNfs, log: string): NfsExport[] {
-  const deleted = deletedIn(log);
-  const omittedIds = new Set(exports.filter(({ pseudo }) => deleted.has(pseudo)).map(({ id }) => id));
+  const omittedIds = omittedIn(log, exports);
   return exports.filter(({ id }) => !omittedIds.has(id));
 }
 

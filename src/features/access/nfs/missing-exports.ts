@@ -1,17 +1,16 @@
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { readStoredNfs } from "./ganesha.ts";
-import { missingIn, readNfsLog } from "./ganesha-log.ts";
+import { hasExportFailure, missingIn, readNfsLog } from "./ganesha-log.ts";
 
 /** The exports that this node's gateway could not mount when it last read them. A running ganesha never retries. */
 export async function missingExports(
   deps: Pick<DaemonDeps, "paths" | "runner">,
   handle: Handle,
 ): Promise<string[]> {
-  const missing = missingIn(await readNfsLog(deps, handle));
-  if (missing.size === 0) return [];
-  const exports = (await readStoredNfs(deps, handle))?.exports ?? [];
-  return exports.map(({ pseudo }) => pseudo).filter((pseudo) => missing.has(pseudo));
+  const log = await readNfsLog(deps, handle);
+  if (!hasExportFailure(log)) return [];
+  return missingIn(log, (await readStoredNfs(deps, handle))?.exports ?? []);
 }
 
 /** The time that a retry gets to fail again. */

@@ -171,12 +171,17 @@ describe("an NFS gateway that cannot mount an export", () => {
   });
 
   const afterDeletion = [started, deleted("/home"), exited];
+  const failedStarts = (count: number, ...paths: string[]): string[] =>
+    Array.from({ length: count }, () => [started, ...paths.map((path) => failed(path)), exited].join("\n"));
   it.each([
+    ["keeps an export whose mount may succeed later", failedStarts(6, "/home"), ["/home", "/other"]],
+    ["omits an export that keeps the others offline", [...failedStarts(7, "/home"), started], ["/other"]],
     [
-      "keeps an export whose mount may succeed later",
-      [started, failed("/home"), exited],
+      "does not count the starts in which no export was mounted",
+      [...failedStarts(10, "/home", "/other"), ...failedStarts(1, "/home")],
       ["/home", "/other"],
     ],
+    ["never omits its last export", [...afterDeletion, ...failedStarts(10, "/other")], ["/other"]],
     ["omits only a deleted export", [started, deleted("/home"), failed("/other"), exited], ["/other"]],
     ["omits it until a start succeeds", [...afterDeletion, started, failed("/other"), exited], ["/other"]],
     ["gets it back when it serves", [...afterDeletion, started, serving], ["/home", "/other"]],

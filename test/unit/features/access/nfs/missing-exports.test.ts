@@ -41,6 +41,11 @@ it.each([
   ["nothing of an earlier run", [started, failed("/home"), started], []],
   ["nothing that it has read again since", [started, failed("/home"), reloaded], []],
   ["what was omitted from its start", [started, deleted("/home"), exited, started], ["/home"]],
+  [
+    "what was omitted because it kept failing",
+    [...Array.from({ length: 7 }, () => [started, failed("/home"), exited]).flat(), started],
+    ["/home"],
+  ],
   ["no omitted export that it has read since", [started, deleted("/home"), exited, started, reloaded], []],
   ["nothing that is no longer exported", [started, failed("/gone")], []],
 ])("a gateway lacks %s", async (_, lines, missing) => {
