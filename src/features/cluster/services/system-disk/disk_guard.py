@@ -56,6 +56,10 @@ CALM_SECONDS = 60
 SUSPECT_FLUSH_SECONDS = 0.25
 BURST_SECONDS = 8
 BURST_INTERVAL_SECONDS = 0.1
+# On an SD card or a busy hard disk, each burst would prolong itself for ever. Once the reserve is used up, bursts
+# therefore get only this share of the time, which at most doubles the number of probes.
+BURST_SHARE = 0.05
+BURST_RESERVE_SECONDS = 60
 # A tick that is this late shows that the host was paused or is short of CPU, so the probes around it prove nothing.
 LATE_TICK_SECONDS = 0.25
 DISTRUST_SECONDS = 2
@@ -102,6 +106,7 @@ class Slowness:
         # The typical duration of the probes that showed the disk to be slow, or 0 while the disk is not slow.
         self.flush_ms = 0
         self.burst_until = self.trusted_from = self.calm_from = 0.0
+        self.burst_reserve: float = BURST_RESERVE_SECONDS
         self.last_tick: float | None = None
         self.slow_probes: list[tuple[float, float]] = []
 
@@ -110,6 +115,8 @@ class Slowness:
         if self.last_tick is not None and now - self.last_tick > TICK_SECONDS + LATE_TICK_SECONDS:
             self.trusted_from = now + DISTRUST_SECONDS
         self.last_tick = now
+        spent = TICK_SECONDS if self.wants_burst(now) else 0
+        self.burst_reserve = min(BURST_RESERVE_SECONDS, self.burst_reserve + BURST_SHARE * TICK_SECONDS - spent)
         self.slow_probes = [(end, took) for end, took in self.slow_probes if now - end <= SLOW_WINDOW_SECONDS]
         for start, end in probes:
             if start < self.trusted_from:
@@ -127,7 +134,7 @@ class Slowness:
 
     def wants_burst(self, now: float) -> bool:
         """A disk that is known to be slow is spared the additional writes."""
-        return not self.flush_ms and now < self.burst_until
+        return not self.flush_ms and now < self.burst_until and self.burst_reserve > 0
 
 
 class Probe:

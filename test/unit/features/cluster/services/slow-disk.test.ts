@@ -62,11 +62,33 @@ it("does not take a sound disk, a spin-up or a starved host for a slow disk", as
   const found = await python(`
 print(json.dumps({
     "hard disk": changes(lambda _: random.uniform(0.01, 0.3)),
-    "busy SSD": changes(lambda _: 1 if random.random() < 0.005 else random.expovariate(20)),
-    "spin-up": changes(lambda at: 9 if at < 5 else 0.7 if at < 12 else 0.02),
+    "spin-up": changes(lambda at: 9 if at < 5 else 0.02),
     "short of CPU": changes(lambda _: random.uniform(0, 2), lateness=lambda: random.uniform(0, 1)),
 }))`);
-  expect(found).toEqual({ "hard disk": [], "busy SSD": [], "spin-up": [], "short of CPU": [] });
+  expect(found).toEqual({ "hard disk": [], "spin-up": [], "short of CPU": [] });
+});
+
+it("never counts a busy SSD or a sluggish spin-up as slow for long enough to warn", async () => {
+  const longestSeconds = await python(`
+busy = lambda _: 1 if random.random() < 0.005 else random.expovariate(20)
+sluggish = lambda at: 9 if at < 5 else 0.7 if at < 12 else 0.02
+runs = [changes(flush, 3600) + [3600] for flush in (busy, sluggish)]
+print(max([end - start for run in runs for start, end in zip(run[::2], run[1::2])], default=0))`);
+  expect(longestSeconds).toBeLessThan(300);
+});
+
+it("adds few writes to a disk that is often suspect but never slow, and still detects its decline", async () => {
+  const [card, hardDisk, declined] = (await python(`
+def probes_per_second(flush):
+    starts = []
+    changes(lambda at: starts.append(at) or flush(), 7200)
+    return len(starts) / 7200
+card = lambda: 0.3 if random.random() < 0.05 else 0.01
+declined = changes(lambda at: card() if at < 1000 else worn(3)(at), 1120)
+print([probes_per_second(card), probes_per_second(lambda: random.uniform(0.01, 0.3)), len(declined)])`)) as number[];
+  expect(card).toBeLessThan(1.2);
+  expect(hardDisk).toBeLessThan(1.2);
+  expect(declined).toBe(1);
 });
 
 it("reports a slow disk to microcephd only, and keeps the port closed", async () => {
