@@ -1,5 +1,8 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { lstat, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+
+/** Earlier versions put keys into `key-*`. The survey of a cluster to adopt has that cluster's key in `adopt-*`. */
+const leftoverName = /^(?:temporary|key|adopt)-/;
 
 /**
  * Gives `work` the path of a file for another program to read or write. If `content` is null, the file does not exist
@@ -19,4 +22,22 @@ export async function withTemporaryFile<T>(
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/**
+ * Deletes the temporary directories that a killed process has left in `parent`, because they may contain keys. None of
+ * them may be in use. @returns the number of deleted directories
+ */
+export async function removeTemporaryDirectories(parent: string): Promise<number> {
+  let removed = 0;
+  for (const name of await readdir(parent)) {
+    if (!leftoverName.test(name)) continue;
+    const path = join(parent, name);
+    const entry = await lstat(path);
+    // Another user could redirect the deletion of their own directory with a symbolic link.
+    if (!entry.isDirectory() || entry.uid !== process.geteuid?.()) continue;
+    await rm(path, { recursive: true, force: true });
+    removed += 1;
+  }
+  return removed;
 }

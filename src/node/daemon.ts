@@ -11,6 +11,7 @@ import type { CephNode } from "../control/ceph-node.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { features } from "../features/features.ts";
 import { removeTemporaries } from "../files/atomic-file.ts";
+import { removeTemporaryDirectories } from "../files/temporary-file.ts";
 import type { Condition } from "../health/condition.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
@@ -206,7 +207,9 @@ export class Daemon implements NodeContext {
     const log = this.log;
     this.#lock = InstanceLock.take(settings.stateDir);
     // From here on, only this process writes to the state directory.
-    const left = await removeTemporaries(settings.stateDir).catch(() => 0);
+    const left =
+      (await removeTemporaryDirectories(cephPaths(settings.stateDir).run).catch(() => 0)) +
+      (await removeTemporaries(settings.stateDir).catch(() => 0));
     if (left > 0) log.info({ files: left }, "removed temporary files left by an interrupted run");
     if (await finishReset(settings.stateDir)) log.info("this node was reset and is now a fresh node");
     await this.cephRuntime.open();
