@@ -1,10 +1,12 @@
 // The capacity report and the autoscaler finding, compared with what real Ceph does on a cluster that is in use.
+
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
 import type { Capacity, CapacityPlan } from "../../src/features/storage/capacity/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { fillUp } from "../lab/support/filling.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
 import { UsedCluster } from "../lab/support/used-cluster.ts";
 
 labSuite("capacity on a used cluster", () => {
@@ -72,7 +74,7 @@ labSuite("capacity on a used cluster", () => {
       async (note) => {
         const found = await json<Capacity>("capacity");
         note(found);
-        return found.survives.text === "any one host" && found;
+        return toleratedFailures(found.survives) === "any one host" && found;
       },
       slowly,
     );

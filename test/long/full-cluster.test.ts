@@ -12,6 +12,7 @@ import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { fillUp } from "../lab/support/filling.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
 
 const slowly = { ...minutes(2), everyMs: 1500 };
 
@@ -108,14 +109,16 @@ labSuite("a small cluster that runs full", () => {
       reasons: ["if n2 fails, I/O to parts of pool data stops, but no data is lost"],
     });
     expect(await cluster.run("n1", "status")).toContain("Survives: any one disk, but not every host\n");
-    expect((await json<CapacityPlan>("capacity", "--add", "n3=1GiB")).survives.text).toBe("any one host");
+    const { survives } = await json<CapacityPlan>("capacity", "--add", "n3=1GiB");
+    expect(toleratedFailures(survives)).toBe("any one host");
     const refused = await cluster.cli("n1", "capacity", "raise-full-ratio");
     expect(refused).toMatchObject({ exitCode: 4, stderr: expect.stringContaining("no OSD is full") });
 
     await cluster.run("n3", "disk", "add", "loop,1G,1");
     await examined(
       "three storage hosts",
-      ({ headroom }) => headroom?.survives.text === "any one host" && !!headroom.space?.writableBytes,
+      ({ headroom }) =>
+        toleratedFailures(headroom?.survives) === "any one host" && !!headroom?.space?.writableBytes,
     );
   });
 

@@ -1,4 +1,5 @@
 // A cluster grows from one host to six in three racks with the manual's commands, and then loses each rack in turn.
+
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
 import { CheckedData } from "../lab/support/checked-data.ts";
@@ -6,6 +7,7 @@ import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { LabWorld } from "../lab/support/lab-world.ts";
+import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
 import { clientPools, observe } from "../life/observation.ts";
 
 /** The first three hosts get the monitors, and two of them share a zone. */
@@ -31,7 +33,7 @@ labSuite("a cluster in three racks", () => {
   const setZone = (host: string, zone: string) =>
     cluster.run("n1", "cluster", "zone", "set", host, zone, "--yes");
   const survives = async (): Promise<string> =>
-    (await world.request<Capacity>("n1", "capacity")).survives.text;
+    toleratedFailures((await world.request<Capacity>("n1", "capacity")).survives);
   const shortGroups = async () =>
     clientPools(await observe(world)).flatMap(({ groups, size }) =>
       groups.filter(({ up }) => up.length < size),

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import type { Capacity } from "../../../src/features/storage/capacity/contract.ts";
 import { minutes } from "../support/cluster.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
+import { toleratedFailures } from "../support/tolerated-failures.ts";
 
 export function gate(shared: SharedCluster): void {
   it("reports that any host may fail, and free space that agrees with Ceph's", async () => {
@@ -11,7 +12,7 @@ export function gate(shared: SharedCluster): void {
         const { pools, survives } = await shared.json<Capacity>("n2", "capacity");
         note({ pools, survives });
         const data = pools.find(({ pool, writableBytes }) => pool === "data" && writableBytes !== null);
-        return survives.text === "any one host" && data;
+        return toleratedFailures(survives) === "any one host" && data;
       },
       { ...minutes(2), everyMs: 1000 },
     );
