@@ -128,7 +128,10 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
       ({ handle, settings, open }) => handle === host.handle && settings === settingsFor(host) && !open,
     );
   const ready = spec.offFirst === true || desired.every((host) => !host.alive || isThere(host));
-  const unwanted = hosts.filter((host) => isPlaced(host) && !desired.includes(host));
+  // A host that has only just returned still counts as lost. Its daemon serves, so it is kept while others are missing.
+  const isShort = spec.offFirst !== true && (missing > 0 || desired.some((host) => !host.alive));
+  const isStandIn = (host: GatewayHost): boolean => isShort && host.alive && lost.includes(host);
+  const unwanted = hosts.filter((host) => isPlaced(host) && !desired.includes(host) && !isStandIn(host));
   const remove = ready
     ? unwanted.map(({ handle }) => ({
         handle,

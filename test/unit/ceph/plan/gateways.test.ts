@@ -96,6 +96,15 @@ describe("gateways", () => {
     });
   });
 
+  it("stay on a host that has just returned, while the service lacks another instance", () => {
+    const returned = host(3, { lost: true });
+    const facts = { spec: spec({ count: 2 }), placed: [placed(1), placed(2), placed(3)] };
+    expect(plan({ ...facts, hosts: [host(1), host(2, { alive: false }), returned] }).remove).toEqual([]);
+    const lost = host(2, { alive: false, lost: true });
+    expect(plan({ ...facts, hosts: [host(1), lost, returned] }).remove).toEqual(["n2"]);
+    expect(plan({ ...facts, hosts: [host(1), host(2), returned] }).remove).toEqual(["n3"]);
+  });
+
   it("are placed elsewhere when it is lost, and only then taken off it", () => {
     const hosts = [host(1, { alive: false, lost: true }), host(2), host(3)];
     const asked = { hosts, spec: spec({ count: 1 }) };
