@@ -1,6 +1,7 @@
 // Derives the state of network links from presence and from the facts that other members publish.
 
 import type { OsdId, PeerId } from "../../ids/ids.ts";
+import { namedMembers } from "./cluster-report.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
@@ -27,4 +28,14 @@ export function isBrokenElsewhere({ presence, document, self }: KnowsMembers): b
       // The facts of a member that is no longer alive may be outdated.
       unreached.some((other) => other !== self) && presence.stateOf(peer as PeerId) === "alive",
   );
+}
+
+/** The names of the online members at either end of a broken link. */
+export function brokenLinkEnds(member: MemberContext): string[] {
+  const { nodes } = member.document.view();
+  const online = namedMembers(member).filter(({ alive }) => alive);
+  const ends = online.flatMap((one) =>
+    online.flatMap((other) => (nodes[one.id]?.unreached?.includes(other.id) ? [one.name, other.name] : [])),
+  );
+  return [...new Set(ends)].sort();
 }

@@ -39,6 +39,8 @@ export interface LiveFacts {
   readonly voters?: Role | undefined;
   /** Omitted if no system disk is slow. */
   readonly slow?: SlowHosts | undefined;
+  /** The names of the online members that cannot reach another online member, or that it cannot reach. */
+  readonly brokenLinkEnds?: readonly string[];
   readonly downOsds: readonly number[];
   /** The OSDs whose disks hang. Until such an OSD is down, the requests to its placement groups wait. */
   readonly hungOsds?: readonly number[];
@@ -85,7 +87,8 @@ export function assess(
   const usageDoubt =
     live.doubt ?? doubtAboutQuorum(live.monitors) ?? (hasUsage ? null : "no Ceph manager is reachable");
   const view = reading.newPool.length > 0 && settled !== null ? settled : now;
-  const doubt = usageDoubt ?? doubtAboutOsds(view, now, live) ?? doubtAboutRacks(now);
+  const doubt =
+    usageDoubt ?? doubtAboutOsds(view, now, live) ?? doubtAboutRacks(now) ?? doubtAboutLinks(live);
 
   const spaceOf = (from: SpaceView, pool: PoolForecast): Space => {
     const current = { ...from.spaceOf(pool), fullAt: from.fullAt(pool, growthPerDay, reading.at) };
@@ -292,4 +295,10 @@ function growthFindings(pools: readonly PoolCapacity[], now: number): Condition[
     );
   if (!first?.fullAt || Date.parse(first.fullAt) - now > warningDays * 86_400_000) return [];
   return [fullSoon.raise({ pool: first.pool, day: first.fullAt.slice(0, 10), limit: first.limit })];
+}
+
+/** The monitors and the OSDs work around a broken link through a third host, and the model assumes that all hosts are connected. */
+function doubtAboutLinks({ brokenLinkEnds = [] }: LiveFacts): string | null {
+  if (brokenLinkEnds.length === 0) return null;
+  return `the network between ${listed(brokenLinkEnds)} is broken, so the failure of another host can stop all I/O`;
 }

@@ -5,6 +5,7 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
+import { brokenLinkEnds } from "../../../node/member/link-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { slowDiskOf } from "../../../node/member/slow-disks.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
@@ -200,6 +201,7 @@ export class MemberWatch {
         inQuorum: cephView.quorum.filter((monitor) => !isSilent(monitor)),
       },
       ...this.#voterFacts(),
+      brokenLinkEnds: brokenLinkEnds(this.cluster),
       downOsds: [...(cephView.osds ?? [])].flatMap(([id, { up }]) => (up ? [] : [id])),
       hungOsds: hungOsds(this.cluster),
       members,

@@ -37,7 +37,7 @@ class CountingWatch extends MemberWatch {
   }
 }
 
-function watchedMember(failedDisks: readonly string[] = [], slowDisks: readonly string[] = []) {
+function watchedMember(failedDisks: readonly string[] = [], slowDisks: readonly string[] = [], nodes = {}) {
   const usage = { usedBytes: 0, totalBytes: 1000 };
   const cephView = {
     stamp: "epoch 1",
@@ -52,7 +52,7 @@ function watchedMember(failedDisks: readonly string[] = [], slowDisks: readonly 
       members: () => new Map(names.map((name) => [name, { name, handle: name }])),
       entries: () => [],
     },
-    document: { view: () => ({ labels: {}, nodes: {}, settings: {} }) },
+    document: { view: () => ({ labels: {}, nodes, settings: {} }) },
     presence: { stateOf: () => "alive" },
     voters: () => names,
     slowDisks: { of: (peer) => (slowDisks.includes(peer) ? { flushMs: 900, seconds: 0 } : null) },
@@ -111,6 +111,15 @@ describe("the capacity watch", () => {
     const { watch } = watchedMember(voters);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(watch.headroom().survives.text).toContain(text);
+  });
+
+  it("promises nothing while two hosts depend on a third to reach each other", async () => {
+    const { watch } = watchedMember([], [], { n3: { osds: [], unreached: ["n2"] } });
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.headroom().survives).toMatchObject({
+      hosts: null,
+      text: "unknown: the network between n2 and n3 is broken, so the failure of another host can stop all I/O",
+    });
   });
 
   it("says in every view that a failover can last minutes if it needs a slow system disk", async () => {
