@@ -47,7 +47,7 @@ const memberStatus = z.object({
   systemDiskFull: z
     .boolean()
     .optional()
-    .describe("true if the member is a voter whose system disk Ceph reports as critically full"),
+    .describe("true if the member is a voter whose system disk is full or nearly full"),
   slowSystemDisk: z
     .object({
       flushMs: z.int().describe("the typical duration of the flushes that showed the disk to be slow"),

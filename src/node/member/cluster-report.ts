@@ -24,7 +24,7 @@ import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 import { slowDiskOf } from "./slow-disks.ts";
-import { isStoppedVoter } from "./stopped-voters.ts";
+import { hasFullDisk, isStoppedVoter } from "./stopped-voters.ts";
 
 /**
  * The fields of the mesh status that describe this member's cluster. They are built from local state, without
@@ -120,6 +120,7 @@ export function memberStatuses(
     lastSeen: timeOfDay(id === self ? deps.steadyNow() : (states.get(id)?.lastSeen ?? null)),
     voter: voters.includes(id),
     ...(isStoppedVoter(runtime, id) && { notVoting: true }),
+    ...(voters.includes(id) && isAlive(runtime, id) && hasFullDisk(runtime, id) && { systemDiskFull: true }),
     ...slowness(id),
     services: nodes[id]?.services ?? [],
     zone: labels[id]?.zone ?? null,

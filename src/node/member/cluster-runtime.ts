@@ -268,6 +268,14 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.#news.reportSlowDisk(flushMs);
   }
 
+  get fullDisks(): ReadonlySet<string> {
+    return this.#news.fullDisks;
+  }
+
+  reportFullDisk(isFull: boolean): void {
+    this.#news.reportFullDisk(isFull);
+  }
+
   /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void {
     this.deps.log.debug({ reason }, "woken");

@@ -121,6 +121,10 @@ export interface MemberContext {
   readonly slowDisks: { of(peer: PeerId): NonNullable<MemberStatus["slowSystemDisk"]> | null };
   /** Gossips how long a flush of this node's slow system disk takes, or null if the disk is no longer slow. */
   reportSlowDisk(flushMs: number | null): void;
+  /** The members that have last reported a full system disk. The report of an offline member may be outdated. */
+  readonly fullDisks: ReadonlySet<string>;
+  /** Gossips whether this node's system disk is full. A full disk cannot store that among the node's facts. */
+  reportFullDisk(isFull: boolean): void;
   /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: number;
   /**
@@ -226,8 +230,6 @@ export interface ReconcilersContext {
   reportOtherDisks(disks: readonly OtherDisk[]): void;
   /** Publishes which OSDs of this node have a disk that hangs. */
   reportHungDisks(hung: readonly HungOsd[]): void;
-  /** Publishes whether the file system of the state directory is full. */
-  reportFullDisk(isFull: boolean): void;
   /** Publishes which OSDs of offline members are on this node's disks. */
   reportFoundDisks(found: readonly FoundDisks[]): void;
 }

@@ -12,9 +12,10 @@ type Hint = "ceph" | "lease";
 /** A voter stops counting after this many polls in a row, because a starting daemon runs no etcd for a moment. */
 const stoppedAfterPolls = 2;
 
-/** The short notices that members gossip to each other and never store: hints, lost etcd data and slow disks. */
+/** The short notices that members gossip to each other and never store: hints, lost etcd data, and slow or full disks. */
 export class MemberNews {
   readonly slowDisks = new SlowDisks(() => this.#member.deps.steadyNow());
+  readonly fullDisks = new Set<PeerId>();
   readonly #member: MemberContext;
   /**
    * The members that have reported the loss of their etcd data. Each maps to the ID of the last decision that had made
@@ -89,7 +90,7 @@ export class MemberNews {
   /**
    * The information that this member gossips about itself: whether it has lost its etcd data, the nodes in its lobby,
    * and the number of its newest relayed event. Other members poll this in case they have missed the gossip. The poll
-   * also shows them whether this member votes, and whether its system disk is slow.
+   * also shows them whether this member votes, and whether its system disk is slow or full.
    */
   own(): Json {
     const { self, lobby, relay } = this.#member;
@@ -97,6 +98,7 @@ export class MemberNews {
       lost: this.#losses.has(self),
       votes: this.isVoting,
       slowDisk: this.slowDisks.of(self),
+      fullDisk: this.fullDisks.has(self),
       neighbours: lobby.answer(),
       eventHead: relay.head,
     };
@@ -116,15 +118,29 @@ export class MemberNews {
     mesh.publish("events", { v: 1, slowDisk }).catch(() => undefined);
   }
 
-  /** Handles a gossip message that is a hint, a report about a slow disk, or another member's event. */
+  reportFullDisk(fullDisk: boolean): void {
+    const { self, mesh } = this.#member;
+    if (fullDisk === this.fullDisks.has(self)) return;
+    this.fullDiskHeard(self, fullDisk);
+    mesh.publish("events", { v: 1, fullDisk }).catch(() => undefined);
+  }
+
+  /** Anything but `true` means that the disk is not full. Earlier versions report nothing. */
+  fullDiskHeard(peer: PeerId, report: unknown): void {
+    if (report === true) this.fullDisks.add(peer);
+    else this.fullDisks.delete(peer);
+  }
+
+  /** Handles a gossip message that is a hint, a report about a system disk, or another member's event. */
   eventHeard(from: PeerId, body: Json): void {
     const { cephView, quorum, relay } = this.#member;
-    const { hint, slowDisk } = fieldsOf(body);
+    const { hint, slowDisk, fullDisk } = fieldsOf(body);
     if (hint === "ceph") {
       cephView.refresh();
       this.cephChanged();
     } else if (hint === "lease") quorum.refresh();
     else if (slowDisk !== undefined) this.slowDisks.heard(from, slowDisk);
+    else if (fullDisk !== undefined) this.fullDiskHeard(from, fullDisk);
     else relay.receive(from, body);
   }
 

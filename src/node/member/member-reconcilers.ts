@@ -90,7 +90,6 @@ export class MemberReconcilers {
   #memory: MemoryFacts | undefined;
   #otherDisks: NodeFacts["otherDisks"];
   #hungOsds: readonly HungOsd[] = [];
-  #isSystemDiskFull = false;
   #foundDisks: NodeFacts["foundDisks"];
   readonly #failedProbes = new Map<string, FailedProbe>();
   readonly #publishSoon = coalesceCalls(() =>
@@ -262,12 +261,6 @@ export class MemberReconcilers {
     void this.settleFacts();
   }
 
-  reportFullDisk(isFull: boolean): void {
-    if (isFull === this.#isSystemDiskFull) return;
-    this.#isSystemDiskFull = isFull;
-    this.publishFacts();
-  }
-
   reportFoundDisks(found: NonNullable<NodeFacts["foundDisks"]>): void {
     this.#foundDisks = found;
     void this.settleFacts();
@@ -352,7 +345,6 @@ export class MemberReconcilers {
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
       ...(killed.length > 0 && { killed: killed.slice(0, factLimits.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),
-      ...(this.#isSystemDiskFull && { isSystemDiskFull: true }),
       ...(memory && { memory }),
       ...(otherDisks.length > 0 && { otherDisks }),
       ...(foundDisks.length > 0 && { foundDisks }),

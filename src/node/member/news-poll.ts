@@ -20,6 +20,7 @@ const newsSchema = z.looseObject({
   lost: z.boolean(),
   votes: z.boolean().optional(),
   slowDisk: z.unknown().optional(),
+  fullDisk: z.unknown().optional(),
   neighbours: z.array(z.custom<Json>()),
   eventHead: z.int().min(0),
 });
@@ -72,9 +73,10 @@ export class NewsPoll extends Poller {
     const { mesh, lobby, relay, deps } = this.#member;
     try {
       const reply = await mesh.request(peer, methods.news, null, { deadlineMs, signal, mayArriveLate: true });
-      const { lost, votes, slowDisk, neighbours, eventHead } = newsSchema.parse(reply);
+      const { lost, votes, slowDisk, fullDisk, neighbours, eventHead } = newsSchema.parse(reply);
       this.#news.voteHeard(peer, { lost });
       this.#news.slowDisks.heard(peer, slowDisk);
+      this.#news.fullDiskHeard(peer, fullDisk);
       lobby.receive(peer, neighbours);
       relay.receive(peer, { v: 1, head: eventHead });
       this.#news.votePolled(peer, votes ?? (await this.#confirmsQuorum(peer, signal)));

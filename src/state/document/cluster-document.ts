@@ -178,8 +178,6 @@ export interface NodeFacts {
   readonly cephLinks?: readonly CephLink[] | undefined;
   /** Network cards in Ceph's networks that have negotiated 100 Mbit/s or less. Absent if there are none. */
   readonly slowLinks?: readonly SlowLink[] | undefined;
-  /** True if the file system of the state directory is full, and otherwise absent. Earlier versions omit this field. */
-  readonly isSystemDiskFull?: boolean | undefined;
   /** The virtual IPs that the node currently holds. Absent if there are none. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /**

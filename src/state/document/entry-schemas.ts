@@ -202,7 +202,6 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .array(z.object({ interface: z.string().max(32), megabits: z.number() }))
     .max(factLimits.cephLinks)
     .optional(),
-  isSystemDiskFull: z.boolean().optional(),
   virtualIps: z
     .array(z.object({ address: ipAddress, since: time }))
     .max(factLimits.virtualIps)

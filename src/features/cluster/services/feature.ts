@@ -24,7 +24,7 @@ export const feature: Feature<typeof serviceEndpoints> = {
   conditions: ({ kinds, cluster }, { members }) => [
     ...probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
     ...slowDiskConditions(members),
-    ...fullDiskConditions(members, cluster?.document.view().nodes ?? {}),
+    ...fullDiskConditions(members, cluster?.fullDisks),
   ],
   decisions: (_, leader) => ({
     planners: Object.fromEntries(

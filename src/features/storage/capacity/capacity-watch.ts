@@ -8,7 +8,7 @@ import { hungOsds } from "../../../node/member/hung-osds.ts";
 import { brokenLinkEnds } from "../../../node/member/link-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { slowDiskOf } from "../../../node/member/slow-disks.ts";
-import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { hasFullDisk, isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";
@@ -221,14 +221,12 @@ export class MemberWatch {
             voter: true,
             presence: presenceOf(cluster, id),
             notVoting: isStoppedVoter(cluster, id),
+            systemDiskFull: hasFullDisk(cluster, id),
           }
         : [],
     );
     const checks = cluster.cephView.health?.checks ?? [];
-    const { nodes } = cluster.document.view();
-    const reportsFullDisk = (id: string): boolean =>
-      ids.some((voter) => voter === id && nodes[voter]?.isSystemDiskFull);
-    const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks, reportsFullDisk));
+    const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks));
     const online = voters.filter(({ presence }) => presence === "alive");
     const slow = members.flatMap(({ id, handle }) => (slowDiskOf(cluster, id) === null ? [] : handle));
     return {

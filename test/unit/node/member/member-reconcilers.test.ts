@@ -294,13 +294,6 @@ describe("what a member sees to", () => {
     expect(facts.at(-1)).not.toHaveProperty("unreached");
   });
 
-  it("publishes that its system disk is full, until the disk has space again", async () => {
-    for (const isFull of [true, false]) {
-      reconcilers.reportFullDisk(isFull);
-      await expect.poll(() => facts.at(-1)?.isSystemDiskFull ?? false).toBe(isFull);
-    }
-  });
-
   it("says what it is at the start, and again when that has changed without a word", async () => {
     reconcilers.start();
     await settle();

@@ -13,7 +13,6 @@ export function withDiskFaults<Member extends VoterFacts & { readonly id: string
   members: readonly Member[],
   hasFailedDisk: (id: string) => boolean,
   checks: CephHealth["checks"],
-  reportsFullDisk: (id: string) => boolean = () => false,
 ): Member[] {
   // Ceph's summary reads `mons n1,n2 are very low on available space`.
   const summary = checks.find(({ code }) => code === "MON_DISK_CRIT")?.summary ?? "";
@@ -21,8 +20,7 @@ export function withDiskFaults<Member extends VoterFacts & { readonly id: string
   return members.map((member) => ({
     ...member,
     ...(hasFailedDisk(member.id) && { systemDiskFailed: true }),
-    ...(member.voter &&
-      (full.includes(member.handle) || reportsFullDisk(member.id)) && { systemDiskFull: true }),
+    ...(member.voter && full.includes(member.handle) && { systemDiskFull: true }),
   }));
 }
 

@@ -8,7 +8,6 @@ import {
 } from "../../../../health/condition.ts";
 import { say } from "../../../../health/text.ts";
 import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import type { NodeFacts } from "../../../../state/document/cluster-document.ts";
 
 /** With less space than this, a daemon that exits may be unable to log why. */
 const leastFreeBytes = 16 * 2 ** 20;
@@ -25,7 +24,7 @@ export const systemDiskFull: ConditionKind<MemberRef> = defineCondition<MemberRe
 });
 
 /**
- * Publishes whether the file system of the state directory is full. Ceph's own check ends when the monitor exits, and
+ * Reports whether the file system of the state directory is full. Ceph's own check ends when the monitor exits, and
  * does not cover a host without a monitor.
  */
 export const watchFreeSpace: ReconcilerFactory = (member) => [
@@ -36,7 +35,7 @@ export const watchFreeSpace: ReconcilerFactory = (member) => [
     run: async () => {
       const { blocks, bavail, bsize } = await statfs(member.options.settings.stateDir);
       // Some virtual file systems report no size at all.
-      member.reconcilers.reportFullDisk(blocks > 0 && bavail * bsize < leastFreeBytes);
+      member.reportFullDisk(blocks > 0 && bavail * bsize < leastFreeBytes);
     },
   },
 ];
@@ -44,9 +43,9 @@ export const watchFreeSpace: ReconcilerFactory = (member) => [
 /** The last report of a member that is offline may no longer be true. */
 export function fullDiskConditions(
   members: readonly MemberStatus[],
-  nodes: Readonly<Record<string, Pick<NodeFacts, "isSystemDiskFull"> | undefined>>,
+  fullDisks: ReadonlySet<string> | undefined,
 ): Condition[] {
   return members.flatMap(({ id, name, presence }) =>
-    presence === "alive" && nodes[id]?.isSystemDiskFull ? systemDiskFull.raise({ id, name }) : [],
+    presence === "alive" && fullDisks?.has(id) ? systemDiskFull.raise({ id, name }) : [],
   );
 }

@@ -9,7 +9,6 @@ import type { MemberContext } from "../../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../../node/node-context.ts";
 import { virtualIpOf } from "../../../../node/services/placed-report.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
-import type { NodeFacts } from "../../../../state/document/cluster-document.ts";
 import { withDiskFaults } from "./dependable-voters.ts";
 import { DiskGuard, type GuardPlan } from "./disk-guard.ts";
 import { readFault } from "./fault-report.ts";
@@ -97,9 +96,7 @@ export function withFailedSystemDisks(
 ): MeshStatus {
   const { voters } = node.resident(SystemDiskWatch).faults;
   const checks = node.cluster?.cephView.health?.checks ?? [];
-  const nodes: Readonly<Record<string, NodeFacts>> = node.cluster?.document.view().nodes ?? {};
-  const reportsFullDisk = (id: string): boolean => nodes[id]?.isSystemDiskFull === true;
-  return { ...mesh, members: withDiskFaults(mesh.members, (id) => voters.has(id), checks, reportsFullDisk) };
+  return { ...mesh, members: withDiskFaults(mesh.members, (id) => voters.has(id), checks) };
 }
 
 function membersToAsk(member: MemberContext): AskedMember[] {

@@ -314,17 +314,8 @@ function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: 
 }
 
 /** Null if the voters can decide to move these services. */
-function takeoverObstacle(
-  { mesh, health, voterDiskFaults, conditions }: Situation,
-  services: Text,
-): Text | null {
-  const full = withCodes(conditions, "SYSTEM_DISK_FULL").map(({ subject }) => subject.member?.id);
-  const members = withDiskFaults(
-    mesh.members,
-    (id) => voterDiskFaults.has(id),
-    health?.checks ?? [],
-    (id) => full.includes(id),
-  );
+function takeoverObstacle({ mesh, health, voterDiskFaults }: Situation, services: Text): Text | null {
+  const members = withDiskFaults(mesh.members, (id) => voterDiskFaults.has(id), health?.checks ?? []);
   if (!lacksMajority(dependableVoters(members))) return null;
   return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
 }

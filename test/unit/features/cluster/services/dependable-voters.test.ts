@@ -21,16 +21,6 @@ it.each([
   expect(after("MON_DISK_CRIT", summary)).toEqual({ hosts, needed: 2 });
 });
 
-it("does not rely on a voter that reports a full system disk after its monitor has exited", () => {
-  const facts = withDiskFaults(
-    members,
-    () => false,
-    [],
-    (id) => id === "id-n2",
-  );
-  expect(dependableVoters(facts).hosts).toEqual(["n1", "n3"]);
-});
-
 it("relies on a voter whose system disk is only filling up", () => {
   expect(after("MON_DISK_LOW", "mon n2 is low on available space").hosts).toHaveLength(3);
 });

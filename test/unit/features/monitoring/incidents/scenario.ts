@@ -181,11 +181,11 @@ export const silent = (name: string, seconds = 120): Change =>
     condition("MEMBER_FAILED", `${name} does not answer`),
   );
 
-/** The member has published that its system disk is full. */
+/** The member has reported that its system disk is full. */
 export const fullDisk =
   (name: string): Change =>
   (facts) =>
-    raised(...fullDiskConditions(facts.mesh.members, { [ref(name).id]: { isSystemDiskFull: true } }))(facts);
+    raised(...fullDiskConditions(facts.mesh.members, new Set([ref(name).id])))(facts);
 
 export const hostDead = (number: number): Change =>
   all(

@@ -37,7 +37,12 @@ class CountingWatch extends MemberWatch {
   }
 }
 
-function watchedMember(failedDisks: readonly string[] = [], slowDisks: readonly string[] = [], nodes = {}) {
+function watchedMember(
+  failedDisks: readonly string[] = [],
+  slowDisks: readonly string[] = [],
+  nodes = {},
+  fullDisks: readonly string[] = [],
+) {
   const usage = { usedBytes: 0, totalBytes: 1000 };
   const cephView = {
     stamp: "epoch 1",
@@ -55,6 +60,7 @@ function watchedMember(failedDisks: readonly string[] = [], slowDisks: readonly 
     document: { view: () => ({ labels: {}, nodes, settings: {} }) },
     presence: { stateOf: () => "alive" },
     voters: () => names,
+    fullDisks: new Set(fullDisks),
     slowDisks: { of: (peer) => (slowDisks.includes(peer) ? { flushMs: 900, seconds: 0 } : null) },
   });
   const watch = new CountingWatch(member, (voter) => failedDisks.includes(voter));
@@ -120,6 +126,12 @@ describe("the capacity watch", () => {
       hosts: null,
       text: "unknown: the network between n2 and n3 is broken, so the failure of another host can stop all I/O",
     });
+  });
+
+  it("does not count a voter that reports a full system disk, although Ceph does not", async () => {
+    const { watch } = watchedMember([], [], {}, ["n2"]);
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.headroom().survives.text).toContain("any one disk, but not host n1 or n3");
   });
 
   it("says in every view that a failover can last minutes if it needs a slow system disk", async () => {
