@@ -96,7 +96,9 @@ labSuite("three fresh hosts, no command", () => {
     );
     for (const [index, mesh] of told.entries()) {
       const node = trio[index] ?? "";
-      expect(keysOf(mesh), node).toEqual(meshKeys);
+      // The hosts of a lab share one disk, which can be slow on a busy machine.
+      const keys = keysOf(mesh).filter((key) => !key.startsWith("members[].slowSystemDisk."));
+      expect(keys, node).toEqual(meshKeys);
       expect(mesh.pending, node).toEqual([]);
       expect(mesh.conflicts, node).toEqual([]);
       expect(mesh.asOf, node).toMatch(rfc3339);
