@@ -179,10 +179,16 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     if (gateways.length + managers.length === 0 && takeover === undefined) return [];
     // A metadata server that takes over waits for the CephFS sessions of the failed gateways, so evict those sessions.
     // The clients of an evicted gateway reclaim their locks when the gateway next starts.
-    const { waiting, unserved } = await ceph.mdsStat({
+    const { waiting, takingOver, unserved } = await ceph.mdsStat({
       ...call,
       urgent: managers.length > 0 || takeover !== undefined,
     });
+    // A replay of the journal takes minutes on hard disks, and the server waits for its clients only afterwards.
+    if (waiting.length === 0 && takingOver.length > 0) {
+      const until = deps.now() + reconnectMs;
+      if (takeover !== undefined) takeover = { until };
+      for (const handle of managers) evictUntil.set(handle, until);
+    }
     for (const { user, address, port } of waiting.length === 0 ? [] : gateways) {
       // A gateway that answers reconnects by itself. Eviction would blocklist it.
       if (address && (await answersAt(`${address}:${port}`, deps.listens))) continue;

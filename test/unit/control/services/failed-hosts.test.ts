@@ -13,6 +13,7 @@ let away: string[];
 let up: Set<number>;
 let living: string[];
 let waiting: string[];
+let replaying: string[];
 let commands: string[];
 let now: number;
 /** The delays after which the planner has asked to run again. */
@@ -30,7 +31,8 @@ const at = (port: number) => ({ addrvec: [{ type: "v2", addr: `192.0.2.1:${port}
 const ceph = {
   mdsStat: async () => {
     commands.push("mds stat");
-    return { active: ["n1"], standby: ["n2"], waiting, unserved: waiting.map(() => "home") };
+    const takingOver = [...replaying, ...waiting];
+    return { active: ["n1"], standby: ["n2"], waiting, takingOver, unserved: takingOver.map(() => "home") };
   },
   run: async (words: readonly string[], { urgent = false }: CallOptions = {}) => {
     const [what, verb] = words;
@@ -85,6 +87,7 @@ beforeEach(() => {
   up = new Set([0, 1, 2, 3, 4, 5]);
   living = [];
   waiting = [];
+  replaying = [];
   commands = [];
   now = 1_000_000;
   later = [];
@@ -97,6 +100,19 @@ describe("a host that has failed", () => {
   it("is one to Ceph at once: its OSDs are down, and others take over", async () => {
     expect(await plan()).toEqual([]);
     expect(commands).toEqual(["osd down 0 3", "mds stat", "mds fail n1", "mgr fail n1", "mds stat"]);
+  });
+
+  it("leaves no session of a manager to wait for, even if the replay of the journal takes minutes", async () => {
+    const made = planner();
+    hasNamesake = false;
+    replaying = ["n2"];
+    for (const end = now + 180_000; now < end; now += 10_000) await plan(made);
+    [replaying, waiting, commands] = [[], ["n2"], []];
+    await plan(made);
+    expect(commands.join()).toContain("tell mds.n2 client evict");
+    now += 5_000;
+    await plan(made);
+    expect(commands).toContain("tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true");
   });
 
   it("is explained until it is back", async () => {
