@@ -35,6 +35,11 @@ const settings = [
   // Monitors keep the default, because faster retries would slow down their replacement: the more connection attempts a
   // monitor has made, the longer its peers refuse a new monitor at the same address (see `joiningTimers`).
   ["client", "ms_max_backoff", "1"],
+  // A metadata server that takes over replays the whole journal, which has 128 segments by default. The journal is
+  // written in small pieces, so a hard disk reads it at a few megabytes a second, and the shares wait for minutes.
+  ["mds", "mds_log_max_segments", "32"],
+  // Ceph still warns only at 256 segments, which is twice its default.
+  ["mds", "mds_log_warn_factor", "8"],
 ] as const;
 
 /**

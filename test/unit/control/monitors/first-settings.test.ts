@@ -27,6 +27,13 @@ it("ends a round of hunting before a monitor that was found in it counts as sile
   expect(longestRound).toBeLessThan(Number(config["global mon_client_ping_timeout"]));
 });
 
+it("shortens the metadata journal, without an earlier warning than Ceph's default gives", async () => {
+  const config = await configAfter({});
+  const segments = Number(config["mds mds_log_max_segments"]);
+  expect(segments).toBeLessThan(128);
+  expect(segments * Number(config["mds mds_log_warn_factor"])).toBe(256);
+});
+
 it("keeps what is set already, and sets the rest", async () => {
   const users = { "global objecter_timeout": "30", "global osd_pool_default_crush_rule": "7" };
   expect(await configAfter(users)).toEqual({ ...(await configAfter({})), ...users });
