@@ -42,6 +42,11 @@ const settings = [
   ["mds", "mds_log_warn_factor", "8"],
 ] as const;
 
+/** Whether `firstSettings` gives this option this value. Ceph stores some numbers with decimals, such as 6.000000. */
+export function isFirstSetting(section: string, option: string, value: string): boolean {
+  return settings.some((one) => one[0] === section && one[1] === option && Number(one[2]) === Number(value));
+}
+
 /**
  * Applies the initial settings of every cluster. An option that is already set is the operator's choice, and is kept.
  */

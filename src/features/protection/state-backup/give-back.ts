@@ -7,6 +7,7 @@ import { isDiskKeyPath } from "../../../ceph/daemons/osd-encryption.ts";
 import { ourRules } from "../../../ceph/plan/failure-domain.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
 import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
+import { isFirstSetting } from "../../../control/monitors/first-settings.ts";
 import { acceptOlderKeys } from "../../../control/renew-key.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
@@ -94,9 +95,10 @@ export async function giveBack(
   for (const { name, value, ...target } of settings) {
     const section = configuredFor(target);
     const present = await ceph.configGet(section, name, call);
-    // Rebuilt monitors start with our narrowest rule as the default, which is nobody's choice.
+    // Rebuilt monitors start with our initial settings, and with our narrowest rule as the default. Nobody chose those.
     const isInitial =
-      name === "osd_pool_default_crush_rule" && (await defaultRuleName(ceph, call)) === ourRules.osd;
+      (present !== undefined && isFirstSetting(section, name, present)) ||
+      (name === "osd_pool_default_crush_rule" && (await defaultRuleName(ceph, call)) === ourRules.osd);
     if (present === value || (present !== undefined && !isInitial)) continue;
     await unlessRefused(`config ${section} ${name}`, () => ceph.configSet(section, name, value, call));
   }

@@ -87,6 +87,18 @@ describe("what a backup knew and the monitors of today do not", () => {
     });
   });
 
+  it("replaces the initial settings of rebuilt monitors with the operator's values", async () => {
+    const monitors = new Monitors();
+    monitors.settings.set("mds mds_log_warn_factor", "8.000000").set("mds mds_log_max_segments", "64");
+    const settings = [
+      { section: "mds", name: "mds_log_warn_factor", value: "3.000000", mask: "" },
+      { section: "mds", name: "mds_log_max_segments", value: "512", mask: "" },
+    ];
+    await giveBack(monitors.ceph, { auth: [], keyStore: {}, settings }, [], signal);
+    expect(monitors.settings.get("mds mds_log_warn_factor")).toBe("3.000000");
+    expect(monitors.settings.get("mds mds_log_max_segments")).toBe("64");
+  });
+
   it("brings keys of both kinds back to monitors that take the newer one only", async () => {
     const monitors = new Monitors();
     monitors.allowed = ["aes256k"];
