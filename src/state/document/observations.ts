@@ -126,13 +126,15 @@ export class Observations {
    */
   mergeRecoverable(items: readonly Observation[]): boolean {
     const next = this.#mergedWith(items);
+    if (next === this.#saved) return this.#adopt(next);
     const areFacts = newIn(next, this.#saved).every(({ key }) => key.startsWith("node/"));
     try {
-      return areFacts ? this.#store.withoutFlush(() => this.merge(items)) : this.merge(items);
+      if (areFacts) this.#store.withoutFlush(() => this.#save(next));
+      else this.#save(next);
     } catch (error) {
       if (!isMicrocephError(error, "DISK_FULL")) throw error;
-      return this.#adopt(next);
     }
+    return this.#adopt(next);
   }
 
   /** Returns the current map itself if nothing changes. */
