@@ -15,7 +15,7 @@ interface Refusal extends Trouble {
   readonly retryAt: number;
 }
 
-/** The pause needs a limit, because a planner does not notice every repair, such as that of a network link. */
+/** The pause needs a limit, because a planner does not notice every repair. It cannot see a repaired network link. */
 const longestPauseMs = 6 * 3_600_000;
 
 /**

@@ -33,7 +33,7 @@ export class SlowDisks {
   }
 }
 
-/** The member's last report, which may be outdated if the member is offline. */
+/** How slow the member last reported its system disk to be; null if it is not slow. An offline member's report may be outdated. */
 export function slowDiskOf(
   { slowDisks }: KnowsMembers & Partial<Pick<MemberContext, "slowDisks">>,
   peer: PeerId,

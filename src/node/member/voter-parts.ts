@@ -39,7 +39,7 @@ export interface VoterParts {
   readonly control: VoterControl;
   readonly controller: Controller;
   readonly audit: EtcdAudit;
-  /** Has another Raft leader elected without delay, if the voter that has failed or left was the leader. */
+  /** Starts a Raft election at once if the voter that has failed or left was the Raft leader. */
   readonly electWithout: (gone: Handle) => void;
   /** Removes the event listeners that connect these components. */
   readonly undo: () => void;

@@ -99,8 +99,8 @@ export async function startNfs(
 
 /**
  * With `-x`, ganesha exits before it listens if it cannot mount an export, and its supervisor tries again. Without `-x`,
- * ganesha would tell the clients of that export that their file handles are stale. ganesha 4 lacks the option, and
- * ganesha 5 would exit on the parameter `Allow_Set_Io_Flusher_Fail`.
+ * ganesha would tell the clients of that export that their file handles are stale. ganesha 4 lacks the option. ganesha 5
+ * is not given it, because `-x` would make it exit on our parameter `Allow_Set_Io_Flusher_Fail`.
  */
 async function strictArgs(deps: Pick<DaemonDeps, "paths" | "run">, handle: Handle): Promise<string[]> {
   if (unfinishedStarts(await readNfsLog(deps, handle)).some(hasRejectedConfig)) return [];

@@ -56,8 +56,9 @@ CALM_SECONDS = 60
 SUSPECT_FLUSH_SECONDS = 0.25
 BURST_SECONDS = 8
 BURST_INTERVAL_SECONDS = 0.1
-# On an SD card or a busy hard disk, each burst would prolong itself for ever. Once the reserve is used up, bursts
-# therefore get only this share of the time, which at most doubles the number of probes.
+# On an SD card or a busy hard disk, every burst has a slow probe, which would start the next burst. Bursts are
+# therefore limited: they use up a reserve of time, and afterwards get only this share of the time. That share at most
+# doubles the number of probes.
 BURST_SHARE = 0.05
 BURST_RESERVE_SECONDS = 60
 # A tick that is this late shows that the host was paused or is short of CPU, so the probes around it prove nothing.

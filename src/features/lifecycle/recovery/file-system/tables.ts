@@ -19,8 +19,10 @@ const objects = {
 } as const satisfies Record<Table, string>;
 
 /**
- * Each repair of tables or of the journal starts a new generation, whose versions and inode numbers exceed those of all
- * earlier ones. The highest number in use cannot be derived from the directories, because the journal, the sessions and
+ * Each repair of tables or of the journal starts a new generation. A generation uses higher table versions and inode
+ * numbers than any earlier generation.
+ *
+ * The highest number in use cannot be derived from the directories, because the journal, the sessions and
  * the purge queue hold numbers too. A generation has 34 billion inode numbers.
  */
 const perGeneration = { versions: 1n << 40n, inodes: 1n << 35n };
