@@ -8,7 +8,7 @@ import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { evictAll } from "./cephfs-sessions.ts";
 import { failOver } from "./fail-over.ts";
-import { evictAbandonedSessions, evictManager, reconnectMs } from "./manager-mounts.ts";
+import { evictAbandonedSessions, evictManager, reconnectGraceMs, reconnectMs } from "./manager-mounts.ts";
 import { deployedDaemons } from "./placed-daemons.ts";
 
 const callTimeoutMs = 10_000;
@@ -20,12 +20,6 @@ const pollIntervalMs = 1_000;
 const recheckIntervalMs = 300_000;
 /** A host whose system disk hangs loses its Ceph daemons some seconds after microcephd, so the first checks repeat. */
 const earlyChecks = { intervalMs: 3_000, durationMs: 15_000 };
-/**
- * How long a metadata server that is taking over may wait for the CephFS sessions of a Ceph manager, before microcephd
- * evicts those sessions. A live session needs less time: it reconnects at once, or as soon as it has replaced a monitor
- * on the failed host with another monitor.
- */
-const reconnectGraceMs = 4_000;
 
 const addresses = z
   .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })

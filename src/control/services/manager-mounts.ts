@@ -3,13 +3,19 @@ import { tolerate } from "../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
-import { evict } from "./cephfs-sessions.ts";
+import { evict, mdsTimeoutMs } from "./cephfs-sessions.ts";
 
 /**
  * The longest expected duration of a metadata server's takeover. The server waits 45 s for its clients
  * (mds_reconnect_timeout), and needs some time before that wait begins.
  */
 export const reconnectMs = 60_000;
+/**
+ * How long a metadata server that is taking over may wait for the CephFS sessions of a Ceph manager, before microcephd
+ * evicts those sessions. A live session needs less time: it reconnects at once, or as soon as it has replaced a monitor
+ * on the failed host with another monitor.
+ */
+export const reconnectGraceMs = 4_000;
 
 /**
  * Evicts the CephFS sessions of a dead manager process, so that metadata servers that take over do not wait for those
@@ -60,6 +66,8 @@ export interface FormerMountsDeps {
   readonly signal: AbortSignal;
   /** The time between two checks. */
   readonly pollIntervalMs?: number;
+  /** A monotonic clock, in milliseconds. */
+  readonly now?: () => number;
 }
 
 /**
@@ -80,17 +88,31 @@ export async function evictRestartedManager(
  * After a boot, evicts the CephFS sessions of the previous manager process. No other member may have done so: if all
  * hosts were off, no member saw this host fail. Polling continues even if the metadata servers appear healthy, because
  * the first maps after a boot still list the servers that died. Rejects when the signal is aborted.
+ *
+ * The process ID identifies most of these sessions at once. It does not if the new manager has not started yet, or has
+ * got the ID of its predecessor. Therefore every session that has not reconnected after a grace period is evicted too.
  */
 export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps): Promise<void> {
-  const { signal, pollIntervalMs = 1_000 } = deps;
-  for (const end = performance.now() + 2 * reconnectMs; performance.now() < end; ) {
+  const { signal, pollIntervalMs = 1_000, now = () => performance.now() } = deps;
+  const latestEnd = now() + mdsTimeoutMs.booted;
+  let end = now() + 2 * reconnectMs;
+  let waitingSince: number | undefined;
+  while (now() < Math.min(end, latestEnd)) {
     await delay(pollIntervalMs, undefined, { signal, ref: false });
     try {
       const ceph = deps.ceph();
       if (ceph === null) return;
-      const { fileSystems, waiting } = await ceph.mdsStat({ signal });
+      const { fileSystems, takingOver, waiting } = await ceph.mdsStat({ signal });
       if (fileSystems.length === 0) return;
-      const livingPid = waiting.length === 0 ? null : await deps.pid();
+      // A replay of the journal takes minutes on hard disks, and the server waits for its clients only afterwards.
+      if (takingOver.length > 0) end = Math.max(end, now() + reconnectMs);
+      waitingSince = waiting.length === 0 ? undefined : (waitingSince ?? now());
+      if (waitingSince === undefined) continue;
+      if (now() - waitingSince >= reconnectGraceMs) {
+        await evictAbandonedSessions(ceph, waiting, handle, { signal });
+        continue;
+      }
+      const livingPid = await deps.pid();
       if (livingPid !== null) await evictManager(ceph, waiting, { handle, livingPid }, { signal });
     } catch (error) {
       // Ignore errors from Ceph, because the next poll tries again. They are expected while the monitors have no

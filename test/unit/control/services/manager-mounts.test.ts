@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
+import type { CephCommands, MdsStat } from "../../../../src/ceph/command/commands.ts";
 import {
   evictFormerManager,
   evictRestartedManager,
@@ -8,7 +8,7 @@ import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 
 /** Ceph with sessions of two runs of n1's manager and of others; `stats`: what it says of its metadata servers, in turn. */
-function cephWith(stats: (object | undefined)[]) {
+function cephWith(stats: (({ secondsLater?: number } & Partial<MdsStat>) | undefined)[]) {
   const sessions = [
     { entity_id: "n1", pid: "70" },
     { entity_id: "n1", pid: "71" },
@@ -16,8 +16,15 @@ function cephWith(stats: (object | undefined)[]) {
     { entity_id: "admin", pid: "70" },
   ].map((client_metadata, id) => ({ id, client_metadata }));
   const evicted: string[] = [];
+  let now = 0;
   const ceph = {
-    mdsStat: async () => stats.shift() ?? Promise.reject(new MicrocephError("CEPH_UNREACHABLE", "no quorum")),
+    mdsStat: async () => {
+      const stat = stats.shift();
+      if (stat === undefined) throw new MicrocephError("CEPH_UNREACHABLE", "no quorum");
+      const { secondsLater = 0, ...map } = stat;
+      now += secondsLater * 1000;
+      return { takingOver: [], ...map };
+    },
     run: async (words: readonly string[]) => {
       if (words[0] === "auth")
         throw new MicrocephError("CEPH_REFUSED", "none", { data: { errno: "ENOENT" } });
@@ -26,7 +33,8 @@ function cephWith(stats: (object | undefined)[]) {
     },
   } as unknown as CephCommands;
   const { signal } = new AbortController();
-  return { evicted, deps: { ceph: () => ceph, pid: async () => 71, signal, pollIntervalMs: 0 } };
+  const deps = { ceph: () => ceph, pid: async () => 71, signal, pollIntervalMs: 0, now: () => now };
+  return { evicted, deps };
 }
 
 it("evicts only the mounts of the manager's former run, once a metadata server waits for them", async () => {
@@ -37,6 +45,21 @@ it("evicts only the mounts of the manager's former run, once a metadata server w
     { fileSystems: ["home"], waiting: ["n2"] },
     { fileSystems: [], waiting: [] },
   ]);
+  await evictFormerManager(handle("n1"), deps);
+  expect(evicted).toEqual(["tell mds.n2 client evict id=0"]);
+});
+
+it("evicts the sessions that do not reconnect, if no process ID identifies them", async () => {
+  const waits = { fileSystems: ["home"], waiting: ["n2"] };
+  const { evicted, deps } = cephWith([waits, { ...waits, secondsLater: 5 }, { fileSystems: [] }]);
+  await evictFormerManager(handle("n1"), { ...deps, pid: async () => null });
+  expect(evicted).toEqual(["tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true"]);
+});
+
+it("keeps watching while a metadata server replays its journal for minutes", async () => {
+  const replays = { fileSystems: ["home"], takingOver: ["n2"], waiting: [], secondsLater: 50 };
+  const waits = { ...replays, waiting: ["n2"] };
+  const { evicted, deps } = cephWith([replays, replays, replays, replays, waits, { fileSystems: [] }]);
   await evictFormerManager(handle("n1"), deps);
   expect(evicted).toEqual(["tell mds.n2 client evict id=0"]);
 });
