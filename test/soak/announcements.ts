@@ -1,4 +1,4 @@
-// Holds the cluster to the times that its incidents announce, such as "takes over the S3 gateway within 2 minutes".
+// Holds the cluster to the times that its incidents announce, such as "starts to take over … within 2 minutes".
 import { setTimeout as delay } from "node:timers/promises";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
@@ -7,7 +7,7 @@ import type { Lab } from "../lab/support/lab.ts";
 
 const pollMs = 2_000;
 const unitMs: Readonly<Record<string, number>> = { second: 1000, minute: 60_000, hour: 3_600_000 };
-const takeover = "takes over";
+const takeover = "starts to take over";
 const announcedTime = /\bwithin (\d+) (second|minute|hour)s?/;
 
 interface Announcement {
@@ -16,7 +16,10 @@ interface Announcement {
   readonly dueAt: number;
 }
 
-/** The members that run the service of which the sentence announces a takeover; null for any other sentence. */
+/**
+ * For a sentence that announces a takeover, the members that are starting the service, or else those that run it. Null
+ * for any other sentence.
+ */
 export type Placement = (sentence: string) => Promise<readonly string[] | null>;
 
 /** The announcements of one member. The earliest time for an event counts, so that a later one cannot postpone it. */
@@ -32,7 +35,8 @@ export class Announcements {
 
   /**
    * Returns the sentences whose time has passed while the incident lasts, and without the event. A takeover has
-   * happened once the service has left the incident's host. Any other event has happened once it is no longer announced.
+   * begun once another member is starting the service, or the service has left the incident's host. Any other event has
+   * happened once it is no longer announced.
    */
   async observe(incidents: readonly Incident[], now: number, placement: Placement): Promise<string[]> {
     const current = announcementsOf(incidents, now);
@@ -109,6 +113,9 @@ async function placementOn(lab: Lab, node: string, sentence: string): Promise<st
     sentence.includes(word),
   );
   const reports = await Promise.all(kinds.map(([, kind]) => lab.get(node, `/1.0/services/${kind}`)));
-  const hosts = (reports as PlacedReport[]).flatMap(({ nodes }) => nodes.map((one) => one.node));
+  const hosts = (reports as PlacedReport[]).flatMap(({ nodes }) => {
+    const starting = nodes.filter(({ state }) => state === "being placed");
+    return (starting.length > 0 ? starting : nodes).map((one) => one.node);
+  });
   return kinds.length === 0 ? null : hosts;
 }

@@ -69,7 +69,8 @@ it("a calm period counts each incident and each alert as one violation", async (
 describe("the times that incidents announce", () => {
   const [down] = deriveIncidents(factsAfter(hostDead(3)));
   const saying = (automatic: string | null) => (down === undefined ? [] : [{ ...down, automatic }]);
-  const takeover = (seconds: number) => `Another member takes over the S3 gateway within ${seconds} seconds.`;
+  const takeover = (seconds: number) =>
+    `Another member starts to take over the S3 gateway within ${seconds} seconds.`;
   const on =
     (...hosts: string[]) =>
     async () =>

@@ -22,6 +22,8 @@ export interface ServiceFacts {
   readonly nodes: readonly MemberRef[];
   /** The IDs of the members whose instance the cluster moves elsewhere after the grace period. */
   readonly movable: readonly string[];
+  /** Set while an online member is starting an instance. */
+  readonly isBeingPlaced?: true;
   /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
   readonly standbys?: readonly string[];
   /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
@@ -46,6 +48,7 @@ export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFa
       outage: kind.outage,
       nodes: hosts.map(({ id, name }) => ({ id, name })),
       movable: hosts.filter(({ id }) => canMove && !spec.targets.includes(id)).map(({ id }) => id),
+      ...(placed.some(([{ alive }, daemon]) => alive && daemon?.open) && { isBeingPlaced: true }),
       ...(kind.followsVirtualIp?.(spec) && {
         standbys: holders.filter(({ id }) => !hosts.some((host) => host.id === id)).map(({ name }) => name),
         isStarting: placed.every(([, daemon]) => daemon === undefined || daemon.open),

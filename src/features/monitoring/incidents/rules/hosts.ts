@@ -273,7 +273,7 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
   const [first, ...others] = [
     following.length === 0 ? null : failoverOf(situation, member, namesOf(following)),
     healingOf(situation, disks),
-    moved.length === 0 ? null : takeoverOf(situation, member, namesOf(moved)),
+    moved.length === 0 ? null : takeoverOf(situation, member, moved),
   ].filter((text) => text !== null);
   return {
     id: hostId(member),
@@ -331,18 +331,24 @@ function slowTakeover({ mesh: { members } }: Situation, services: Text): Text | 
   return say`Another {member|node} takes over the {host|node}'s ${services}, but that can take minutes longer than usual, because ${slowDisksText([...new Set(needed)])}.`;
 }
 
-/** When the services of a host that is down will run elsewhere. */
-function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, services: Text): Text {
+/**
+ * When the services of a host that is down will be started elsewhere. No time is announced for the end of that start,
+ * because a gateway needs between seconds and minutes, depending on the data disks.
+ */
+function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, moved: readonly ServiceFacts[]): Text {
   const { now, delays } = situation;
+  const waiting = moved.filter(({ isBeingPlaced }) => !isBeingPlaced);
+  const services = namesOf(waiting.length > 0 ? waiting : moved);
   const obstacle = takeoverObstacle(situation, services);
   if (obstacle !== null) return obstacle;
   const slow = slowTakeover(situation, services);
   if (slow !== null) return slow;
+  if (waiting.length === 0) return say`Another {member|node} is starting the ${services}.`;
   const secondsAway = lastSeen === null ? 0 : (now - Date.parse(lastSeen)) / 1000;
   const wait = announcedTime(delays.moveService - secondsAway);
   return wait === null
     ? say`No other {member|node} has taken over the {host|node}'s ${services} yet, although that is overdue.`
-    : say`Another {member|node} takes over the {host|node}'s ${services} within ${wait}.`;
+    : say`Another {member|node} starts to take over the {host|node}'s ${services} within ${wait}.`;
 }
 
 function daemonDown(situation: Situation, member: MemberStatus): Cause {

@@ -156,7 +156,16 @@ export const otherCauses: Case[] = [
     all(gateway(["n3"], ["n3"]), hostDead(3)),
     "error host:n3 HOST_DOWN",
     "All shares are offline.",
-    "takes over the host's share gateway within 9 minutes",
+    "starts to take over the host's share gateway within 9 minutes",
+  ],
+  [
+    "a dead host whose gateway's successor starts slowly",
+    all(gateway(["n1", "n3"], ["n3"]), hostDead(3), silent("n3", 700), (facts) => ({
+      ...facts,
+      services: facts.services.map((one) => ({ ...one, isBeingPlaced: true })),
+    })),
+    "warning host:n3 HOST_DOWN",
+    "Another member is starting the share gateway.",
   ],
   [
     "a dead host whose gateway cannot move, because another voter does not vote",
