@@ -53,13 +53,20 @@ labSuite("the page on development", () => {
       [lab("pause n1")]: after("heal --all"),
       [lab("kill n1 daemon")]: after("resume n1"),
       [lab("kill n1 all")]: after("start n1"),
+      // The lab of the two sites is still up.
+      [lab("up --nodes 1")]: after("down"),
+      "LIFE_MINUTES=30 npm run test:sim -- life/life": { left: "runs other tests" },
+      "LIFE_SEED=6 npm run test:long -- long/life": { left: "runs other tests" },
       "npm run sim -- --nodes 100 --hours 1 --loss 10 --partitions 2 --crashes 5": {
         left: "takes minutes; test/sim has the same faults",
       },
       "npm run sim -- --curve 10,30,100,300,1000": { left: "takes minutes; test/sim has a shorter one" },
     };
-    const leftOut = (text: string): Typed =>
-      clientObstacle !== undefined && text.includes(lab("client")) ? { left: clientObstacle } : {};
+    const leftOut = (text: string): Typed => {
+      if (text.startsWith(lab("fault ")) || text.startsWith(lab("power-cut ")))
+        return { left: "needs a lab with faulty disks: lab-faulty-disks.test.ts" };
+      return clientObstacle !== undefined && text.includes(lab("client")) ? { left: clientObstacle } : {};
+    };
     const faults = await typeLines(
       { exec: async (_host, [, , line = ""]) => shell(line) },
       lines,
