@@ -118,7 +118,11 @@ labSuite("a cluster of three: the page on disks", () => {
         first: () => cluster.healthy("n1"),
         as: async () => `microceph disk replace osd.${await osdOf("n2")} ${await disk("n2", "3G")}`,
       },
-      "microceph cluster remove n3 --dead": { left: "disks-outlive.test.ts" },
+      "microceph cluster take-back n3": { left: "reinstalled-host.test.ts" },
+      "microceph cluster zone set n4 room-1": { as: "microceph cluster zone set n3 room-1" },
+      "microceph disk add /dev/sdb --target n4": {
+        as: async () => `microceph disk add ${await disk("n3")} --target n3`,
+      },
     });
     expect(faults).toEqual([]);
   });

@@ -76,8 +76,8 @@ it("types docs/disks.md", async () => {
     ...each("disks.md", /\/dev\/|--all-available|encryption/, () => disks),
     "microceph disk rotate-key osd.3": disks,
     "microceph disk remove osd.3 --cancel": { left: "disk-remove.test.ts" },
-    "microceph cluster remove n3 --dead": others,
-    "microceph cluster zone set n1 room-1": { as: "microceph cluster zone set $(hostname) room-1" },
+    "microceph cluster take-back n3": others,
+    "microceph cluster zone set n4 room-1": { as: "microceph cluster zone set $(hostname) room-1" },
   });
   expect(faults).toEqual([]);
 });

@@ -4,6 +4,7 @@ import { type Command, CommanderError } from "commander";
 import { describe, expect, it } from "vitest";
 import { labArguments } from "../../scripts/lab/lab-arguments.ts";
 import { buildProgram } from "../../src/cli/program.ts";
+import { shownLines } from "../lab/support/manual.ts";
 import { parseCommand } from "../sim/command/options.ts";
 import { TestIo } from "./cli/run-in-process.ts";
 
@@ -94,6 +95,35 @@ describe("the manual", () => {
 
   it("links to pages and headings that exist", () => {
     expect(pages.flatMap((page) => brokenLinks(page).map((link) => `${page}: ${link}`))).toEqual([]);
+  });
+
+  it("lists every page in its index", () => {
+    const index = read("docs/README.md");
+    const unlisted = pages
+      .filter((page) => page.startsWith("docs/") && page !== "docs/README.md")
+      .filter((page) => !index.includes(`](${relative("docs", page)})`));
+    expect(unlisted).toEqual([]);
+  });
+
+  // The tests that type the manual take hours, and adapt single lines by using the line's text as a key.
+  it("still shows every line that a test adapts", () => {
+    const shown = new Set(
+      pages
+        .filter((page) => dirname(page) === "docs")
+        .flatMap((page) => shownLines(relative("docs", page)).map(({ text }) => text)),
+    );
+    const adapted = files(/\.ts$/)
+      .filter((file) => file.startsWith("test/") && /from "[./\w]*\/manual\.ts"/.test(read(file)))
+      .flatMap((file) =>
+        [...read(file).matchAll(/(?:^|\{) *(["'])([a-z][\w-]* (?:(?!\1).)+)\1:/gm)].map(
+          ([, , line = ""]) => ({
+            file,
+            line,
+          }),
+        ),
+      );
+    expect(adapted.length).toBeGreaterThan(0);
+    expect(adapted.filter(({ line }) => !shown.has(line))).toEqual([]);
   });
 
   it("is where code and scripts say that it is", () => {

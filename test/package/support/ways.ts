@@ -53,7 +53,9 @@ export const ways: Readonly<Record<string, Way>> = {
       "Debian package": { "npm run package": built },
       "The distribution's Ceph": {
         // The others are not installed yet.
-        "systemctl disable --now etcd haproxy keepalived nfs-ganesha": { as: "systemctl disable --now etcd" },
+        "systemctl disable --now etcd haproxy keepalived nfs-ganesha smbd nmbd": {
+          as: "systemctl disable --now etcd",
+        },
       },
     },
     uninstall: "apt-get remove microceph-mesh",
