@@ -152,7 +152,8 @@ labSuite("the revocation of a stolen member", () => {
     const entity = `client.${(await cluster.run(stolen, "client", "kernel-key", "rbd")).trim()}`;
     const entities = async (): Promise<string[]> => (await keys()).map((one) => one.entity);
     expect(await entities()).toContain(entity);
-    await cluster.run(stolen, "cluster", "leave");
+    // The pool `later` was created with two replicas. It survives a host only while there are three monitors.
+    await cluster.run(stolen, "cluster", "leave", "--yes");
     expect(await entities()).not.toContain(entity);
   });
 });
