@@ -20,13 +20,13 @@ import { fullSystemDisks } from "./rules/full-disks.ts";
 import {
   disconnectedHosts,
   lostMajority,
-  maintenance,
   movedHosts,
   oldSystems,
   outdatedHosts,
   silentHosts,
   votersWithFailedDisks,
 } from "./rules/hosts.ts";
+import { maintenance } from "./rules/maintenance.ts";
 import { otherDisks } from "./rules/other-disks.ts";
 import { rollback } from "./rules/rollback.ts";
 import { shutdown } from "./rules/shutdown.ts";

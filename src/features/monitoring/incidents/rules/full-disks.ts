@@ -2,9 +2,9 @@ import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
 import { type Condition, withCodes } from "../../../../health/condition.ts";
 import { say } from "../../../../health/text.ts";
 import { systemDiskFull } from "../../../cluster/services/system-disk/free-space.ts";
+import { monitorCrashes, noMonitors } from "../host-outage.ts";
 import { type Cause, type Rule, type Situation, wordingOf } from "../situation.ts";
 import { daemons } from "./daemons.ts";
-import { monitorCrashes, noMonitors } from "./hosts.ts";
 
 /** A monitor aborts when a write fails, and refuses to start with 5 % of free space or less (mon_data_avail_crit). */
 const lackOfSpace = /No space left|concerning levels of available storage/i;

@@ -1,39 +1,14 @@
 import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
 import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
 import { reinstallAndTakeBack } from "../../../../health/reinstall-advice.ts";
-import { clause, mayRun, recommend, run, say, type Text } from "../../../../health/text.ts";
-import { isElecting } from "../../../cluster/mesh/election.ts";
-import type { ServiceFacts } from "../../../cluster/services/redundancy.ts";
-import {
-  dependableVoters,
-  lacksMajority,
-  withDiskFaults,
-} from "../../../cluster/services/system-disk/dependable-voters.ts";
+import { mayRun, recommend, say, type Text } from "../../../../health/text.ts";
 import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
-import { slowDisksText } from "../../../storage/capacity/survival.ts";
 import { listed } from "../../../storage/capacity/words.ts";
-import { isDataUnavailable } from "../data-effect.ts";
 import { healingOf } from "../healing.ts";
-import { announcedTime } from "../roughly.ts";
-import {
-  checksOfDaemon,
-  checksOfOsd,
-  fileSystemEffect,
-  holdsVirtualIp,
-  notAnswering,
-  serviceEffect,
-  serviceName,
-  servingNodes,
-} from "../service-effect.ts";
-import { type Cause, cephNoticesMs, type Rule, type Situation, wordingOf } from "../situation.ts";
-
-export const noMonitors = ["NO_ANSWER", "MONITORS_SILENT"];
-export const shutdownStates = ["CLUSTER_SHUT_DOWN", "CLUSTER_STARTING"];
-/** A standby metadata server takes over within this time, also if it must wait for a client that has vanished. */
-const longestTakeoverMs = 300_000;
-/** Under load, the shares have needed up to 45 seconds to follow the virtual IP. */
-const overdueFailoverMs = 120_000;
+import { hostId, monitorCrashes, noMonitors, outageOf } from "../host-outage.ts";
+import { holdsVirtualIp, servingNodes } from "../service-effect.ts";
+import { type Cause, type Rule, type Situation, wordingOf } from "../situation.ts";
+import { failoverOf, isFailingOver, namesOf, takeoverOf } from "../takeover.ts";
 
 /** Members that fail together, as behind one switch or power strip, are one incident once the majority is lost. */
 export const lostMajority: Rule = (situation) => {
@@ -151,43 +126,6 @@ function explainedOutage(
   };
 }
 
-export const maintenance: Rule = (situation, open) =>
-  situation.mesh.members
-    .filter((member) => isMaintainedByOperator(situation, member))
-    .map((member): Cause => {
-      const { id, name, handle } = member;
-      const isOff = situation.silent.includes(member);
-      const disks = situation.stopped.filter((disk) => disk.member === id);
-      const outage = outageOf(situation, isOff ? [member] : []);
-      const data = isOff || disks.length > 0 ? situation.data() : null;
-      const offMs = isOff && member.lastSeen !== null ? situation.now - Date.parse(member.lastSeen) : 0;
-      const isTakeoverStuck = offMs >= longestTakeoverMs && fileSystemEffect(situation).length > 0;
-      return {
-        id: `maintenance:${handle}`,
-        code: "IN_MAINTENANCE",
-        severity: "info",
-        title: say`${name} is in maintenance${isOff ? " and does not answer" : ""}.`,
-        data,
-        services: outage.services,
-        advice: say`When you are done, ${isOff ? `start ${name} and ` : ""}${run("endMaintenance", { member: { id, name } })}`,
-        nodes: [member],
-        planned: !isDataUnavailable(situation, data) && !isTakeoverStuck,
-        absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
-        explains: [
-          ...outage.explains,
-          ...(disks.length > 0 ? osdSymptoms(situation, disks) : []),
-          ...withCodes(open, "IN_MAINTENANCE"),
-          ...(areFlagsOfMaintenance(situation) ? withCodes(open, "OSD_FLAGS") : []),
-        ],
-      };
-    });
-
-/** A shutdown puts every member into maintenance too, but raises no condition for that, and ends it by itself. */
-function isMaintainedByOperator({ symptoms }: Situation, { id, maintenance }: MemberStatus): boolean {
-  if (!maintenance || !hasCode(symptoms, ...shutdownStates)) return maintenance === true;
-  return withCodes(symptoms, "IN_MAINTENANCE").some(({ subject }) => subject.member?.id === id);
-}
-
 export const silentHosts: Rule = (situation) =>
   situation.silent.map((member) => {
     const fault = situation.systemDiskFaults.get(member.id);
@@ -254,11 +192,6 @@ function diskFaultOf(name: string, fault: SystemDiskFault): string {
   return `The system disk of ${name} ${fault === "hang" ? "does not respond" : "cannot be written"}`;
 }
 
-/** A monitor aborts when it cannot write its store. */
-export function monitorCrashes({ symptoms }: Situation, { handle }: MemberStatus): Condition[] {
-  return withCodes(symptoms, "RECENT_CRASH").filter(({ subject }) => subject.daemon === `mon.${handle}`);
-}
-
 function hostDown(situation: Situation, member: MemberStatus): Cause {
   const { id, name } = member;
   const disks = situation.stopped.filter((disk) => disk.member === id);
@@ -286,69 +219,6 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
     nodes: [member],
     ...outageOf(situation, [member]),
   };
-}
-
-function namesOf(services: readonly ServiceFacts[]): Text {
-  return say`${listed(services.map((one) => clause(serviceName(one))))}`;
-}
-
-/** Whether a gateway that follows the virtual IP is offline, and another member can run it or is starting it. */
-function isFailingOver(situation: Situation, service: ServiceFacts): boolean {
-  const { standbys, nodes } = service;
-  if (standbys === undefined || servingNodes(situation, service).length > 0) return false;
-  const holders = situation.services.filter(holdsVirtualIp).flatMap((one) => servingNodes(situation, one));
-  return standbys.length > 0 || holders.some(({ id }) => nodes.some((node) => node.id === id));
-}
-
-/** When the shares return at the virtual IP; null if that is not known. */
-function failoverOf(situation: Situation, { lastSeen }: MemberStatus, gateways: Text): Text | null {
-  const obstacle = takeoverObstacle(situation, gateways);
-  if (obstacle !== null) return obstacle;
-  const slow = slowTakeover(situation, gateways);
-  if (slow !== null) return slow;
-  const data = situation.data();
-  if (lastSeen === null || data?.state === "unknown" || isDataUnavailable(situation, data)) return null;
-  return situation.now - Date.parse(lastSeen) < overdueFailoverMs
-    ? say`Another {member|node} gets the virtual IP and starts the ${gateways}, so the shares usually return within seconds. On a busy cluster, that can take about a minute.`
-    : say`No other {member|node} has started the ${gateways} at the virtual IP yet, although that is overdue.`;
-}
-
-/** Null if the voters can decide to move these services. */
-function takeoverObstacle({ mesh, health, voterDiskFaults }: Situation, services: Text): Text | null {
-  const members = withDiskFaults(mesh.members, (id) => voterDiskFaults.has(id), health?.checks ?? []);
-  if (!lacksMajority(dependableVoters(members))) return null;
-  return say`No other {member|node} can take over the {host|node}'s ${services} while too few {voters are voting and can write to their system disks|nodes are working}.`;
-}
-
-/** No time can be announced while the majority of the voters or of the monitors needs a slow disk. Null otherwise. */
-function slowTakeover({ mesh: { members } }: Situation, services: Text): Text | null {
-  const isSlow = ({ slowSystemDisk }: MemberStatus): boolean => slowSystemDisk !== undefined;
-  const isFit = (one: MemberStatus): boolean => one.presence === "alive" && !one.notVoting && !isSlow(one);
-  const needed = [members.filter(({ voter }) => voter), members.filter((one) => one.services.includes("mon"))]
-    .filter((role) => 2 * role.filter(isFit).length <= role.length)
-    .flatMap((role) => role.filter(isSlow).map(({ name }) => name));
-  if (needed.length === 0) return null;
-  return say`Another {member|node} takes over the {host|node}'s ${services}, but that can take minutes longer than usual, because ${slowDisksText([...new Set(needed)])}.`;
-}
-
-/**
- * When the services of a host that is down will be started elsewhere. No time is announced for the end of that start,
- * because a gateway needs between seconds and minutes, depending on the data disks.
- */
-function takeoverOf(situation: Situation, { lastSeen }: MemberStatus, moved: readonly ServiceFacts[]): Text {
-  const { now, delays } = situation;
-  const waiting = moved.filter(({ isBeingPlaced }) => !isBeingPlaced);
-  const services = namesOf(waiting.length > 0 ? waiting : moved);
-  const obstacle = takeoverObstacle(situation, services);
-  if (obstacle !== null) return obstacle;
-  const slow = slowTakeover(situation, services);
-  if (slow !== null) return slow;
-  if (waiting.length === 0) return say`Another {member|node} is starting the ${services}.`;
-  const secondsAway = lastSeen === null ? 0 : (now - Date.parse(lastSeen)) / 1000;
-  const wait = announcedTime(delays.moveService - secondsAway);
-  return wait === null
-    ? say`No other {member|node} has taken over the {host|node}'s ${services} yet, although that is overdue.`
-    : say`Another {member|node} starts to take over the {host|node}'s ${services} within ${wait}.`;
 }
 
 function daemonDown(situation: Situation, member: MemberStatus): Cause {
@@ -391,68 +261,3 @@ export const disconnectedHosts: Rule = (situation, open) =>
       },
     ];
   });
-
-export function hostId({ handle }: MemberStatus): string {
-  return `host:${handle}`;
-}
-
-function osdSymptoms({ symptoms }: Situation, disks: readonly { readonly osd: number }[]): Condition[] {
-  return withCodes(symptoms, ...checksOfOsd, "OSD_STOPPED").filter(
-    ({ subject: { daemon } }) => daemon === undefined || disks.some(({ osd }) => daemon === `osd.${osd}`),
-  );
-}
-
-/** Everything that follows when the Ceph daemons of these members are down. */
-export function outageOf(
-  situation: Situation,
-  members: readonly MemberStatus[],
-): { explains: Condition[]; absorbs: string[]; services: Text[] } {
-  const { symptoms, mesh, now } = situation;
-  if (members.length === 0) return { explains: [], absorbs: [], services: [] };
-  const isTheirs = (member: string | null | undefined): boolean => members.some(({ id }) => id === member);
-  const disks = situation.disks.filter(({ member }) => isTheirs(member));
-  const kinds = members.flatMap(({ services }) => services);
-  // The monitors elect a new leader, and the voters too, in the first seconds after a host has failed.
-  const isRecent = members.some(
-    ({ lastSeen }) => lastSeen !== null && now - Date.parse(lastSeen) < cephNoticesMs,
-  );
-  const codes = [
-    "MEMBER_FAILED",
-    ...slowRequests,
-    ...slowPings,
-    ...kinds.flatMap((kind) => checksOfDaemon[kind] ?? []),
-    ...(kinds.includes("mon") ? ["MON_DOWN", "MONITORS_FEW"] : []),
-    ...(kinds.includes("mon") && isRecent ? ["NO_ANSWER"] : []),
-    ...(isElecting(mesh) ? ["QUORUM_LOST"] : []),
-  ];
-  return {
-    explains: [
-      ...withCodes(symptoms, ...codes),
-      ...(disks.length > 0 ? osdSymptoms(situation, disks) : []),
-      ...withCodes(symptoms, notAnswering).filter(({ subject }) => isTheirs(subject.member?.id)),
-    ],
-    absorbs: [
-      ...disks.map(({ osd }) => `osd:${osd}`),
-      ...members.flatMap(({ handle, services }) =>
-        services.filter((kind) => kind !== "osd").map((kind) => `service:${kind}:${handle}`),
-      ),
-    ],
-    services: [
-      ...situation.services
-        // A gateway is removed from a failed host before its successor starts, and is offline in between.
-        .filter(({ nodes, isStarting }) => isStarting || nodes.some(({ id }) => isTheirs(id)))
-        .map((one) => serviceEffect(situation, one)),
-      ...(kinds.includes("mds") ? fileSystemEffect(situation) : []),
-    ],
-  };
-}
-
-/** Whether each host or OSD with a flag is in maintenance. Before the details are read, that is assumed. */
-function areFlagsOfMaintenance({ details, mesh, disks }: Situation): boolean {
-  const maintained = mesh.members.filter((member) => member.maintenance);
-  const targets = maintained.flatMap(({ id, handle }) => [
-    `host ${handle}`,
-    ...disks.filter(({ member }) => member === id).map(({ osd }) => `osd.${osd}`),
-  ]);
-  return (details.OSD_FLAGS ?? []).every((line) => targets.some((one) => line === `${one} has flags noout`));
-}

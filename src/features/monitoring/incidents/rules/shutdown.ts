@@ -4,10 +4,11 @@ import { isHung } from "../../../../health/osd-faults.ts";
 import { say, type Text } from "../../../../health/text.ts";
 import { returnTimeoutMinutes } from "../../../cluster/shutdown/member-return.ts";
 import type { DataEffect } from "../data-effect.ts";
+import { hostId, noMonitors, outageOf } from "../host-outage.ts";
 import { fileSystemEffect, servingNodes } from "../service-effect.ts";
 import { type Cause, type Rule, type Situation, wordingOf } from "../situation.ts";
 import { settlingMinutes } from "../start-timer.ts";
-import { hostId, noMonitors, outageOf, shutdownStates } from "./hosts.ts";
+import { shutdownStates } from "./maintenance.ts";
 
 /** If Ceph has not answered this long after the last progress, a host or a monitor has failed to start. */
 const longestSilenceMs = 600_000;

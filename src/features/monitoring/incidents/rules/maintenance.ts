@@ -1,0 +1,58 @@
+import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
+import { hasCode, withCodes } from "../../../../health/condition.ts";
+import { run, say } from "../../../../health/text.ts";
+import { isDataUnavailable } from "../data-effect.ts";
+import { hostId, osdSymptoms, outageOf } from "../host-outage.ts";
+import { fileSystemEffect } from "../service-effect.ts";
+import type { Cause, Rule, Situation } from "../situation.ts";
+
+export const shutdownStates = ["CLUSTER_SHUT_DOWN", "CLUSTER_STARTING"];
+/** A standby metadata server takes over within this time, also if it must wait for a client that has vanished. */
+const longestTakeoverMs = 300_000;
+
+export const maintenance: Rule = (situation, open) =>
+  situation.mesh.members
+    .filter((member) => isMaintainedByOperator(situation, member))
+    .map((member): Cause => {
+      const { id, name, handle } = member;
+      const isOff = situation.silent.includes(member);
+      const disks = situation.stopped.filter((disk) => disk.member === id);
+      const outage = outageOf(situation, isOff ? [member] : []);
+      const data = isOff || disks.length > 0 ? situation.data() : null;
+      const offMs = isOff && member.lastSeen !== null ? situation.now - Date.parse(member.lastSeen) : 0;
+      const isTakeoverStuck = offMs >= longestTakeoverMs && fileSystemEffect(situation).length > 0;
+      return {
+        id: `maintenance:${handle}`,
+        code: "IN_MAINTENANCE",
+        severity: "info",
+        title: say`${name} is in maintenance${isOff ? " and does not answer" : ""}.`,
+        data,
+        services: outage.services,
+        advice: say`When you are done, ${isOff ? `start ${name} and ` : ""}${run("endMaintenance", { member: { id, name } })}`,
+        nodes: [member],
+        planned: !isDataUnavailable(situation, data) && !isTakeoverStuck,
+        absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
+        explains: [
+          ...outage.explains,
+          ...(disks.length > 0 ? osdSymptoms(situation, disks) : []),
+          ...withCodes(open, "IN_MAINTENANCE"),
+          ...(areFlagsOfMaintenance(situation) ? withCodes(open, "OSD_FLAGS") : []),
+        ],
+      };
+    });
+
+/** A shutdown puts every member into maintenance too, but raises no condition for that, and ends it by itself. */
+function isMaintainedByOperator({ symptoms }: Situation, { id, maintenance }: MemberStatus): boolean {
+  if (!maintenance || !hasCode(symptoms, ...shutdownStates)) return maintenance === true;
+  return withCodes(symptoms, "IN_MAINTENANCE").some(({ subject }) => subject.member?.id === id);
+}
+
+/** Whether each host or OSD with a flag is in maintenance. Before the details are read, that is assumed. */
+function areFlagsOfMaintenance({ details, mesh, disks }: Situation): boolean {
+  const maintained = mesh.members.filter((member) => member.maintenance);
+  const targets = maintained.flatMap(({ id, handle }) => [
+    `host ${handle}`,
+    ...disks.filter(({ member }) => member === id).map(({ osd }) => `osd.${osd}`),
+  ]);
+  return (details.OSD_FLAGS ?? []).every((line) => targets.some((one) => line === `${one} has flags noout`));
+}
