@@ -312,6 +312,12 @@ export const remedies = {
     command: (_: object, { snap }: Shell) =>
       snap === undefined ? "systemctl restart microcephd" : `snap restart ${snap}.daemon`,
   },
+  showDaemonLog: {
+    ...onHost,
+    // A pager would cut off the long line with the hint.
+    command: (_: object, { snap }: Shell) =>
+      snap === undefined ? "journalctl -u microcephd -n 30 --no-pager" : `snap logs -n=30 ${snap}.daemon`,
+  },
   holdSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh --hold ${name}` },
   refreshSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh ${name}` },
   synchroniseClock: { ...onHost, command: "timedatectl set-ntp true" },

@@ -69,7 +69,7 @@ labSuite("incidents of hosts and daemons", () => {
     await lab.kill("n3", "daemon");
     // A lab host has no systemd, so the lab starts the daemon in its place.
     await incidents
-      .only("n1", "DAEMON_DOWN", "Run this on n3:\n  systemctl restart microcephd")
+      .only("n1", "DAEMON_DOWN", "run this on n3:\n  systemctl restart microcephd")
       .finally(() => lab.start("n3"));
   });
 

@@ -29,6 +29,7 @@ export const lostMajority: Rule = (situation) => {
     ...(unexplained.length > 0 ? [restart] : []),
     ...(broken.length > 0 ? [`Check the system disk of ${listed(broken)}.`] : []),
   ].join(" ");
+  const readLog = unexplained.length > 0 ? say` If that does not help, ${readDaemonLog(unexplained)}` : "";
   const outdated = silent.filter((member) => member.outdated).map(({ name }) => name);
   const others = nodes.filter((member) => !member.outdated).map(({ name }) => name);
   const { explains, absorbs, services } = outageOf(situation, down);
@@ -44,7 +45,7 @@ export const lostMajority: Rule = (situation) => {
       advice:
         outdated.length > 0
           ? say`Upgrade MicroCeph Mesh on ${listed(outdated)}, where the installed version is too old for this cluster.${others.length > 0 ? ` Check the power, the network and microcephd of ${listed(others)}.` : ""}`
-          : say`${check} Only if the {hosts|nodes} are permanently lost, ${mayRun("previewRecovery")}.`,
+          : say`${check}${readLog} Only if the {hosts|nodes} are permanently lost, ${mayRun("previewRecovery")}.`,
       nodes,
       absorbs: ["monitors", ...silent.map(hostId), ...absorbs],
       explains: [...explains, ...withCodes(symptoms, "QUORUM_LOST", "MEMBER_FAILED", ...noMonitors)],
@@ -215,7 +216,7 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
     title: say`{Host|Node} ${name} does not answer.`,
     data: situation.data(),
     automatic: first === undefined ? null : others.reduce((all, text) => say`${all} ${text}`, first),
-    advice: say`Check the power and the network of ${name}, and start the {host|node}. If its system disk has failed, ${reinstallAndTakeBack({ id, name })}. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
+    advice: say`Check the power and the network of ${name}, and start the {host|node}. If the {host|node} is already running, ${readDaemonLog([name])} If the {host|node}'s system disk has failed, ${reinstallAndTakeBack({ id, name })}. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
     nodes: [member],
     ...outageOf(situation, [member]),
   };
@@ -230,7 +231,7 @@ function daemonDown(situation: Situation, member: MemberStatus): Cause {
     code: "DAEMON_DOWN",
     title: say`microcephd on ${member.name} does not answer, but Ceph is still running there.`,
     data: situation.data(),
-    advice: say`Run this on ${member.name}${recommend("restartDaemon")}`,
+    advice: say`If you have already restarted microcephd, ${readDaemonLog([member.name])} To restart microcephd, run this on ${member.name}${recommend("restartDaemon")}`,
     nodes: [member],
     explains: withCodes(
       symptoms,
@@ -238,6 +239,11 @@ function daemonDown(situation: Situation, member: MemberStatus): Cause {
       ...(isMonitorMiscounted ? ["MON_DOWN", "MONITORS_FEW"] : []),
     ),
   };
+}
+
+/** The other members cannot tell a microcephd that refuses to start, as after the loss of its key, from a stopped one. */
+function readDaemonLog(names: readonly string[]): Text {
+  return say`${mayRun("showDaemonLog")} on ${listed(names)}. If microcephd cannot start, that log says why and what to do.`;
 }
 
 /** A member that is reachable, but not in Ceph's network, loses all its Ceph daemons like a host that is down. */

@@ -13,13 +13,31 @@ import {
   factsAfter,
   hostDead,
   member,
+  monitorsSilent,
   osdDown,
+  quorumLost,
   ref,
   set,
   silent,
 } from "./scenario.ts";
 
 const incidentsAfter = (...changes: Change[]): Incident[] => deriveIncidents(factsAfter(...changes));
+
+describe("a member whose microcephd refuses to start", () => {
+  const majority = all(silent("n2"), silent("n3"), quorumLost(100));
+
+  it.each<[string, string, Change, string]>([
+    ["while its Ceph daemons run", "DAEMON_DOWN", silent("n3"), "n3"],
+    ["after a reboot", "HOST_DOWN", hostDead(3), "n3"],
+    ["with the majority, while Ceph runs", "QUORUM_LOST", majority, "n2 and n3"],
+    ["with the majority, after a reboot", "QUORUM_LOST", all(majority, monitorsSilent), "n2 and n3"],
+  ])("is traced to its own log %s", (_, code, change, hosts) => {
+    const adviceIn = (snap: string | undefined): string | undefined =>
+      incidentsAfter(change, set({ snap })).find((one) => one.code === code)?.action.text;
+    expect(adviceIn(undefined)).toContain(`run \`journalctl -u microcephd -n 30 --no-pager\` on ${hosts}.`);
+    expect(adviceIn("mesh")).toContain(`run \`snap logs -n=30 mesh.daemon\` on ${hosts}.`);
+  });
+});
 
 describe("the crashes of a replaced disk", () => {
   const replacedAfter =
