@@ -8,6 +8,7 @@ import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { advise } from "./advise.ts";
 import { adviseEndpoints } from "./contract.ts";
 import type { Hardware } from "./hardware.ts";
+import { journalRecommendations } from "./journal-advice.ts";
 import { snapshotRecommendations } from "./snapshot-advice.ts";
 
 const tib = 2 ** 40;
@@ -53,10 +54,15 @@ export const feature: Feature<typeof adviseEndpoints> = {
   endpoints: adviseEndpoints,
   handlers: {
     advice: async (_, { cluster, daemon }) => {
-      await Promise.all([daemon.disks.refresh(), cluster.cephView.renewed(mapsTimeoutMs)]);
+      const { cephView, deps } = cluster;
+      const [journal] = await Promise.all([
+        journalRecommendations(deps.cephNode.commands, cephView.maps.pools, daemon.settings.snap),
+        daemon.disks.refresh(),
+        cephView.renewed(mapsTimeoutMs),
+      ]);
       const { space, recommendations } = advise(hardwareOf(cluster, daemon.disks.all));
       const snapshots = snapshotRecommendations(cluster.document.view().services);
-      return { space, recommendations: [...recommendations, ...snapshots] };
+      return { space, recommendations: [...recommendations, ...snapshots, ...journal] };
     },
   },
 };
