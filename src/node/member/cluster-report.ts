@@ -23,8 +23,7 @@ import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
-import { slowDiskOf } from "./slow-disks.ts";
-import { hasFullDisk, isStoppedVoter } from "./stopped-voters.ts";
+import { isStoppedVoter } from "./stopped-voters.ts";
 
 /**
  * The fields of the mesh status that describe this member's cluster. They are built from local state, without
@@ -97,9 +96,9 @@ export function leaseStatus(
 
 /** The status of every member, sorted by handle. */
 export function memberStatuses(
-  runtime: KnowsMembers & HasClocks & Pick<MemberContext, "presence">,
+  runtime: KnowsMembers & HasClocks & Pick<MemberContext, "presence" | "slowDisks" | "fullDisks">,
 ): MemberStatus[] {
-  const { document, self, presence, deps } = runtime;
+  const { document, self, presence, deps, slowDisks, fullDisks } = runtime;
   const { nodes, labels } = document.view();
   const voters = runtime.voters();
   const states = presence.view();
@@ -107,7 +106,7 @@ export function memberStatuses(
     steady === null ? null : new Date(Math.round(deps.now() - (deps.steadyNow() - steady))).toISOString();
   const leaving = leavingNow(runtime);
   const slowness = (id: PeerId): Pick<MemberStatus, "slowSystemDisk"> => {
-    const slowSystemDisk = slowDiskOf(runtime, id);
+    const slowSystemDisk = slowDisks.of(id);
     return slowSystemDisk && ["alive", "suspect"].includes(presenceOf(runtime, id)) ? { slowSystemDisk } : {};
   };
   const members = namedMembers(runtime).sort((a, b) => (a.handle < b.handle ? -1 : 1));
@@ -120,7 +119,7 @@ export function memberStatuses(
     lastSeen: timeOfDay(id === self ? deps.steadyNow() : (states.get(id)?.lastSeen ?? null)),
     voter: voters.includes(id),
     ...(isStoppedVoter(runtime, id) && { notVoting: true }),
-    ...(voters.includes(id) && isAlive(runtime, id) && hasFullDisk(runtime, id) && { systemDiskFull: true }),
+    ...(voters.includes(id) && isAlive(runtime, id) && fullDisks.has(id) && { systemDiskFull: true }),
     ...slowness(id),
     services: nodes[id]?.services ?? [],
     zone: labels[id]?.zone ?? null,

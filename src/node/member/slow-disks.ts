@@ -1,7 +1,5 @@
 import { z } from "zod";
 import type { PeerId } from "../../ids/ids.ts";
-import type { MemberContext } from "./member-context.ts";
-import type { KnowsMembers } from "./member-roles.ts";
 
 const reportSchema = z.object({ flushMs: z.int().min(1), seconds: z.int().min(0) });
 /** How long a slow flush takes, and for how many seconds the disk has been slow. */
@@ -19,6 +17,7 @@ export class SlowDisks {
     this.#steadyNow = steadyNow;
   }
 
+  /** The member's last report; null if its disk is not slow. An offline member's report may be outdated. */
   of(peer: PeerId): SlowDisk | null {
     const disk = this.#disks.get(peer);
     if (disk === undefined) return null;
@@ -31,12 +30,4 @@ export class SlowDisks {
     if (data === undefined) this.#disks.delete(peer);
     else this.#disks.set(peer, { flushMs: data.flushMs, since: this.#steadyNow() - 1000 * data.seconds });
   }
-}
-
-/** How slow the member last reported its system disk to be; null if it is not slow. An offline member's report may be outdated. */
-export function slowDiskOf(
-  { slowDisks }: KnowsMembers & Partial<Pick<MemberContext, "slowDisks">>,
-  peer: PeerId,
-): SlowDisk | null {
-  return slowDisks?.of(peer) ?? null;
 }

@@ -9,11 +9,3 @@ export function isStoppedVoter(
 ): boolean {
   return stoppedVoters?.has(peer) === true;
 }
-
-/** True if the member has last reported that its system disk is full. */
-export function hasFullDisk(
-  { fullDisks }: KnowsMembers & Partial<Pick<MemberContext, "fullDisks">>,
-  peer: PeerId,
-): boolean {
-  return fullDisks?.has(peer) === true;
-}

@@ -469,6 +469,8 @@ export class SimWorld implements World {
         return ceph.epoch;
       },
       voters: () => [...journal.voters],
+      slowDisks: { of: () => null },
+      fullDisks: new Set(),
       publicNetwork: () => publicNetwork,
       publicAddress: () => address,
       addressesOf: () => [address],

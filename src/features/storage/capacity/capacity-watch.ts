@@ -7,8 +7,7 @@ import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import { brokenLinkEnds } from "../../../node/member/link-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { slowDiskOf } from "../../../node/member/slow-disks.ts";
-import { hasFullDisk, isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";
@@ -221,14 +220,14 @@ export class MemberWatch {
             voter: true,
             presence: presenceOf(cluster, id),
             notVoting: isStoppedVoter(cluster, id),
-            systemDiskFull: hasFullDisk(cluster, id),
+            systemDiskFull: cluster.fullDisks.has(id),
           }
         : [],
     );
     const checks = cluster.cephView.health?.checks ?? [];
     const dependable = dependableVoters(withDiskFaults(voters, this.#hasFailedDisk, checks));
     const online = voters.filter(({ presence }) => presence === "alive");
-    const slow = members.flatMap(({ id, handle }) => (slowDiskOf(cluster, id) === null ? [] : handle));
+    const slow = members.flatMap(({ id, handle }) => (cluster.slowDisks.of(id) === null ? [] : handle));
     return {
       voters: dependable.hosts.length < online.length ? dependable : undefined,
       slow: slow.length > 0 ? { hosts: slow, voters: dependable } : undefined,

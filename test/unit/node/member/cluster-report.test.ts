@@ -145,6 +145,8 @@ it("lists members by handle, with the time of day at which each was last seen", 
       presence: { view: () => states, stateOf: (peer: PeerId) => states.get(peer)?.state },
       deps: { now: () => Date.parse(late), steadyNow: () => 5_000 },
       voters: () => [third],
+      slowDisks: { of: () => null },
+      fullDisks: new Set<string>(),
     }),
   );
   expect(listed.map(({ handle, presence, lastSeen }) => [handle, presence, lastSeen])).toEqual([
