@@ -2,11 +2,14 @@ import type { ErrorCode } from "../../errors/codes.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { defaultTimers } from "../../state/etcd/etcd-arguments.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const requestTimeoutMs = 5_000;
 /** How long a request waits for a new leader. A new leader usually has the lease within three seconds. */
 const leaderWaitMs = 6_000;
+/** The additional wait while a majority of the voters is online. An election takes up to two election timeouts. */
+const electionWaitMs = 2 * defaultTimers.electionMs;
 const pauseMs = 300;
 /** The errors that can occur during a change of leader, and after which the request is retried. */
 const transientCodes: readonly ErrorCode[] = ["NO_QUORUM", "LEASE_LOST", "NOT_READY", "PEER_UNREACHABLE"];
@@ -29,15 +32,23 @@ export async function askLeader(
   signal: AbortSignal,
 ): Promise<void> {
   const { steadyNow, events } = runtime.deps;
-  const end = steadyNow() + leaderWaitMs;
+  const startedAt = steadyNow();
   for (;;) {
     try {
       return await askOnce(runtime, request, signal);
     } catch (error) {
-      if (!isMicrocephError(error) || !transientCodes.includes(error.code) || steadyNow() >= end) throw error;
+      if (!shouldRetry(error, steadyNow() - startedAt, runtime.quorum.reachesMajority)) throw error;
       await events.next(signal, pauseMs);
     }
   }
+}
+
+function shouldRetry(error: unknown, waitedMs: number, isMajorityOnline: boolean): boolean {
+  if (!isMicrocephError(error)) return false;
+  const isTransient = transientCodes.includes(error.code);
+  if (!isMajorityOnline) return isTransient && waitedMs < leaderWaitMs;
+  // During an election, etcd holds the request of a leader that still has its lease, so that request times out.
+  return (isTransient || error.code === "DEADLINE_EXCEEDED") && waitedMs < leaderWaitMs + electionWaitMs;
 }
 
 async function askOnce(

@@ -88,13 +88,16 @@ export class QuorumView {
    * quorum is reported as lost, whatever the last poll found.
    */
   report(): QuorumReport {
-    const voters = this.#deps.voters();
-    const reachable = voters.filter(
-      (peer) => peer === this.#deps.self || this.#deps.isReachable(peer),
-    ).length;
-    const report = reachable * 2 <= voters.length ? { ...this.#report, ok: false } : this.#report;
+    const report = this.reachesMajority ? this.#report : { ...this.#report, ok: false };
     this.#lostSince = report.ok ? null : (this.#lostSince ?? this.#deps.now());
     return report;
+  }
+
+  /** Whether this node can reach a majority of the voters, whether or not they have elected a leader. */
+  get reachesMajority(): boolean {
+    const { self, isReachable } = this.#deps;
+    const voters = this.#deps.voters();
+    return voters.filter((peer) => peer === self || isReachable(peer)).length * 2 > voters.length;
   }
 
   /**
