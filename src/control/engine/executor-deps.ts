@@ -5,6 +5,7 @@ import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { bootstrapPayload, CephAccess } from "../decisions.ts";
 import type { Task } from "./agent.ts";
+import { minimumCallMs } from "./call-timeouts.ts";
 import type { Executor, Outcome } from "./controller.ts";
 import type { PlannerDeps } from "./planner-deps.ts";
 
@@ -44,7 +45,7 @@ export interface ExecutorDeps
   readonly isConnected: (peer: PeerId) => boolean;
   /**
    * The timeout in milliseconds for a Ceph command that starts now. The timeout is less than half of the lease's
-   * remaining time.
+   * remaining time. Executors use it through `withinLease`.
    */
   readonly callMs: () => number;
   /** The entry's current state in the journal. The entry may have received a new decision number in the meantime. */
@@ -89,12 +90,12 @@ export type Executors = (deps: ExecutorDeps, tools: ExecutorTools) => Record<str
 
 /**
  * Call options for a series of commands. Each command's timeout is computed from the lease's remaining time when it
- * starts.
+ * starts. The timeout is longer if a command of the previous attempt has timed out (see `extendAfterTimeout`).
  */
 export function withinLease(callMs: () => number, signal: AbortSignal): CallOptions {
   return {
     get deadlineMs(): number {
-      return callMs();
+      return Math.max(callMs(), minimumCallMs(signal));
     },
     signal,
   };

@@ -4,9 +4,10 @@ import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { bootstrapBody, kinds, monitorBody, monitorOutBody, voterBody, voterOutBody } from "../decisions.ts";
+import { extendAfterTimeout } from "../engine/call-timeouts.ts";
 import type { Executor, Outcome } from "../engine/controller.ts";
 import { agentGone, because, done } from "../engine/done.ts";
-import type { ExecutorDeps, Executors } from "../engine/executor-deps.ts";
+import { type ExecutorDeps, type Executors, withinLease } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
 import { whileDesired } from "../services/still-desired.ts";
 import { continueAloneExecutor } from "./continue-alone.ts";
@@ -130,7 +131,7 @@ export function cephExecutors(
 
   const monitor: Executor = async (entry, signal) => {
     const { handle, monmapEpoch } = monitorBody.parse(entry.body);
-    const { quorum, monMap } = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
+    const { quorum, monMap } = await ceph().quorumStatus(withinLease(deps.callMs, signal));
     const joined = monMap.monitors.some((candidate) => candidate.name === handle);
     if (!joined && monMap.epoch !== monmapEpoch) {
       return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
@@ -152,7 +153,7 @@ export function cephExecutors(
       if (!joined && !deps.current(entry.id).handed) return withdraw(entry, reason, signal);
       throw new MicrocephError("PEER_UNREACHABLE", reason);
     }
-    const after = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
+    const after = await ceph().quorumStatus(withinLease(deps.callMs, signal));
     if (!after.quorum.includes(handle)) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `monitor ${handle} is not in quorum yet`);
     }
@@ -175,7 +176,7 @@ export function cephExecutors(
     const { handle, monmapEpoch, withoutQuorum } = monitorOutBody.parse(entry.body);
     if (withoutQuorum !== undefined)
       return continueAloneExecutor({ ceph, sendToAgent, withdraw })(entry, signal);
-    const { quorum, monMap } = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
+    const { quorum, monMap } = await ceph().quorumStatus(withinLease(deps.callMs, signal));
     if (!monMap.monitors.some(({ name }) => name === handle)) {
       return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: monMap.epoch });
     }
@@ -187,8 +188,8 @@ export function cephExecutors(
       const reason = `too few of the remaining monitors would be in quorum (${remaining} of ${monMap.monitors.length - 1})`;
       return withdraw(entry, reason, signal);
     }
-    await ceph().monRemove(handle, { deadlineMs: deps.callMs(), signal });
-    const after = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
+    await ceph().monRemove(handle, withinLease(deps.callMs, signal));
+    const after = await ceph().quorumStatus(withinLease(deps.callMs, signal));
     if (after.monMap.monitors.some(({ name }) => name === handle)) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `the monitor ${handle} is still in the monitor map`);
     }
@@ -255,7 +256,7 @@ export function cephExecutors(
   };
   for (const make of registered) Object.assign(executors, make(deps, { ceph, sendToAgent, withdraw }));
   return Object.fromEntries(
-    Object.entries(executors).map(([kind, executor]) => [kind, orWithdraw(executor)]),
+    Object.entries(executors).map(([kind, executor]) => [kind, extendAfterTimeout(orWithdraw(executor))]),
   );
 }
 

@@ -1,11 +1,11 @@
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { EntryId, PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Executor } from "../engine/controller.ts";
 import { because, done } from "../engine/done.ts";
-import type { Executors } from "../engine/executor-deps.ts";
+import { type Executors, withinLease } from "../engine/executor-deps.ts";
 import { isFollowing } from "./follow-virtual-ip.ts";
 import { unconfirmed } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";
@@ -16,12 +16,6 @@ const outdated =
 
 /** Errors that would recur if the deployment were retried on the same host. */
 const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADDRESS_UNAVAILABLE"] as const;
-
-/**
- * The timeout of a Ceph command after an earlier one has timed out. It exceeds the lease's TTL, but the command cannot
- * outlast the lease: its signal aborts it when half of the TTL has passed without a renewal.
- */
-const slowCallMs = 20_000;
 
 type DaemonExecutor = (entry: Entry, signal: AbortSignal, call: CallOptions) => ReturnType<Executor>;
 
@@ -57,24 +51,12 @@ export const daemonExecutors =
       );
     };
 
-    /**
-     * The decisions whose last attempt ended because a Ceph command timed out. Every attempt would end like that if a
-     * needed monitor has a slow disk.
-     */
-    const timedOut = new Set<EntryId>();
-
-    /** Gives an executor the options for its Ceph commands. After a timeout, the commands get more time. */
+    /** Gives an executor the options for its Ceph commands. */
     const withCall =
       (execute: DaemonExecutor): Executor =>
       async (entry, signal) => {
         const urgent = isAwaited(daemonBody.parse(entry.body).type);
-        const deadlineMs = Math.max(deps.callMs(), timedOut.delete(entry.id) ? slowCallMs : 0);
-        try {
-          return await execute(entry, signal, { deadlineMs, signal, urgent });
-        } catch (error) {
-          if (isMicrocephError(error, "DEADLINE_EXCEEDED") && "command" in error.data) timedOut.add(entry.id);
-          throw error;
-        }
+        return execute(entry, signal, { ...withinLease(deps.callMs, signal), urgent });
       };
 
     const deploy: DaemonExecutor = async (entry, signal, call) => {

@@ -1,10 +1,10 @@
 import { z } from "zod";
 import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { runConfirmed } from "../../../ceph/command/confirmed.ts";
 import { type DeparturePlan, planDepartures } from "../../../ceph/plan/departure.ts";
 import type { QuorumMember } from "../../../ceph/plan/quorum.ts";
 import type { Executor, Planner } from "../../../control/engine/controller.ts";
+import { withinLease } from "../../../control/engine/executor-deps.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -90,7 +90,7 @@ export function departuresOf(
   };
 
   async function plan(signal: AbortSignal): Promise<DeparturePlan & { osds: LeavingOsd[] }> {
-    const call = { deadlineMs: deps.callMs(), signal };
+    const call = withinLease(deps.callMs, signal);
     const etcd = await deps.etcd();
     const osds = new Map<string, number[]>();
     let monitors: readonly string[] | null = [];
@@ -131,17 +131,17 @@ export function departuresOf(
   async function removeDaemonKeys(handle: Handle, signal: AbortSignal): Promise<void> {
     const ceph = member.deps.cephNode.commands;
     if (ceph === null) return;
-    const call = (): CallOptions => ({ deadlineMs: deps.callMs(), signal });
+    const call = withinLease(deps.callMs, signal);
     const entries = journal.entries();
     const placed = placedDaemons(entries).filter((one) => one.handle === handle);
     const isOurs = (type: string): boolean => !isGuest(entries) || placed.some((one) => one.type === type);
     // Failing the manager and the metadata server makes a standby take over at once, instead of after the grace period.
     for (const type of ["mgr", "mds"].filter(isOurs)) {
-      await runConfirmed(ceph, [type, "fail", handle], call()).catch(tolerate("ENOENT", "EINVAL"));
+      await runConfirmed(ceph, [type, "fail", handle], call).catch(tolerate("ENOENT", "EINVAL"));
     }
     for (const { type, cephx } of member.deps.cephNode.kinds.daemons.filter((kind) => isOurs(kind.type))) {
       const entity = cephx?.entity(placed.find((one) => one.type === type)?.body ?? { type, handle });
-      if (entity) await ceph.authRemove(entity, call());
+      if (entity) await ceph.authRemove(entity, call);
     }
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
+import { cephExecutors } from "../../../../src/control/monitors/executors.ts";
 import { daemonExecutors } from "../../../../src/control/services/executors.ts";
 import { KindRegistry } from "../../../../src/control/services/registry.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
@@ -15,12 +16,8 @@ test("a removal completes although the monitors need longer for a change than ha
       throw new MicrocephError("DEADLINE_EXCEEDED", "timed out", { data: { command: "auth rm" } });
   };
   const kind = { type: "gateway", cephx: { entity: () => "client.gateway" } };
-  const executors = daemonExecutors(new KindRegistry([kind as never]))(
-    { callMs: () => 4_000 } as never,
-    {
-      ceph: () => ({ authRemove: answer }),
-    } as never,
-  );
+  const deps = { callMs: () => 4_000, ceph: () => ({ authRemove: answer }), isGone: () => false };
+  const executors = cephExecutors(deps as never, [daemonExecutors(new KindRegistry([kind as never]))]);
   const entry = daemonEntry(1, { type: "gateway", handle: "n2" }, { kind: kinds.daemonOut });
   const remove = async () => executors[kinds.daemonOut]?.(entry, new AbortController().signal);
 
