@@ -4,6 +4,7 @@ import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { Refusals, type Trouble } from "./refusals.ts";
+import { Repeats } from "./repeats.ts";
 
 /** A decision that a planner proposes. */
 export interface Proposal {
@@ -69,6 +70,8 @@ export interface ControllerDeps {
   /** Wakes the controller after this many milliseconds. */
   readonly later: (ms: number) => void;
   readonly now: () => number;
+  /** See `RepeatsDeps`. */
+  readonly circumstances: () => string;
   readonly log: Logger;
 }
 
@@ -82,7 +85,7 @@ export interface ControllerOptions {
   readonly retryMs: { readonly first: number; readonly longest: number };
   /**
    * The first and the longest delay before an identical decision is made again. A different decision in the same lane
-   * resets the delay.
+   * resets the delay. `Repeats` adds longer pauses while the circumstances stay the same.
    */
   readonly repeatMs: { readonly first: number; readonly longest: number };
 }
@@ -92,6 +95,10 @@ interface Term {
   readonly epoch: number;
   readonly ended: AbortController;
 }
+
+/** How often an identical decision is made with the delays of `repeatMs` alone. */
+const freeRepeats = 8;
+const repeatPrefix = "again ";
 
 interface Retry {
   readonly at: number;
@@ -118,6 +125,7 @@ export class Controller {
   /** The error of the last attempt of each open decision, and the time of its first failure. */
   readonly #lastErrors = new Map<EntryId, Omit<Trouble, "entry">>();
   readonly #refusals: Refusals;
+  readonly #repeats: Repeats;
   #stop = new AbortController();
   #term: Term | null = null;
   #wake: (() => void) | null = null;
@@ -128,6 +136,7 @@ export class Controller {
     this.#options = options;
     this.#deps = deps;
     this.#refusals = new Refusals(options.repeatMs.first);
+    this.#repeats = new Repeats({ freeCount: freeRepeats, firstPauseMs: options.repeatMs.longest }, deps);
   }
 
   start(): void {
@@ -147,6 +156,16 @@ export class Controller {
   wake(): void {
     this.#makeStale();
     this.#nudge();
+  }
+
+  /** Shortens the delay before each repeated decision to the initial delay, because an operator is waiting. */
+  retrySoon(): void {
+    const { first } = this.#options.repeatMs;
+    this.#repeats.clear();
+    for (const [key, { at, pauseMs }] of this.#retries) {
+      if (key.startsWith(repeatPrefix)) this.#retries.set(key, { at: at - pauseMs + first, pauseMs: first });
+    }
+    this.wake();
   }
 
   /** The open decisions whose last attempt failed, and the refused decisions that are still needed. */
@@ -268,14 +287,20 @@ export class Controller {
     if (this.#refusals.isPaused(proposal, this.#deps.now())) return;
     // A planner that proposes a decision again right after its completion has not seen the decision's effect. Identical
     // decisions are therefore delayed with a backoff, so that such a planner cannot fill the journal with them.
-    const repeatKey = `again ${JSON.stringify([kind, body])}`;
+    const repeatKey = `${repeatPrefix}${JSON.stringify([kind, body])}`;
     const before = this.#retries.get(repeatKey);
     if (before !== undefined && !this.#isDue(repeatKey)) {
       this.#deps.later(before.at - this.#deps.now());
       return;
     }
+    // A refused decision has its own pause, which ends as soon as no planner proposes the decision.
+    const pauseMs = this.#refusals.has(proposal) ? 0 : this.#repeats.claim(repeatKey);
+    if (pauseMs > 0) {
+      this.#deps.later(pauseMs);
+      return;
+    }
     // If a different decision was made in this lane in between, the backoff starts over, because the operator may have
-    // reverted a change. Two planners that undo each other's work are still slowed down by the backoff's initial delay.
+    // reverted a change. Two planners that undo each other's work are still slowed down by `Repeats`.
     if (this.#lastInLane.get(lane) !== repeatKey) this.#retries.delete(repeatKey);
     this.#lastInLane.set(lane, repeatKey);
     this.#postpone(repeatKey, this.#options.repeatMs);

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Entry } from "../../state/journal/types.ts";
+import { longestPauseMs } from "./repeats.ts";
 
 type Decision = Pick<Entry, "kind" | "body">;
 
@@ -14,9 +15,6 @@ interface Refusal extends Trouble {
   readonly pauseMs: number;
   readonly retryAt: number;
 }
-
-/** The pause needs a limit, because a planner does not notice every repair. It cannot see a repaired network link. */
-const longestPauseMs = 6 * 3_600_000;
 
 /**
  * The decisions that were withdrawn after a refusal, and that a planner still proposes. The pause before each new
@@ -59,6 +57,10 @@ export class Refusals {
     const since = before?.since ?? now;
     this.#refusals =
       error === null ? others : [...others, { entry, error, since, pauseMs, retryAt: now + pauseMs }];
+  }
+
+  has(proposal: Decision): boolean {
+    return this.#refusals.some(({ entry }) => isSame(entry, proposal));
   }
 
   isPaused(proposal: Decision, now: number): boolean {

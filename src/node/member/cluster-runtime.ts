@@ -282,6 +282,10 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.voter.wake();
   }
 
+  requestRetry(): void {
+    this.#news.requestRetry();
+  }
+
   /** Publishes whether this voter has lost its etcd data. */
   publishVoteLoss(lost: boolean): void {
     this.#news.voteHeard(this.self, { lost });

@@ -134,6 +134,8 @@ export interface MemberContext {
   readonly mayHaveMonitor: boolean;
   /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void;
+  /** Asks the leader to retry its failed decisions soon. The request is gossiped, so it can be lost. */
+  requestRetry(): void;
   /** Publishes whether this voter has lost its etcd data. */
   publishVoteLoss(lost: boolean): void;
   /**
@@ -191,6 +193,8 @@ export interface VoterContext {
   checkRecord(): void;
   /** Whether etcd lacks the newest decision in this member's copy of the journal, as it does after a rollback. */
   lacksDecisions(signal: AbortSignal): Promise<boolean>;
+  /** Ends the long pauses of the decisions that keep failing, if this voter is the leader. */
+  retrySoon(): void;
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
   decide(draft: Draft): Promise<void>;
   /**

@@ -6,8 +6,11 @@ import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
 import { SlowDisks } from "./slow-disks.ts";
 
-/** A gossip message that only prompts the other members to refresh their view of Ceph or of the lease. */
-type Hint = "ceph" | "lease";
+/**
+ * A gossip message that only prompts the other members to refresh their view of Ceph or of the lease, or prompts the
+ * leader to retry its failed decisions.
+ */
+type Hint = "ceph" | "lease" | "retry";
 
 /** A voter stops counting after this many polls in a row, because a starting daemon runs no etcd for a moment. */
 const stoppedAfterPolls = 2;
@@ -108,6 +111,11 @@ export class MemberNews {
     this.#member.mesh.publish("events", { v: 1, hint: what }).catch(() => undefined);
   }
 
+  requestRetry(): void {
+    this.#member.voter.retrySoon();
+    this.hint("retry");
+  }
+
   reportSlowDisk(flushMs: number | null): void {
     const { self, mesh, deps } = this.#member;
     if (flushMs === null && this.slowDisks.of(self) === null) return;
@@ -139,6 +147,7 @@ export class MemberNews {
       cephView.refresh();
       this.cephChanged();
     } else if (hint === "lease") quorum.refresh();
+    else if (hint === "retry") this.#member.voter.retrySoon();
     else if (slowDisk !== undefined) this.slowDisks.heard(from, slowDisk);
     else if (fullDisk !== undefined) this.fullDiskHeard(from, fullDisk);
     else relay.receive(from, body);

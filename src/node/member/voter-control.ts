@@ -12,6 +12,8 @@ import {
 import type { Task } from "../../control/engine/agent.ts";
 import { Controller, type Proposal } from "../../control/engine/controller.ts";
 import type { CephSecrets, ExecutorDeps } from "../../control/engine/executor-deps.ts";
+import { pacedRestamp } from "../../control/engine/hand-over.ts";
+import { Repeats } from "../../control/engine/repeats.ts";
 import { cephPlanners, placedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { cephExecutors } from "../../control/monitors/executors.ts";
 import { isGuest, originOf } from "../../control/monitors/origin.ts";
@@ -29,6 +31,7 @@ import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { admissionControl } from "./admission-planner.ts";
+import { circumstancesOf } from "./circumstances.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "./cluster-facts.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
 import { isAlive } from "./cluster-report.ts";
@@ -64,6 +67,8 @@ const taskTimeoutMs = 180_000;
 const voterTimeoutMs = 60_000;
 const longestCallMs = 30_000;
 const shortestCallMs = 500;
+/** A failing task is retried every 15 seconds, so it may get a new number for about ten minutes before it is paused. */
+const restampLimits = { freeCount: 40, firstPauseMs: 600_000 };
 /** The desired number of managers, and of metadata servers. */
 export const daemonLimit = 3;
 
@@ -72,12 +77,24 @@ export class VoterControl {
   readonly #runtime: MemberContext;
   readonly #deps: VoterControlDeps;
   readonly keys: ClusterKeys;
+  /** Delays the open decisions that need a new number again and again. */
+  readonly restamps: Repeats;
   readonly #reasons = new Map<string, readonly string[]>();
 
   constructor(runtime: MemberContext, deps: VoterControlDeps) {
     this.#runtime = runtime;
     this.#deps = deps;
     this.keys = new ClusterKeys(runtime, deps.decider, deps.onKey);
+    // The completion of a decision ends the pauses, because that decision may have superseded the paused decisions.
+    const completed = (): number => runtime.journal.entries().filter(({ state }) => state === "done").length;
+    this.restamps = new Repeats(restampLimits, {
+      now: () => runtime.deps.steadyNow(),
+      circumstances: () => `${completed()} ${this.#circumstances()}`,
+    });
+  }
+
+  #circumstances(): string {
+    return `${this.#deps.lease.held()?.epoch} ${circumstancesOf(this.#runtime)}`;
   }
 
   /** Creates this voter's controller, with everything that its planners and executors need. */
@@ -120,7 +137,7 @@ export class VoterControl {
       handed: async (entry) => {
         if (!current(entry).handed) await decider.handed(entry);
       },
-      restamp: (entry) => decider.restamp(entry),
+      restamp: pacedRestamp((entry) => decider.restamp(entry), this.restamps),
       cancel: async (peer, entry, signal) => {
         const body = { entry: entry.id, number: { ...entry.number }, kind: entry.kind, body: entry.body };
         if (peer === runtime.self) return runtime.agent.cancel(body);
@@ -225,6 +242,7 @@ export class VoterControl {
         },
         later,
         now: deps.steadyNow,
+        circumstances: () => this.#circumstances(),
         log: deps.log,
       },
     );

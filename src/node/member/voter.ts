@@ -130,6 +130,11 @@ export class Voter {
     this.#parts?.controller.wake();
   }
 
+  retrySoon(): void {
+    this.#parts?.control.restamps.clear();
+    this.#parts?.controller.retrySoon();
+  }
+
   /**
    * Called when a member has failed or its daemon has exited. If that member holds the lease, the lease is
    * revoked instead of left to expire. If it is etcd's Raft leader, another one is elected without a timeout.

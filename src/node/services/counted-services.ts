@@ -21,6 +21,7 @@ import type { KnowsCephAccess, KnowsMembers, ReadsJournal, WritesDocument } from
 import { daemonLimit } from "../member/voter-control.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
+import { retryRequester } from "./retry-request.ts";
 import { countedEntry } from "./service-entries.ts";
 
 /** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
@@ -236,6 +237,7 @@ export async function waitForCounted(
 ): Promise<PlacedReport> {
   const { cluster, daemon } = tools;
   const end = performance.now() + placementTimeoutMs;
+  const requestRetry = retryRequester(cluster);
   /**
    * Whether the cluster has more monitors or voters than it should. This is the case while a monitor is moving to a
    * member that the operator has named: the new monitor is added before the old one is removed.
@@ -271,6 +273,7 @@ export async function waitForCounted(
         `timed out waiting for ${service} (${progress}); the change continues in the background`,
       );
     }
+    requestRetry();
     tools.report(20, progress);
     await daemon.events.next(tools.signal, 500);
   }

@@ -12,6 +12,7 @@ import { isAlive, type NamedMember } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { KnowsMembers } from "../member/member-roles.ts";
 import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } from "./placed-report.ts";
+import { retryRequester } from "./retry-request.ts";
 
 /** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
 const placementTimeoutMs = 300_000;
@@ -64,6 +65,7 @@ export async function waitForService(
       ? isSettled(cluster, kind)
       : placedOn(cluster, kind).every(([{ id }, one]) => one === undefined || !off.includes(id));
   const end = performance.now() + placementTimeoutMs;
+  const requestRetry = retryRequester(cluster);
   // Stop waiting if the service needs storage and no OSD is up, because that lasts until the operator adds a disk.
   while (!isDone() && !waitsForStorage(cluster, kind)) {
     const refused = off === undefined ? refusalSince(cluster, kind, after) : null;
@@ -78,6 +80,7 @@ export async function waitForService(
         `timed out waiting for ${service} on ${names} (${progressOf(cluster, kind)}); the change continues in the background: see \`microceph explain ${service}\``,
       );
     }
+    requestRetry();
     tools.report(20, progressOf(cluster, kind));
     await daemon.events.next(tools.signal, 500);
   }

@@ -235,6 +235,7 @@ export function sitDown(parts: VoterParts): Seat {
       // Its idle time is short enough.
       later: () => undefined,
       now: () => performance.now(),
+      circumstances: () => JSON.stringify([planning.members(), specs()]),
       log: silent,
     },
   );

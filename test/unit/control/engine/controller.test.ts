@@ -1,5 +1,5 @@
 import { pino } from "pino";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import {
   Controller,
   type ControllerDeps,
@@ -99,6 +99,7 @@ function controller(
     repeatMs?: { first: number; longest: number };
     idleMs?: number;
     now?: () => number;
+    circumstances?: () => string;
   },
 ): Controller {
   const deps: ControllerDeps = {
@@ -110,6 +111,7 @@ function controller(
     executors: parts.executors,
     later: (ms) => void setTimeout(() => made.wake(), ms).unref(),
     now: parts.now ?? (() => performance.now()),
+    circumstances: parts.circumstances ?? (() => ""),
     log,
   };
   const { idleMs = 20, repeatMs = { first: 3_600_000, longest: 3_600_000 } } = parts;
@@ -378,5 +380,81 @@ describe("Controller", () => {
     await made.stop();
     expect(ended).toBe(true);
     expect(journal.openEntries()).toHaveLength(1);
+  });
+});
+
+describe("a decision that is proposed for ever", () => {
+  const [minuteMs, hourMs] = [60_000, 3_600_000];
+  const fails: Executor = async () => ({
+    state: "abandoned",
+    reason: "port in use",
+    cancelAcknowledged: false,
+  });
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  /** Proposes the kinds in turn. `times` receives the time of each attempt, in seconds. */
+  function repeating(executor: Executor, kinds: readonly string[] = ["a"]) {
+    const journal = new FakeJournal();
+    const times: number[] = [];
+    const world = { circumstances: "" };
+    const timed: Executor = (entry, signal) => {
+      times.push(Math.round(performance.now() / 1000));
+      return executor(entry, signal);
+    };
+    const made = controller(journal, {
+      planner: async () => [wanted(kinds[journal.entries.length % kinds.length] ?? "")],
+      executors: { a: timed, b: timed },
+      repeatMs: { first: 10_000, longest: 10 * minuteMs },
+      idleMs: 24 * hourMs,
+      circumstances: () => world.circumstances,
+    });
+    const attemptsIn = async (ms: number): Promise<number> => {
+      const before = times.length;
+      await vi.advanceTimersByTimeAsync(ms);
+      return times.length - before;
+    };
+    return { made, times, world, attemptsIn };
+  }
+
+  it.each([
+    ["fails", fails],
+    ["has no effect", done],
+  ])("is retried soon at first, and then every six hours, if it %s", async (_, executor) => {
+    const { times, attemptsIn } = repeating(executor);
+    await attemptsIn(24 * hourMs);
+    expect(times.slice(1).map((time, index) => time - (times[index] ?? 0))).toEqual([
+      ...[10, 20, 40, 80, 160, 320, 600],
+      ...[600, 1200, 2400, 4800, 9600, 19_200, 21_600, 21_600],
+    ]);
+  });
+
+  it("backs off although it alternates with another decision in its lane", async () => {
+    const { attemptsIn } = repeating(fails, ["a", "b"]);
+    expect(await attemptsIn(hourMs)).toBeLessThan(25);
+    await attemptsIn(23 * hourMs);
+    expect(await attemptsIn(24 * hourMs)).toBe(8);
+  });
+
+  it("is retried when the circumstances change, but frequent changes do not fill the journal", async () => {
+    const { made, world, attemptsIn } = repeating(fails);
+    await attemptsIn(24 * hourMs);
+    const attempts: number[] = [];
+    for (let minute = 0; minute < 12; minute += 1) {
+      world.circumstances = `minute ${minute}`;
+      made.wake();
+      attempts.push(await attemptsIn(minuteMs - 1_000));
+    }
+    expect(attempts).toEqual([1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
+  });
+
+  it("is retried at an operator's request, but not within the first pause", async () => {
+    const { made, attemptsIn } = repeating(fails);
+    await attemptsIn(24 * hourMs);
+    made.retrySoon();
+    expect(await attemptsIn(1_000)).toBe(1);
+    made.retrySoon();
+    expect(await attemptsIn(8_000)).toBe(0);
+    expect(await attemptsIn(2_000)).toBe(1);
   });
 });

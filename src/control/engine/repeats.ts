@@ -1,0 +1,52 @@
+export interface RepeatsOptions {
+  /** How often the same write may happen before the first pause. */
+  readonly freeCount: number;
+  readonly firstPauseMs: number;
+}
+
+export interface RepeatsDeps {
+  /** A monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  /** A text that changes whenever something happens that could give a write another outcome. */
+  readonly circumstances: () => string;
+}
+
+/** The pause needs a limit, because the leader does not notice every repair, such as a port that has become free. */
+export const longestPauseMs: number = 6 * 3_600_000;
+
+/**
+ * Delays a write to the journal that keeps recurring although nothing has changed, because the journal is never pruned.
+ * The pause doubles up to `longestPauseMs`. Any change of the circumstances ends all pauses, and restarts the counts.
+ */
+export class Repeats {
+  readonly #options: RepeatsOptions;
+  readonly #deps: RepeatsDeps;
+  readonly #writes = new Map<string, { readonly count: number; readonly dueAt: number }>();
+  #circumstances = "";
+
+  constructor(options: RepeatsOptions, deps: RepeatsDeps) {
+    this.#options = options;
+    this.#deps = deps;
+  }
+
+  /** Returns the milliseconds that the write must still wait. If the result is 0, the write has been counted. */
+  claim(key: string): number {
+    const now = this.#deps.now();
+    const circumstances = this.#deps.circumstances();
+    if (circumstances !== this.#circumstances) this.clear();
+    this.#circumstances = circumstances;
+    for (const [other, { dueAt }] of this.#writes)
+      if (now - dueAt > longestPauseMs) this.#writes.delete(other);
+    const before = this.#writes.get(key);
+    if (before !== undefined && now < before.dueAt) return before.dueAt - now;
+    const { freeCount, firstPauseMs } = this.#options;
+    const count = (before?.count ?? 0) + 1;
+    const pauseMs = count < freeCount ? 0 : Math.min(longestPauseMs, firstPauseMs * 2 ** (count - freeCount));
+    this.#writes.set(key, { count, dueAt: now + pauseMs });
+    return 0;
+  }
+
+  clear(): void {
+    this.#writes.clear();
+  }
+}

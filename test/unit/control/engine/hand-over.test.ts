@@ -1,0 +1,48 @@
+import { expect, test } from "vitest";
+import { handOver, pacedRestamp } from "../../../../src/control/engine/hand-over.ts";
+import { Repeats } from "../../../../src/control/engine/repeats.ts";
+import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { type EntryId, peerId } from "../../../../src/ids/ids.ts";
+import type { Entry } from "../../../../src/state/journal/types.ts";
+import { daemonEntry } from "../services/daemon-entry.ts";
+
+test("two tasks that keep failing on one agent do not renumber each other for ever", async () => {
+  const agent = peerId(`12D3KooW${"a".repeat(44)}`);
+  const entries = new Map([1, 2].map((n) => daemonEntry(n, null)).map((entry) => [entry.id, entry]));
+  const current = (id: EntryId): Entry => entries.get(id) as Entry;
+  let [now, revision, highest] = [0, 2, 0];
+  let circumstances = "";
+  const repeats = new Repeats(
+    { freeCount: 40, firstPauseMs: 600_000 },
+    { now: () => now, circumstances: () => circumstances },
+  );
+  const deps: Parameters<typeof handOver>[0] = {
+    current,
+    restamp: pacedRestamp(async (id) => {
+      revision += 1;
+      entries.set(id, { ...current(id), number: { generation: 1, revision } });
+      return current(id);
+    }, repeats),
+    sendTask: async (_peer, { number }) => {
+      if (number.revision < highest) throw new MicrocephError("STALE_DECISION", "superseded");
+      highest = number.revision;
+      throw new MicrocephError("PROGRAM_FAILED", "the daemon does not start");
+    },
+  };
+  /** Retries both tasks every 15 seconds, and returns the number of new records. */
+  const recordsIn = async (ms: number): Promise<number> => {
+    const before = revision;
+    for (const end = now + ms; now < end; now += 15_000) {
+      for (const entry of [...entries.values()])
+        await handOver(deps, entry, agent, null, new AbortController().signal).catch(() => undefined);
+    }
+    return revision - before;
+  };
+  const dayMs = 86_400_000;
+
+  expect(await recordsIn(600_000)).toBe(78);
+  await recordsIn(dayMs);
+  expect(await recordsIn(dayMs)).toBe(8);
+  circumstances = "the host has restarted";
+  expect(await recordsIn(15_000)).toBe(2);
+});
