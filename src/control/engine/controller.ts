@@ -98,6 +98,8 @@ interface Term {
 
 /** How often an identical decision is made with the delays of `repeatMs` alone. */
 const freeRepeats = 8;
+/** The longest pause, as a multiple of `repeatMs.longest`. A service can stay offline this long after a repair. */
+const longestRepeatFactor = 3;
 const repeatPrefix = "again ";
 
 interface Retry {
@@ -136,7 +138,11 @@ export class Controller {
     this.#options = options;
     this.#deps = deps;
     this.#refusals = new Refusals(options.repeatMs.first);
-    this.#repeats = new Repeats({ freeCount: freeRepeats, firstPauseMs: options.repeatMs.longest }, deps);
+    const { longest } = options.repeatMs;
+    this.#repeats = new Repeats(
+      { freeCount: freeRepeats, firstPauseMs: longest, longestPauseMs: longestRepeatFactor * longest },
+      deps,
+    );
   }
 
   start(): void {

@@ -3,7 +3,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { ExecutorDeps } from "./executor-deps.ts";
-import type { Repeats } from "./repeats.ts";
+import type { Repeats, RepeatsOptions } from "./repeats.ts";
 
 /**
  * Sends an entry to an agent and waits for the result. If the agent rejects the decision number as stale, the entry
@@ -25,6 +25,16 @@ export async function handOver(
     return send(await deps.restamp(entry.id));
   }
 }
+
+/**
+ * A failing task is retried every 15 seconds, so it may get a new number for about ten minutes before it is paused. The
+ * pause does not grow, because the paused task may be a gateway that would start by now.
+ */
+export const restampLimits: RepeatsOptions = {
+  freeCount: 40,
+  firstPauseMs: 600_000,
+  longestPauseMs: 600_000,
+};
 
 /**
  * Limits how often an entry gets a new number. Two tasks that keep failing on one agent supersede each other, so every

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Entry } from "../../state/journal/types.ts";
-import { longestPauseMs } from "./repeats.ts";
 
 type Decision = Pick<Entry, "kind" | "body">;
 
@@ -15,6 +14,9 @@ interface Refusal extends Trouble {
   readonly pauseMs: number;
   readonly retryAt: number;
 }
+
+/** The pause needs a limit, because a planner does not notice every repair. It cannot see a repaired network link. */
+const longestPauseMs = 6 * 3_600_000;
 
 /**
  * The decisions that were withdrawn after a refusal, and that a planner still proposes. The pause before each new

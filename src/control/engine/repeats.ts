@@ -2,6 +2,8 @@ export interface RepeatsOptions {
   /** How often the same write may happen before the first pause. */
   readonly freeCount: number;
   readonly firstPauseMs: number;
+  /** The pause needs a limit, because the leader does not notice every repair, such as a port that has become free. */
+  readonly longestPauseMs: number;
 }
 
 export interface RepeatsDeps {
@@ -10,9 +12,6 @@ export interface RepeatsDeps {
   /** A text that changes whenever something happens that could give a write another outcome. */
   readonly circumstances: () => string;
 }
-
-/** The pause needs a limit, because the leader does not notice every repair, such as a port that has become free. */
-export const longestPauseMs: number = 6 * 3_600_000;
 
 /**
  * Delays a write to the journal that keeps recurring although nothing has changed, because the journal is never pruned.
@@ -31,6 +30,7 @@ export class Repeats {
 
   /** Returns the milliseconds that the write must still wait. If the result is 0, the write has been counted. */
   claim(key: string): number {
+    const { freeCount, firstPauseMs, longestPauseMs } = this.#options;
     const now = this.#deps.now();
     const circumstances = this.#deps.circumstances();
     if (circumstances !== this.#circumstances) this.clear();
@@ -39,7 +39,6 @@ export class Repeats {
       if (now - dueAt > longestPauseMs) this.#writes.delete(other);
     const before = this.#writes.get(key);
     if (before !== undefined && now < before.dueAt) return before.dueAt - now;
-    const { freeCount, firstPauseMs } = this.#options;
     const count = (before?.count ?? 0) + 1;
     const pauseMs = count < freeCount ? 0 : Math.min(longestPauseMs, firstPauseMs * 2 ** (count - freeCount));
     this.#writes.set(key, { count, dueAt: now + pauseMs });

@@ -12,7 +12,7 @@ import {
 import type { Task } from "../../control/engine/agent.ts";
 import { Controller, type Proposal } from "../../control/engine/controller.ts";
 import type { CephSecrets, ExecutorDeps } from "../../control/engine/executor-deps.ts";
-import { pacedRestamp } from "../../control/engine/hand-over.ts";
+import { pacedRestamp, restampLimits } from "../../control/engine/hand-over.ts";
 import { Repeats } from "../../control/engine/repeats.ts";
 import { cephPlanners, placedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { cephExecutors } from "../../control/monitors/executors.ts";
@@ -67,8 +67,6 @@ const taskTimeoutMs = 180_000;
 const voterTimeoutMs = 60_000;
 const longestCallMs = 30_000;
 const shortestCallMs = 500;
-/** A failing task is retried every 15 seconds, so it may get a new number for about ten minutes before it is paused. */
-const restampLimits = { freeCount: 40, firstPauseMs: 600_000 };
 /** The desired number of managers, and of metadata servers. */
 export const daemonLimit = 3;
 

@@ -420,12 +420,12 @@ describe("a decision that is proposed for ever", () => {
   it.each([
     ["fails", fails],
     ["has no effect", done],
-  ])("is retried soon at first, and then every six hours, if it %s", async (_, executor) => {
+  ])("is retried soon at first, and then every half hour, if it %s", async (_, executor) => {
     const { times, attemptsIn } = repeating(executor);
-    await attemptsIn(24 * hourMs);
+    await attemptsIn(2 * hourMs);
     expect(times.slice(1).map((time, index) => time - (times[index] ?? 0))).toEqual([
       ...[10, 20, 40, 80, 160, 320, 600],
-      ...[600, 1200, 2400, 4800, 9600, 19_200, 21_600, 21_600],
+      ...[600, 1200, 1800, 1800],
     ]);
   });
 
@@ -433,12 +433,12 @@ describe("a decision that is proposed for ever", () => {
     const { attemptsIn } = repeating(fails, ["a", "b"]);
     expect(await attemptsIn(hourMs)).toBeLessThan(25);
     await attemptsIn(23 * hourMs);
-    expect(await attemptsIn(24 * hourMs)).toBe(8);
+    expect(await attemptsIn(24 * hourMs)).toBe(2 * 48);
   });
 
   it("is retried when the circumstances change, but frequent changes do not fill the journal", async () => {
     const { made, world, attemptsIn } = repeating(fails);
-    await attemptsIn(24 * hourMs);
+    await attemptsIn(24 * hourMs + 5 * minuteMs);
     const attempts: number[] = [];
     for (let minute = 0; minute < 12; minute += 1) {
       world.circumstances = `minute ${minute}`;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { handOver, pacedRestamp } from "../../../../src/control/engine/hand-over.ts";
+import { handOver, pacedRestamp, restampLimits } from "../../../../src/control/engine/hand-over.ts";
 import { Repeats } from "../../../../src/control/engine/repeats.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type EntryId, peerId } from "../../../../src/ids/ids.ts";
@@ -12,10 +12,7 @@ test("two tasks that keep failing on one agent do not renumber each other for ev
   const current = (id: EntryId): Entry => entries.get(id) as Entry;
   let [now, revision, highest] = [0, 2, 0];
   let circumstances = "";
-  const repeats = new Repeats(
-    { freeCount: 40, firstPauseMs: 600_000 },
-    { now: () => now, circumstances: () => circumstances },
-  );
+  const repeats = new Repeats(restampLimits, { now: () => now, circumstances: () => circumstances });
   const deps: Parameters<typeof handOver>[0] = {
     current,
     restamp: pacedRestamp(async (id) => {
@@ -42,7 +39,8 @@ test("two tasks that keep failing on one agent do not renumber each other for ev
 
   expect(await recordsIn(600_000)).toBe(78);
   await recordsIn(dayMs);
-  expect(await recordsIn(dayMs)).toBe(8);
+  // Each record is an attempt, so neither task waits longer than ten minutes for the other.
+  expect(await recordsIn(dayMs)).toBe(2 * 144);
   circumstances = "the host has restarted";
   expect(await recordsIn(15_000)).toBe(2);
 });
