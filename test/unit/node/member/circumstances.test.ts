@@ -16,10 +16,13 @@ const usual = {
   setting: "a",
   port: 80,
   other: 1,
+  quorum: "n1",
+  up: 2,
+  checks: "OSD_FULL MDS_DAMAGE",
 };
 
 function circumstances(change: Partial<typeof usual>): string {
-  const { since, lastSeen, updatedAt, address, setting, port, other } = { ...usual, ...change };
+  const { since, lastSeen, updatedAt, address, setting, port, other, ...ceph } = { ...usual, ...change };
   const view = {
     settings: { setting },
     services: { gateway: { port }, other },
@@ -29,6 +32,10 @@ function circumstances(change: Partial<typeof usual>): string {
     partialMember({
       document: { view: () => view },
       presence: { view: () => new Map([[peer, { state: "alive", since, lastSeen }]]) },
+      cephView: {
+        quorum: ceph.quorum.split(" "),
+        health: { osds: { up: ceph.up }, checks: ceph.checks.split(" ").map((code) => ({ code })) },
+      },
       deps: { cephNode: { kinds: new KindRegistry([{ type: "gateway" } as never]) } },
     }),
   );
@@ -41,8 +48,14 @@ test.each([{ since: 2 }, { address: "10.0.0.2" }, { setting: "b" }, { port: 81 }
   (change) => expect(circumstances(change)).not.toBe(circumstances({})),
 );
 
+test.each([{ quorum: "n1 n2" }, { up: 3 }, { checks: "OSD_FULL" }, { checks: "MDS_DAMAGE" }])(
+  "the circumstances change with a repair inside Ceph: %o",
+  (change) => expect(circumstances(change)).not.toBe(circumstances({})),
+);
+
 test("routine changes leave the circumstances as they are", () => {
   expect(circumstances({ lastSeen: 2, updatedAt: "2", other: 2 })).toBe(circumstances({}));
+  expect(circumstances({ checks: "MDS_DAMAGE SLOW_OPS PG_DEGRADED OSD_FULL" })).toBe(circumstances({}));
 });
 
 test("a job that keeps waiting asks its own voter and the others once to retry", () => {
