@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
@@ -92,8 +93,12 @@ export async function handleElectorate(
   body: Json,
 ): Promise<void> {
   requireNotExpelled(runtime, from);
-  requireVote(runtime, from);
   const { peers } = electorate.parse(body);
+  // A request is repeated after a timeout. Its first attempt may have succeeded, and cost the sender its voter role.
+  const isInForce =
+    peers !== null && isDeepStrictEqual(electorateOf(runtime.journal.entries()), new Set(peers));
+  if (isInForce && !runtime.voters().includes(from)) return;
+  requireVote(runtime, from);
   const by = runtime.journal.members().get(from)?.handle ?? "a voter";
   const reason =
     peers === null

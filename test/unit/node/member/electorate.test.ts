@@ -60,6 +60,16 @@ describe("who may vote", () => {
     expect(electorateOf(entries)).toBeNull();
   });
 
+  it("accepts the repetition of a request that has cost its sender the vote", async () => {
+    await handleElectorate(runtime, n2, { peers: [n1, n3] });
+    const later = { ...runtime, voters: () => [n1, n3] };
+    await handleElectorate(later, n2, { peers: [n1, n3] });
+    await expect(handleElectorate(later, n2, { peers: [n1] })).rejects.toMatchObject({
+      code: "SETTING_REFUSED",
+    });
+    expect(entries).toHaveLength(1);
+  });
+
   it("cannot be changed by a voter that is being revoked", async () => {
     entries.push({
       kind: "member.expel",
