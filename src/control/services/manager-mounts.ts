@@ -96,7 +96,7 @@ export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps)
   const { signal, pollIntervalMs = 1_000, now = () => performance.now() } = deps;
   const latestEnd = now() + mdsTimeoutMs.booted;
   let end = now() + 2 * reconnectMs;
-  let waitingSince: number | undefined;
+  let waitingSince = new Map<string, number>();
   while (now() < Math.min(end, latestEnd)) {
     await delay(pollIntervalMs, undefined, { signal, ref: false });
     try {
@@ -106,14 +106,12 @@ export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps)
       if (fileSystems.length === 0) return;
       // A replay of the journal takes minutes on hard disks, and the server waits for its clients only afterwards.
       if (takingOver.length > 0) end = Math.max(end, now() + reconnectMs);
-      waitingSince = waiting.length === 0 ? undefined : (waitingSince ?? now());
-      if (waitingSince === undefined) continue;
-      if (now() - waitingSince >= reconnectGraceMs) {
-        await evictAbandonedSessions(ceph, waiting, handle, { signal });
-        continue;
-      }
-      const livingPid = await deps.pid();
-      if (livingPid !== null) await evictManager(ceph, waiting, { handle, livingPid }, { signal });
+      waitingSince = new Map(waiting.map((name) => [name, waitingSince.get(name) ?? now()]));
+      const overdue = waiting.filter((name) => now() - (waitingSince.get(name) ?? now()) >= reconnectGraceMs);
+      if (overdue.length > 0) await evictAbandonedSessions(ceph, overdue, handle, { signal });
+      const recent = waiting.filter((name) => !overdue.includes(name));
+      const livingPid = recent.length === 0 ? null : await deps.pid();
+      if (livingPid !== null) await evictManager(ceph, recent, { handle, livingPid }, { signal });
     } catch (error) {
       // Ignore errors from Ceph, because the next poll tries again. They are expected while the monitors have no
       // quorum, or if a metadata server has just changed its state.

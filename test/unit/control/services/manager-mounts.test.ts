@@ -56,6 +56,14 @@ it("evicts the sessions that do not reconnect, if no process ID identifies them"
   expect(evicted).toEqual(["tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true"]);
 });
 
+it("gives the sessions on each metadata server their own time to reconnect", async () => {
+  const waits = { fileSystems: ["home", "media"], waiting: ["n2"] };
+  const both = { ...waits, waiting: ["n2", "n3"], secondsLater: 5 };
+  const { evicted, deps } = cephWith([waits, both, { fileSystems: [] }]);
+  await evictFormerManager(handle("n1"), { ...deps, pid: async () => null });
+  expect(evicted).toEqual(["tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true"]);
+});
+
 it("keeps watching while a metadata server replays its journal for minutes", async () => {
   const replays = { fileSystems: ["home"], takingOver: ["n2"], waiting: [], secondsLater: 50 };
   const waits = { ...replays, waiting: ["n2"] };
