@@ -21,6 +21,12 @@ export interface Proposal {
   readonly lane: string;
 }
 
+/** A decision that was made several times before, and that waits for its next attempt. */
+export interface Postponed {
+  readonly proposal: Proposal;
+  readonly dueAt: number;
+}
+
 export type Outcome =
   | { readonly state: "done"; readonly result: Json; readonly reason: string }
   | {
@@ -126,6 +132,8 @@ export class Controller {
   readonly #lastInLane = new Map<string, string>();
   /** The error of the last attempt of each open decision, and the time of its first failure. */
   readonly #lastErrors = new Map<EntryId, Omit<Trouble, "entry">>();
+  /** The postponed proposals of each planner's last run. */
+  readonly #postponed = new Map<string, readonly Postponed[]>();
   readonly #refusals: Refusals;
   readonly #repeats: Repeats;
   #stop = new AbortController();
@@ -181,6 +189,11 @@ export class Controller {
       return failure === undefined ? [] : [{ entry, ...failure }];
     });
     return [...failing, ...this.#refusals.list()];
+  }
+
+  /** The repeated decisions that are still needed, and that wait for their next attempt. */
+  postponed(): readonly Postponed[] {
+    return [...this.#postponed.values()].flat();
   }
 
   /** Aborts all running planners and executors at once, because this node has lost the lease. */
@@ -240,6 +253,7 @@ export class Controller {
   #endTerm(): void {
     this.#term?.ended.abort();
     this.#term = null;
+    this.#postponed.clear();
   }
 
   /**
@@ -274,7 +288,9 @@ export class Controller {
     try {
       const proposals = await planner(signal, term.epoch);
       if (!signal.aborted) this.#refusals.noteProposals(name, proposals);
-      for (const proposal of proposals) await this.#decide(proposal, term);
+      const postponed: Postponed[] = [];
+      for (const proposal of proposals) await this.#decide(proposal, term, postponed);
+      if (!signal.aborted) this.#postponed.set(name, postponed);
       this.#retries.delete(key);
     } catch (error) {
       if (signal.aborted) return;
@@ -286,7 +302,12 @@ export class Controller {
     }
   }
 
-  async #decide(proposal: Proposal, { epoch, ended: { signal } }: Term): Promise<void> {
+  /** Opens the decision if it is due. A repeated decision that must wait is added to `postponed`. */
+  async #decide(
+    proposal: Proposal,
+    { epoch, ended: { signal } }: Term,
+    postponed: Postponed[],
+  ): Promise<void> {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
     if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
@@ -296,12 +317,17 @@ export class Controller {
     const repeatKey = `${repeatPrefix}${JSON.stringify([kind, body])}`;
     const before = this.#retries.get(repeatKey);
     if (before !== undefined && !this.#isDue(repeatKey)) {
+      // The first delay is routine, because a planner often needs a moment to see a decision's effect.
+      if (before.pauseMs > this.#options.repeatMs.first) {
+        postponed.push({ proposal, dueAt: Math.max(before.at, this.#repeats.dueAt(repeatKey)) });
+      }
       this.#deps.later(before.at - this.#deps.now());
       return;
     }
     // A refused decision has its own pause, which ends as soon as no planner proposes the decision.
     const pauseMs = this.#refusals.has(proposal) ? 0 : this.#repeats.claim(repeatKey);
     if (pauseMs > 0) {
+      postponed.push({ proposal, dueAt: this.#repeats.dueAt(repeatKey) });
       this.#deps.later(pauseMs);
       return;
     }

@@ -1,4 +1,5 @@
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { durationInWords } from "../../ids/duration.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -43,11 +44,11 @@ export const restampLimits: RepeatsOptions = {
  */
 export function pacedRestamp(restamp: ExecutorDeps["restamp"], repeats: Repeats): ExecutorDeps["restamp"] {
   return async (entry) => {
-    if (repeats.claim(entry) === 0) return restamp(entry);
+    const pauseMs = repeats.claim(entry);
+    if (pauseMs === 0) return restamp(entry);
     throw new MicrocephError(
       "NOT_READY",
-      "the next attempt is postponed, because this change and another change on the same node keep failing",
-      { hint: "Run `microceph plan` to see the error of the other change." },
+      `the next attempt follows within ${durationInWords(pauseMs, "minute")}, because this change and another change on the same node keep failing`,
     );
   };
 }

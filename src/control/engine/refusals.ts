@@ -71,6 +71,6 @@ export class Refusals {
 }
 
 /** The journal may store the fields of a body in another order than the planner's. */
-function isSame(a: Decision, b: Decision): boolean {
+export function isSame(a: Decision, b: Decision): boolean {
   return a.kind === b.kind && isDeepStrictEqual(a.body, b.body);
 }

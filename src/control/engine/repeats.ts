@@ -45,6 +45,11 @@ export class Repeats {
     return 0;
   }
 
+  /** When the write's pause ends, unless the circumstances change; 0 if the write has no pause. */
+  dueAt(key: string): number {
+    return this.#writes.get(key)?.dueAt ?? 0;
+  }
+
   clear(): void {
     this.#writes.clear();
   }

@@ -21,6 +21,7 @@ import { hasLostVoterRole } from "./cluster-facts.ts";
 import { cephSecret } from "./genesis.ts";
 import { certificateFor } from "./member-certificate.ts";
 import type { MemberContext } from "./member-context.ts";
+import { postponedReason } from "./postponed-reasons.ts";
 import { recoveryRequestOf } from "./recovery.ts";
 import { stuckVoterChange } from "./stuck-voter-change.ts";
 import type { OwnEtcd } from "./survivor-plan.ts";
@@ -222,6 +223,11 @@ export class Voter {
     const reasons = new Map(this.#parts.control.reasons());
     const tried = this.quorumTroubles();
     if (tried.length > 0) reasons.set("seats", [...(reasons.get("seats") ?? []), ...tried]);
+    const { journal, deps } = this.#runtime;
+    for (const postponed of this.#parts.controller.postponed()) {
+      const { subject, reason } = postponedReason(postponed, journal.entries(), deps.steadyNow());
+      reasons.set(subject, [...(reasons.get(subject) ?? []), reason]);
+    }
     return reasons;
   }
 

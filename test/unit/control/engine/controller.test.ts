@@ -397,13 +397,14 @@ describe("a decision that is proposed for ever", () => {
   function repeating(executor: Executor, kinds: readonly string[] = ["a"]) {
     const journal = new FakeJournal();
     const times: number[] = [];
-    const world = { circumstances: "" };
+    const world = { circumstances: "", isNeeded: true };
     const timed: Executor = (entry, signal) => {
       times.push(Math.round(performance.now() / 1000));
       return executor(entry, signal);
     };
     const made = controller(journal, {
-      planner: async () => [wanted(kinds[journal.entries.length % kinds.length] ?? "")],
+      planner: async () =>
+        world.isNeeded ? [wanted(kinds[journal.entries.length % kinds.length] ?? "")] : [],
       executors: { a: timed, b: timed },
       repeatMs: { first: 10_000, longest: 10 * minuteMs },
       idleMs: 24 * hourMs,
@@ -446,6 +447,22 @@ describe("a decision that is proposed for ever", () => {
       attempts.push(await attemptsIn(minuteMs - 1_000));
     }
     expect(attempts).toEqual([1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
+  });
+
+  it("is listed with the time of its next attempt for as long as it is needed", async () => {
+    const { made, times, world, attemptsIn } = repeating(fails);
+    await attemptsIn(1_000);
+    expect(made.postponed()).toEqual([]);
+    await attemptsIn(24 * hourMs);
+    for (const _ of [1, 2]) {
+      const dueAt = made.postponed().map((one) => Math.round(one.dueAt / 1000));
+      expect(dueAt).toEqual([(times.at(-1) ?? 0) + 1800]);
+      await attemptsIn(15 * minuteMs);
+    }
+    world.isNeeded = false;
+    made.wake();
+    await attemptsIn(1_000);
+    expect(made.postponed()).toEqual([]);
   });
 
   it("is retried at an operator's request, but not within the first pause", async () => {
