@@ -22,8 +22,8 @@ export interface ServiceFacts {
   readonly nodes: readonly MemberRef[];
   /** The IDs of the members whose instance the cluster moves elsewhere after the grace period. */
   readonly movable: readonly string[];
-  /** Set while an online member is starting an instance. */
-  readonly isBeingPlaced?: true;
+  /** Since when an online member has been starting an instance, in milliseconds since the epoch. Absent if none is. */
+  readonly placingSince?: number;
   /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
   readonly standbys?: readonly string[];
   /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
@@ -42,13 +42,15 @@ export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFa
     // A gateway at the virtual IP moves when the address does, and not after the grace period.
     const isAtVirtualIp = kind.followsVirtualIp?.(spec) === true && virtualIpOf(cluster) !== null;
     const canMove = !isAtVirtualIp && placed.some(([{ alive }, daemon]) => alive && daemon === undefined);
+    const opened = placed.flatMap(([{ alive }, daemon]) => (alive && daemon?.open ? daemon.number : []));
+    const placing = cluster.journal.entries().find(({ openedNumber }) => opened.includes(openedNumber));
     return {
       kind: kind.type,
       title: kind.title,
       outage: kind.outage,
       nodes: hosts.map(({ id, name }) => ({ id, name })),
       movable: hosts.filter(({ id }) => canMove && !spec.targets.includes(id)).map(({ id }) => id),
-      ...(placed.some(([{ alive }, daemon]) => alive && daemon?.open) && { isBeingPlaced: true }),
+      ...(placing && { placingSince: Date.parse(placing.openedAt) }),
       ...(kind.followsVirtualIp?.(spec) && {
         standbys: holders.filter(({ id }) => !hosts.some((host) => host.id === id)).map(({ name }) => name),
         isStarting: placed.every(([, daemon]) => daemon === undefined || daemon.open),

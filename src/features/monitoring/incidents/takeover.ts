@@ -11,12 +11,14 @@ import {
 import { slowDisksText } from "../../storage/capacity/survival.ts";
 import { listed } from "../../storage/capacity/words.ts";
 import { isDataUnavailable } from "./data-effect.ts";
-import { announcedTime } from "./roughly.ts";
+import { announcedTime, roughly } from "./roughly.ts";
 import { holdsVirtualIp, serviceName, servingNodes } from "./service-effect.ts";
 import type { Situation } from "./situation.ts";
 
 /** Under load, the shares have needed up to 45 seconds to follow the virtual IP. */
 const overdueFailoverMs = 120_000;
+/** The leader retries a failing deployment without end, so a start that lasts this long no longer counts as progress. */
+const overdueStartMs = 600_000;
 
 export function namesOf(services: readonly ServiceFacts[]): Text {
   return say`${listed(services.map((one) => clause(serviceName(one))))}`;
@@ -71,12 +73,17 @@ export function takeoverOf(
   moved: readonly ServiceFacts[],
 ): Text {
   const { now, delays } = situation;
-  const waiting = moved.filter(({ isBeingPlaced }) => !isBeingPlaced);
+  const stuck = moved.filter(({ placingSince = now }) => now - placingSince >= overdueStartMs);
+  const waiting = moved.filter(({ placingSince }) => placingSince === undefined);
   const services = namesOf(waiting.length > 0 ? waiting : moved);
   const obstacle = takeoverObstacle(situation, services);
   if (obstacle !== null) return obstacle;
   const slow = slowTakeover(situation, services);
   if (slow !== null) return slow;
+  if (stuck.length > 0) {
+    const since = Math.max(...stuck.map(({ placingSince = now }) => placingSince));
+    return say`Another {member|node} has been trying to start the ${namesOf(stuck)} for ${roughly((now - since) / 1000)} without success.`;
+  }
   if (waiting.length === 0) return say`Another {member|node} is starting the ${services}.`;
   const secondsAway = lastSeen === null ? 0 : (now - Date.parse(lastSeen)) / 1000;
   const wait = announcedTime(delays.moveService - secondsAway);

@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
-import { singleHostConditions } from "../../../../../src/features/cluster/services/redundancy.ts";
+import {
+  placedServices,
+  singleHostConditions,
+} from "../../../../../src/features/cluster/services/redundancy.ts";
 import { features } from "../../../../../src/features/features.ts";
 import { kindsOf } from "../../../../../src/node/feature.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
@@ -42,3 +45,31 @@ it.each([
     expect(notice(holders, presence)).toContain(advice);
   },
 );
+
+it.each([
+  ["open", "alive", 5_000],
+  ["open", "failed", undefined],
+  ["done", "alive", undefined],
+] as const)("dates a deployment that is %s on a member that is %s: %s", (state, presence, since) => {
+  const entries = [
+    daemonEntry(2, { type: "smb", handle: "n1", ...smb }),
+    {
+      ...daemonEntry(3, { type: "smb", handle: "n2", ...smb }),
+      state,
+      openedAt: new Date(5_000).toISOString(),
+    },
+  ];
+  const cluster = partialMember({
+    self: "n1",
+    deps: { cephNode: { kinds: kindsOf(features) } },
+    presence: { stateOf: () => presence },
+    document: {
+      view: () => ({ services: { smb: { ...smb, targets: [], count: 1 } }, labels: {}, nodes: {} }),
+    },
+    journal: {
+      entries: () => entries,
+      members: () => new Map(["n1", "n2"].map((name) => [name, { name, handle: name }])),
+    },
+  });
+  expect(placedServices(cluster).map(({ placingSince }) => placingSince)).toEqual([since]);
+});

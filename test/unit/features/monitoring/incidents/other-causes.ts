@@ -20,6 +20,7 @@ import {
   quorumLost,
   raised,
   ref,
+  secondsAgo,
   set,
   silent,
   threeHosts,
@@ -30,6 +31,13 @@ const peering = (seconds: number): Change =>
     check("PG_AVAILABILITY", "Reduced data availability: 3 pgs peering"),
     set({ groupStates: ["active+clean", "remapped+peering", "activating"], unavailableMs: seconds * 1000 }),
   );
+
+const placing =
+  (seconds: number): Change =>
+  (facts) => ({
+    ...facts,
+    services: facts.services.map((one) => ({ ...one, placingSince: Date.parse(secondsAgo(seconds)) })),
+  });
 
 const skew = (...names: string[]): Change =>
   check(
@@ -160,12 +168,15 @@ export const otherCauses: Case[] = [
   ],
   [
     "a dead host whose gateway's successor starts slowly",
-    all(gateway(["n1", "n3"], ["n3"]), hostDead(3), silent("n3", 700), (facts) => ({
-      ...facts,
-      services: facts.services.map((one) => ({ ...one, isBeingPlaced: true })),
-    })),
+    all(gateway(["n1", "n3"], ["n3"]), hostDead(3), silent("n3", 4000), placing(100)),
     "warning host:n3 HOST_DOWN",
     "Another member is starting the share gateway.",
+  ],
+  [
+    "a dead host whose gateway's successor keeps failing to start",
+    all(gateway(["n1", "n3"], ["n3"]), hostDead(3), silent("n3", 4000), placing(3400)),
+    "warning host:n3 HOST_DOWN",
+    "Another member has been trying to start the share gateway for 57 minutes without success.",
   ],
   [
     "a dead host whose gateway cannot move, because another voter does not vote",
