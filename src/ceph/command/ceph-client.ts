@@ -14,6 +14,7 @@ import type {
   CephCommands,
   CephHealth,
   CephStatus,
+  ConfigEntry,
   CrushRule,
   MdsStat,
   MgrStat,
@@ -327,12 +328,12 @@ export class CephClient implements CephCommands {
     await this.run(["config", "rm", who, key], options);
   }
 
+  async configDump(options?: CallOptions): Promise<readonly ConfigEntry[]> {
+    return parseAnswer("config dump", configDumpSchema, await this.#ceph.read(["config", "dump"], options));
+  }
+
   async configGet(who: string, key: string, options?: CallOptions): Promise<string | undefined> {
-    const entries = parseAnswer(
-      "config dump",
-      configDumpSchema,
-      await this.#ceph.read(["config", "dump"], options),
-    );
+    const entries = await this.configDump(options);
     return entries.find((each) => each.name === key && configuredFor(each) === who)?.value;
   }
 

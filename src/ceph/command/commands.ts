@@ -243,6 +243,15 @@ export interface NewPool {
   readonly size?: number;
 }
 
+/** One value in the monitors' configuration database. */
+export interface ConfigEntry {
+  readonly section: string;
+  /** Narrows the section, as `class:ssd` does; empty otherwise. */
+  readonly mask: string;
+  readonly name: string;
+  readonly value: string;
+}
+
 export interface MgrStat {
   readonly epoch: number;
   readonly available: boolean;
@@ -353,6 +362,8 @@ export interface CephCommands {
    * is not set.
    */
   configGet(who: string, key: string, options?: CallOptions): Promise<string | undefined>;
+  /** Every value in the monitors' database. */
+  configDump(options?: CallOptions): Promise<readonly ConfigEntry[]>;
 
   /** The key of an entity. If the entity does not exist, it is created with these capabilities. */
   authGetOrCreate(

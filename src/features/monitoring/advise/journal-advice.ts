@@ -1,7 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { configDumpSchema } from "../../../ceph/command/status-schemas.ts";
 import { isFirstSetting } from "../../../control/monitors/first-settings.ts";
 import { commandOf, remedy } from "../../../health/remedies.ts";
 import type { Recommendation } from "./contract.ts";
@@ -18,17 +15,12 @@ const configTimeoutMs = 1_000;
  * not answer, or if the owner has set one of the options in any section.
  */
 export async function journalRecommendations(
-  ceph: Pick<CephCommands, "run"> | null,
+  ceph: Pick<CephCommands, "configDump"> | null,
   pools: readonly Pick<Pool, "applications">[],
   snap: string | undefined,
 ): Promise<Recommendation[]> {
   if (ceph === null || !pools.some(({ applications }) => applications.includes("cephfs"))) return [];
-  const read = ceph
-    .run(["config", "dump"])
-    .then((answer) => parseAnswer("config dump", configDumpSchema, answer))
-    .catch(() => null);
-  // The command keeps its normal deadline, because `run` kills the shared `ceph` process when a deadline passes.
-  const config = await Promise.race([read, delay(configTimeoutMs, null, { ref: false })]);
+  const config = await ceph.configDump({ deadlineMs: configTimeoutMs }).catch(() => null);
   if (config === null) return [];
   // The offer remains if only its first call has been run.
   const isDecided = config.some(

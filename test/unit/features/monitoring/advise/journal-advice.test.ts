@@ -1,7 +1,8 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
+import type { CallOptions, ConfigEntry } from "../../../../../src/ceph/command/commands.ts";
 import { isFirstSetting } from "../../../../../src/control/monitors/first-settings.ts";
 import { feature } from "../../../../../src/features/monitoring/advise/feature.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
 import type { Call } from "../../../../../src/node/call.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
@@ -14,19 +15,19 @@ interface Cluster {
 
 /** The commands of `microceph advise` that change Ceph's configuration. */
 async function offered({ config = [], application = "cephfs", snap }: Cluster): Promise<string[]> {
-  const run = async (args: readonly string[]): Promise<Json> => {
-    if (config === "hangs") return new Promise(() => undefined);
-    if (config === "fails" || args.join(" ") !== "config dump") throw new Error("no answer");
+  const configDump = async ({ deadlineMs = 60_000 }: CallOptions = {}): Promise<ConfigEntry[]> => {
+    if (config === "hangs") await delay(deadlineMs);
+    if (typeof config === "string") throw new Error("no answer");
     return config
       .map((line) => line.split(" "))
-      .map(([section = "", name = "", value = ""]) => ({ section, name, value }));
+      .map(([section = "", name = "", value = ""]) => ({ section, name, value, mask: "" }));
   };
   const cluster = partialMember({
     cephView: {
       renewed: async () => undefined,
       maps: { pools: [{ name: "data", applications: [application] }], rules: [], osds: [] },
     },
-    deps: { cephNode: { commands: { run } } },
+    deps: { cephNode: { commands: { configDump } } },
     document: { view: () => ({ nodes: {}, labels: {}, removals: {}, services: {} }) },
     journal: { members: () => new Map() },
   });
