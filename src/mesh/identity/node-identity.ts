@@ -57,8 +57,16 @@ export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdenti
   return copied;
 }
 
+/** Covers every size of cluster, because a node without its key cannot ask the other members for their state. */
 export function lostKeyHint(stateDir: string): string {
-  return `No backup of the cluster contains this key. If you have a copy of the file, put it back, and restart microcephd. Otherwise run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. Do not delete that directory, because it holds the monitor's database and any loop disks. The host then starts as a new node, like a reinstalled host, and its data disks are not changed. To use them again, admit the node, and run \`microceph cluster take-back NODE\` on another member. If the cluster has no other member, restore its backup with \`microceph cluster restore\`.`;
+  return [
+    "No backup of the cluster contains this key. If you have a copy of the file, put it back, and restart microcephd. Otherwise this host must become a new node.",
+    "If this host is the cluster's only voter, as the first of one or two members is, copy your data elsewhere now, while Ceph still runs. After a reboot, such a cluster stays offline until you restore a backup of its configuration.",
+    `To make this host a new node, run \`mv ${stateDir} ${stateDir}.damaged\` and reboot. Do not delete that directory, because it holds the monitor's database and any loop disks. The data disks are not changed.`,
+    "If the remaining voters then have no quorum, run `microceph cluster recover --dry-run` on one of them, and recover the cluster as that command describes.",
+    "Once the cluster has a quorum, admit the node, and run `microceph cluster take-back NODE` on another member to use the data disks again.",
+    "If no voter remains, run `microceph cluster restore FILE --passphrase-file PASSPHRASE_FILE` on this host instead. That command prints the next steps.",
+  ].join(" ");
 }
 
 /** A file in the state directory that holds a valid key. */

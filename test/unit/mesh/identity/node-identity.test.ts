@@ -73,6 +73,15 @@ describe("node identity", () => {
     });
     expect(await readFile(join(directory, "node.key"), "utf8")).toBe(text);
   });
+
+  it("has advice for a lost key that also works without the majority, and warns before the reboot", async () => {
+    await writeFile(join(directory, "node.key"), "");
+    await expect(loadOrCreateIdentity(directory)).rejects.toMatchObject({
+      remedy: expect.stringMatching(
+        /only voter.*copy your data.* and reboot.*cluster recover --dry-run.*admit.*take-back.*no voter.*cluster restore/i,
+      ),
+    });
+  });
 });
 
 describe("fingerprint words", () => {
