@@ -470,8 +470,21 @@ describe("seats and maintenance", () => {
 
   test("a voter whose system disk is full does not count towards the tolerated failures", () => {
     const members = healthy.members.map((one) => ({ ...one, systemDiskFull: one.name === "n2" }));
-    expect(meshStatusText({ ...healthy, members }, plain)).toContain(
-      "3 (1 with a full system disk): tolerates no further failure",
+    const monitors = { wanted: 3, total: 3, inQuorum: 3, missing: [] };
+    const text = meshStatusText({ ...healthy, members, monitors }, plain);
+    expect(text).toContain("3 (1 with a full system disk): tolerates no further failure");
+    expect(text).toContain("3 of 3 in quorum (1 with a full system disk): tolerates no failure");
+  });
+
+  test("a monitor with a faulty system disk is discounted only once", () => {
+    const members = healthy.members.map((one) => ({
+      ...one,
+      systemDiskFailed: one.name === "n1",
+      systemDiskFull: true,
+    }));
+    const monitors = { wanted: 3, total: 3, inQuorum: 2, missing: ["n3"] };
+    expect(meshStatusText({ ...healthy, members, monitors }, plain)).toContain(
+      "2 of 3 in quorum (1 with a failed system disk, 1 with a full system disk)",
     );
   });
 

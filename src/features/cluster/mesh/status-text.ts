@@ -9,7 +9,12 @@ import type {
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../../cli/render/table.ts";
 import { ago, counted, left, naturally, presenceText, serviceOrder } from "../../../cli/render/words.ts";
-import { dependableVoters, type VoterFault, voterFault } from "../services/system-disk/dependable-voters.ts";
+import {
+  dependableVoters,
+  diskFault,
+  type VoterFault,
+  voterFault,
+} from "../services/system-disk/dependable-voters.ts";
 import { admissionText } from "./admission-text.ts";
 import { isElecting } from "./election.ts";
 
@@ -139,16 +144,12 @@ function tolerance(mesh: MeshStatus, paint: Paint): string {
   const voters = mesh.members.filter((member) => member.voter);
   if (voters.length === 0) return "none known yet";
   const faults = voters.flatMap((voter) => voterFault(voter) ?? []);
-  const missing = Object.entries(faultTexts).flatMap(([fault, text]) => {
-    const affected = faults.filter((one) => one === fault).length;
-    return affected === 0 ? [] : `${affected} ${text}`;
-  });
   const away = faults.length;
   // These voters still vote, so they count towards the present majority.
   const broken = faults.filter((fault) => fault === "failedDisk" || fault === "fullDisk").length;
   const { hosts, needed } = dependableVoters(voters);
   const spare = hosts.length - needed;
-  const count = `${voters.length}${away === 0 ? "" : ` (${missing.join(", ")})`}`;
+  const count = `${voters.length}${faultCounts(faults)}`;
   if (spare + broken < 0) return paint("red", `${count}: ${-spare} short of a majority`);
   if (spare < 0) return paint("red", `${count}: can lose the majority at any moment`);
   if (spare === 0)
@@ -156,8 +157,13 @@ function tolerance(mesh: MeshStatus, paint: Paint): string {
   return `${count}: tolerates ${counted(spare, away === 0 ? "failure" : "more failure")}`;
 }
 
-function isOnlineWithFailedDisk({ presence, systemDiskFailed = false }: MemberStatus): boolean {
-  return presence === "alive" && systemDiskFailed;
+/** ` (1 offline, 1 with a full system disk)`; empty if there are no faults. */
+function faultCounts(faults: readonly VoterFault[]): string {
+  const counts = Object.entries(faultTexts).flatMap(([fault, text]) => {
+    const affected = faults.filter((one) => one === fault).length;
+    return affected === 0 ? [] : `${affected} ${text}`;
+  });
+  return counts.length === 0 ? "" : ` (${counts.join(", ")})`;
 }
 
 /** `3 of 3 in quorum: tolerates 1 failure`. */
@@ -166,11 +172,12 @@ function monitorsText(
   members: readonly MemberStatus[],
   paint: Paint,
 ): string {
-  const broken = members.filter(
-    (one) => isOnlineWithFailedDisk(one) && one.services.includes("mon") && !missing.includes(one.name),
-  ).length;
+  const faults = members
+    .filter((one) => one.presence === "alive" && one.services.includes("mon") && !missing.includes(one.name))
+    .flatMap((one) => diskFault(one) ?? []);
+  const broken = faults.length;
   const spare = inQuorum - broken - Math.floor(total / 2) - 1;
-  const count = `${inQuorum} of ${Math.max(wanted, total)} in quorum${broken === 0 ? "" : ` (${broken} with a failed system disk)`}`;
+  const count = `${inQuorum} of ${Math.max(wanted, total)} in quorum${faultCounts(faults)}`;
   if (spare > 0)
     return `${count}: tolerates ${counted(spare, inQuorum - broken < wanted ? "more failure" : "failure")}`;
   return `${count}: ${paint("yellow", "tolerates no failure")}`;

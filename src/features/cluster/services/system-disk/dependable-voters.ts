@@ -31,8 +31,13 @@ export function withDiskFaults<Member extends VoterFacts & { readonly id: string
 export function voterFault(voter: VoterFacts): VoterFault | null {
   if (voter.presence !== "alive") return "offline";
   if (voter.notVoting) return "notVoting";
-  if (voter.systemDiskFailed) return "failedDisk";
-  return voter.systemDiskFull ? "fullDisk" : null;
+  return diskFault(voter);
+}
+
+/** Why the system disk of an online member may refuse the next write of its etcd or its monitor; null if it is sound. */
+export function diskFault({ systemDiskFailed, systemDiskFull }: VoterFacts): VoterFault | null {
+  if (systemDiskFailed) return "failedDisk";
+  return systemDiskFull ? "fullDisk" : null;
 }
 
 /** The voters without a fault, and how many voters are a majority. */
