@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import { activeRuntime } from "../../process/runtime.ts";
 import {
   checkArguments,
   parseOutput,
@@ -204,6 +205,8 @@ export class CephChild {
   }
 
   async #execute(call: Call): Promise<Json> {
+    // A former runtime is deleted only if no process uses it.
+    if (this.#process?.runtime !== activeRuntime()) this.#process?.kill();
     const fresh = this.#process === undefined || this.#process.ended !== null;
     let outcome = await this.#exchange(call);
     if (outcome.refusal?.message === "invalid command" && !fresh) {

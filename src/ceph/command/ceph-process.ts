@@ -16,6 +16,8 @@ export class CephProcess {
   stderr = "";
   /** Why the process ended; null while it runs. */
   ended: string | null = null;
+  /** The runtime from which the process was started. */
+  readonly runtime: string = activeRuntime();
   readonly #process: ChildProcessWithoutNullStreams;
   readonly #maxBytes: number;
   #rest = "";
@@ -35,7 +37,7 @@ export class CephProcess {
       // This environment lets Python find our sitecustomize.py, which makes each command ten times cheaper.
       env: {
         ...programEnvironment(),
-        PATH: pathWithRuntime(programEnvironment().PATH ?? "", activeRuntime()),
+        PATH: pathWithRuntime(programEnvironment().PATH ?? "", this.runtime),
         ...pythonFinds(import.meta.dirname),
         PYTHONUNBUFFERED: "1",
         ...environment,

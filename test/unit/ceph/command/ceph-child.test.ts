@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
 import { CephRunner } from "../../../../src/ceph/command/ceph-runner.ts";
 import { UrgentChild } from "../../../../src/ceph/command/urgent-child.ts";
@@ -65,6 +65,19 @@ describe("the long-lived ceph child", () => {
     const stat = { epoch: 7, num_osds: 3, num_up_osds: 2, num_in_osds: 2 };
     expect(answers).toEqual(["one", null, "two", "not JSON", stat, "three"]);
     expect(await lines("starts")).toHaveLength(1);
+  });
+
+  it("is replaced after a switch of the runtime, without failing the running command", async () => {
+    await child.run(["say", "zero"], options);
+    await writeFile(join(folder, "slow"), "");
+    const running = child.run(["slowly", "one"], options);
+    await vi.waitFor(async () => expect(await lines("lines")).toContain("slowly one"));
+    vi.stubEnv("MICROCEPH_ACTIVE_RUNTIME", join(folder, "runtime"));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const later = [child.run(["say", "two"], options), child.run(["say", "three"], options)];
+    await rm(join(folder, "slow"));
+    expect(await Promise.all([running, ...later])).toEqual(["one", "two", "three"]);
+    expect(await lines("starts")).toHaveLength(2);
   });
 
   it("lets a slow one connect, though no call waits as long", async () => {

@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Logger } from "pino";
 import { pythonModuleCommand } from "../../../../ceph/command/python-module.ts";
 import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
+import { activeRuntime } from "../../../../process/runtime.ts";
 import { reportPort } from "./fault-report.ts";
 
 /** Other hosts, of which at least `needed` must be fit. */
@@ -32,6 +33,8 @@ export class DiskGuard {
   readonly #onFailure: () => void;
   readonly #onSlow: (flushMs: number | null) => void;
   #process: ChildProcessWithoutNullStreams | null = null;
+  /** The runtime whose Python runs the guard. */
+  #runtime = "";
   #sentPlan = "";
 
   /**
@@ -55,6 +58,8 @@ export class DiskGuard {
    * microcephd process has left running.
    */
   apply(plan: GuardPlan): void {
+    // A former runtime is deleted only if no process uses it.
+    if (this.#runtime !== activeRuntime()) this.release();
     this.#process ??= this.#start();
     const text = `${JSON.stringify(plan)}\n`;
     if (text !== this.#sentPlan) this.#process.stdin.write(text);
@@ -77,6 +82,7 @@ export class DiskGuard {
       detached: true,
       env: { ...process.env, ...env, MICROCEPH_DISK_GUARD: request },
     });
+    this.#runtime = activeRuntime();
     this.#sentPlan = "";
     let error = "";
     child.on("error", ({ message }) => {
