@@ -15,7 +15,7 @@ import { memberDecisions } from "./decisions.ts";
 import { requestKey } from "./formed-cluster.ts";
 import { findDisksOfOthers } from "./found-disks.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
-import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
+import { cancelRemoval, planRemoval, removeMemberJob, withConfirmingCommand } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
 import { renameMember } from "./rename-member.ts";
 import { standbyMonitorsReconciler } from "./standby-monitors.ts";
@@ -71,7 +71,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
     removeMember: async (request, { daemon, signal, start }) => {
       const { node, dead, force, revoke, disconnect_clients } = request;
       const asked = { node, dead, force, revoke, disconnect_clients, ...spareConsent(request) };
-      refuse((await planRemoval(daemon, asked, signal)).refused);
+      refuse(withConfirmingCommand((await planRemoval(daemon, asked, signal)).refused, node));
       return start(removeMemberJob, asked);
     },
     cancelRemoval: ({ node }, { cluster, signal }) => cancelRemoval(cluster, node, signal),

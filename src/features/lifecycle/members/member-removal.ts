@@ -111,6 +111,13 @@ export async function planRemoval(
   }
 }
 
+/** MicroCloud has no flag that confirms a loss of protection, and shows only the message of a refusal, not its hint. */
+export function withConfirmingCommand(refused: RemovalPlan["refused"], node: string): RemovalPlan["refused"] {
+  if (refused?.code !== "DOWNGRADE_UNCONFIRMED") return refused;
+  const advice = `To see the effects, run \`microceph cluster remove ${shellWord(node)} --dry-run\` on a member. To accept them, run that command with --yes instead of --dry-run`;
+  return { ...refused, message: `${refused.message}. ${advice}` };
+}
+
 /**
  * A revocation and the removal of a dead member never wait for a prediction. For a member without disks, `--force`
  * accepts a loss, because MicroCeph's scripts have no other flag for such a member.

@@ -2,12 +2,14 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { waitingMs } from "../../../../../src/api/route.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { feature } from "../../../../../src/features/lifecycle/members/feature.ts";
 import {
   planRemoval,
   removeMemberJob,
 } from "../../../../../src/features/lifecycle/members/member-removal.ts";
 import { routes } from "../../../../../src/features/lifecycle/members/routes.ts";
 import { giveWayToLost } from "../../../../../src/features/storage/disks/removal-check.ts";
+import type { Call } from "../../../../../src/node/call.ts";
 import type { Daemon } from "../../../../../src/node/daemon.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
@@ -119,6 +121,16 @@ describe("the plan of a removal", () => {
     const losses = [expect.stringContaining("Ceph's monitors lose their quorum")];
     expect(await plan()).toMatchObject({ outlook: { losses }, refused: { code: "DOWNGRADE_UNCONFIRMED" } });
     expect(await plan({ confirmDowngrade: true })).toMatchObject({ name: "n3", osds: [1], refused: null });
+  });
+
+  it("names the confirming command in the message, which is all that MicroCloud shows", async () => {
+    const request = { node: "n3", dead: false, force: true, revoke: false };
+    await expect(
+      feature.handlers.removeMember(request as never, { daemon, signal } as unknown as Call),
+    ).rejects.toMatchObject({
+      code: "DOWNGRADE_UNCONFIRMED",
+      message: expect.stringMatching(/lose their quorum.*`microceph cluster remove n3 --dry-run`.*--yes/),
+    });
   });
 
   it("does not let a loss hold back a revocation", async () => {
