@@ -2,14 +2,14 @@ import type { ErrorCode } from "../../errors/codes.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { defaultTimers } from "../../state/etcd/etcd-arguments.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const requestTimeoutMs = 5_000;
-/** How long a request waits for a new leader. A new leader usually has the lease within three seconds. */
+/**
+ * How long a request waits for a new leader. A new leader usually has the lease within three seconds. An election after
+ * the return of a majority can take ten, but a write must be answered within nine.
+ */
 const leaderWaitMs = 6_000;
-/** The additional wait while a majority of the voters is online. An election takes up to two election timeouts. */
-const electionWaitMs = 2 * defaultTimers.electionMs;
 const pauseMs = 300;
 /** The errors that can occur during a change of leader, and after which the request is retried. */
 const transientCodes: readonly ErrorCode[] = ["NO_QUORUM", "LEASE_LOST", "NOT_READY", "PEER_UNREACHABLE"];
@@ -32,23 +32,15 @@ export async function askLeader(
   signal: AbortSignal,
 ): Promise<void> {
   const { steadyNow, events } = runtime.deps;
-  const startedAt = steadyNow();
+  const end = steadyNow() + leaderWaitMs;
   for (;;) {
     try {
       return await askOnce(runtime, request, signal);
     } catch (error) {
-      if (!shouldRetry(error, steadyNow() - startedAt, runtime.quorum.reachesMajority)) throw error;
+      if (!isMicrocephError(error) || !transientCodes.includes(error.code) || steadyNow() >= end) throw error;
       await events.next(signal, pauseMs);
     }
   }
-}
-
-function shouldRetry(error: unknown, waitedMs: number, isMajorityOnline: boolean): boolean {
-  if (!isMicrocephError(error)) return false;
-  const isTransient = transientCodes.includes(error.code);
-  if (!isMajorityOnline) return isTransient && waitedMs < leaderWaitMs;
-  // During an election, etcd holds the request of a leader that still has its lease, so that request times out.
-  return (isTransient || error.code === "DEADLINE_EXCEEDED") && waitedMs < leaderWaitMs + electionWaitMs;
 }
 
 async function askOnce(
@@ -57,8 +49,15 @@ async function askOnce(
   signal: AbortSignal,
 ): Promise<void> {
   const { holder } = runtime.quorum.report();
-  if (holder === null)
-    throw new MicrocephError("NO_QUORUM", "the cluster has no reachable leader to make this change");
+  if (holder === null) throw noLeader(runtime.quorum.reachesMajority);
   if (holder === runtime.self) await take(runtime, runtime.self, body);
   else await runtime.mesh.request(holder, method, body, { deadlineMs: requestTimeoutMs, signal });
+}
+
+function noLeader(isMajorityOnline: boolean): MicrocephError {
+  if (!isMajorityOnline)
+    return new MicrocephError("NO_QUORUM", "the cluster has no reachable leader to make this change");
+  return new MicrocephError("NO_QUORUM", "most voters are online, but they have not elected a leader yet", {
+    hint: "Repeat the command in ten seconds. If it fails again, run `microceph mesh status`.",
+  });
 }

@@ -94,7 +94,7 @@ export async function handleElectorate(
 ): Promise<void> {
   requireNotExpelled(runtime, from);
   const { peers } = electorate.parse(body);
-  // A request is repeated after a timeout. Its first attempt may have succeeded, and cost the sender its voter role.
+  // A request is repeated if its reply is lost. Its first attempt may have succeeded, and cost the sender its voter role.
   const isInForce =
     peers !== null && isDeepStrictEqual(electorateOf(runtime.journal.entries()), new Set(peers));
   if (isInForce && !runtime.voters().includes(from)) return;
