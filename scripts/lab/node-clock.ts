@@ -27,7 +27,8 @@ export function clockEnvironment(files: NodeFiles): Record<string, string> {
   }
   if (!existsSync(offsetFile(files))) setClock(files, 0);
   return {
-    LD_PRELOAD: library,
+    // With libc first, its malloc replaces jemalloc, whose start deadlocks with libfaketime's. haproxy uses jemalloc.
+    LD_PRELOAD: `${library} libc.so.6`,
     FAKETIME_TIMESTAMP_FILE: offsetFile(files),
     FAKETIME_NO_CACHE: "1",
     FAKETIME_DONT_FAKE_MONOTONIC: "1",
