@@ -1,4 +1,5 @@
 // An SMB share at the virtual IP of three hosts, whose gateway loses its network and then its power.
+import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
@@ -54,6 +55,17 @@ fs.mount()
 print(fs.get_instance_id(), flush=True)
 os._exit(0)`;
     return (await lab.run(manager, ["python3", "-c", mount])).trim();
+  }
+
+  /** Kills one of microcephd's CephFS helpers on the host while it has a session. Returns the session's ID. */
+  async function abandonHelperSession(host: string): Promise<string> {
+    const conf = `${nodeStateDir}/conf`;
+    const request = { conf: `${conf}/ceph.conf`, keyring: `${conf}/ceph.client.admin.keyring`, fs: "shares" };
+    const helper = readFileSync(new URL("../../src/ceph/command/admin_mount.py", import.meta.url), "utf8");
+    const input = `${helper}
+run(lambda client, _: (print(client.get_instance_id(), flush=True), os._exit(0)))`;
+    const command = ["env", `MICROCEPH_ADMIN_MOUNT=${JSON.stringify(request)}`, "python3", "-"];
+    return (await lab.run(host, command, { input })).trim();
   }
 
   beforeAll(async () => {
@@ -145,7 +157,7 @@ os._exit(0)`;
       async () => (await cluster.ceph("n1", "mds", "stat")).includes(`${host}=up:active`),
       { ...minutes(2), everyMs: 1000 },
     );
-    const abandoned = await abandonManagerSession(host);
+    const abandoned = [await abandonManagerSession(host), await abandonHelperSession(host)];
     // Each file is saved as an editor does it. smbclient lists a file only after its renaming was acknowledged.
     const saves = Array.from(
       { length: 5000 },
@@ -167,7 +179,9 @@ os._exit(0)`;
     expect(await gatewayHost()).not.toBe(host);
     // Ceph's own eviction, after 45 s, calls the client unresponsive.
     const log = await cluster.ceph("n1", "log", "last", "1000");
-    expect(log).toContain(`Evicting (and blocklisting) client session ${abandoned} `);
-    expect(log).not.toContain(`(${abandoned}), after waiting`);
+    for (const session of abandoned) {
+      expect(log).toContain(`Evicting (and blocklisting) client session ${session} `);
+      expect(log).not.toContain(`(${session}), after waiting`);
+    }
   });
 });

@@ -8,13 +8,18 @@ from typing import Any, NoReturn
 
 import cephfs
 
+# If the process is killed, its session remains for five minutes. This label lets microcephd evict that session from a
+# metadata server that would wait for it (see manager-mounts.ts).
+LABEL = "microceph=helper"
+
 
 def run(work: Callable[[Any, dict[str, Any]], str], **options: str) -> NoReturn:
     """Calls `work` with the client and the request, prints the result, and ends the process."""
     try:
         request = json.loads(os.environ["MICROCEPH_ADMIN_MOUNT"])
         client = cephfs.LibCephFS(conffile=request["conf"], auth_id="admin")
-        for option, value in {"keyring": request["keyring"], "admin_socket": "", "log_file": "", **options}.items():
+        defaults = {"keyring": request["keyring"], "admin_socket": "", "log_file": "", "client_metadata": LABEL}
+        for option, value in {**defaults, **options}.items():
             client.conf_set(option, value)
         client.mount(filesystem_name=request["fs"])
         try:

@@ -150,7 +150,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     takeover.waitingSince ??= deps.now();
     if (deps.now() - takeover.waitingSince < reconnectGraceMs) return;
     const { active_name: manager } = managerSchema.parse(await ceph.run(["mgr", "dump"], call));
-    if (manager !== "") await evictAbandonedSessions(ceph, waiting, manager, call);
+    await evictAbandonedSessions(ceph, waiting, manager, call);
     takeover = undefined;
   }
 

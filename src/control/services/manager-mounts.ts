@@ -34,10 +34,15 @@ export async function evictManager(
   for (const server of servers) await evict(ceph, server, handle, isDead);
 }
 
+/** Selects the sessions of microcephd's short-lived helpers, which `admin_mount.py` labels. */
+const helperFilter = "client_metadata.microceph=helper";
+
 /**
- * Evicts the CephFS sessions that a running manager has abandoned, from the metadata servers that are waiting for those
- * sessions to reconnect. A manager abandons a session if the metadata server fails while the manager is closing that
- * session. Such a session remains for five minutes, and would delay every takeover in that time by 45 s.
+ * Evicts the CephFS sessions that a running manager or a helper of microcephd has abandoned, from the metadata servers
+ * that are waiting for those sessions to reconnect. A manager abandons a session if the metadata server fails while the
+ * manager is closing that session. A helper does if it is killed, or if its host fails. Such a session remains for five
+ * minutes, and would delay every takeover in that time by 45 s.
+ * @param manager the name of the manager, or "" if there is none
  */
 export async function evictAbandonedSessions(
   ceph: CephCommands,
@@ -45,10 +50,12 @@ export async function evictAbandonedSessions(
   manager: string,
   call: CallOptions,
 ): Promise<void> {
-  if (await hasNamesake(ceph, manager, call)) return;
-  const filters = [`client_metadata.entity_id=${manager}`, "reconnecting=true"];
-  for (const server of servers)
-    await ceph.run(["tell", `mds.${server}`, "client", "evict", ...filters], call);
+  const skipManager = manager === "" || (await hasNamesake(ceph, manager, call));
+  const filters = skipManager ? [helperFilter] : [`client_metadata.entity_id=${manager}`, helperFilter];
+  for (const server of servers) {
+    const command = ["tell", `mds.${server}`, "client", "evict"];
+    await Promise.all(filters.map((filter) => ceph.run([...command, filter, "reconnecting=true"], call)));
+  }
 }
 
 /**
@@ -97,6 +104,7 @@ export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps)
   const latestEnd = now() + mdsTimeoutMs.booted;
   let end = now() + 2 * reconnectMs;
   let waitingSince = new Map<string, number>();
+  let evicted = new Set<string>();
   while (now() < Math.min(end, latestEnd)) {
     await delay(pollIntervalMs, undefined, { signal, ref: false });
     try {
@@ -108,7 +116,10 @@ export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps)
       if (takingOver.length > 0) end = Math.max(end, now() + reconnectMs);
       waitingSince = new Map(waiting.map((name) => [name, waitingSince.get(name) ?? now()]));
       const overdue = waiting.filter((name) => now() - (waitingSince.get(name) ?? now()) >= reconnectGraceMs);
-      if (overdue.length > 0) await evictAbandonedSessions(ceph, overdue, handle, { signal });
+      evicted = evicted.intersection(new Set(waiting));
+      const pending = overdue.filter((name) => !evicted.has(name));
+      if (pending.length > 0) await evictAbandonedSessions(ceph, pending, handle, { signal });
+      evicted = new Set(overdue);
       const recent = waiting.filter((name) => !overdue.includes(name));
       const livingPid = recent.length === 0 ? null : await deps.pid();
       if (livingPid !== null) await evictManager(ceph, recent, { handle, livingPid }, { signal });

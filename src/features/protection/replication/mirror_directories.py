@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NoReturn
 
+import admin_mount
 import cephfs
 import python_task
 
@@ -11,6 +12,7 @@ import python_task
 @contextmanager
 def mounted(cluster: Any, name: str) -> Iterator[Any]:
     client = cephfs.LibCephFS(rados_inst=cluster)
+    client.conf_set("client_metadata", admin_mount.LABEL)
     client.mount(filesystem_name=name)
     try:
         yield client

@@ -241,6 +241,7 @@ it.each([
   };
   const eviction = "tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true";
   expect([await evictedAfter(0), await evictedAfter(3999)]).toEqual([[], []]);
-  expect(await evictedAfter(1)).toEqual(Array(evictions).fill(eviction));
-  expect(await evictedAfter(1000)).toHaveLength(evictions);
+  const ofHelpers = "tell mds.n2 client evict client_metadata.microceph=helper reconnecting=true";
+  expect(await evictedAfter(1)).toEqual([...Array(evictions).fill(eviction), ofHelpers]);
+  expect(await evictedAfter(1000)).toHaveLength(evictions + 1);
 });

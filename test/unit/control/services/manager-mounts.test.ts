@@ -37,6 +37,11 @@ function cephWith(stats: (({ secondsLater?: number } & Partial<MdsStat>) | undef
   return { evicted, deps };
 }
 
+const evictionsAfterGrace = [
+  "tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true",
+  "tell mds.n2 client evict client_metadata.microceph=helper reconnecting=true",
+];
+
 it("evicts only the mounts of the manager's former run, once a metadata server waits for them", async () => {
   // No quorum; the map from before the outage; a takeover; no file system any more.
   const { evicted, deps } = cephWith([
@@ -51,9 +56,9 @@ it("evicts only the mounts of the manager's former run, once a metadata server w
 
 it("evicts the sessions that do not reconnect, if no process ID identifies them", async () => {
   const waits = { fileSystems: ["home"], waiting: ["n2"] };
-  const { evicted, deps } = cephWith([waits, { ...waits, secondsLater: 5 }, { fileSystems: [] }]);
+  const { evicted, deps } = cephWith([waits, { ...waits, secondsLater: 5 }, waits, { fileSystems: [] }]);
   await evictFormerManager(handle("n1"), { ...deps, pid: async () => null });
-  expect(evicted).toEqual(["tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true"]);
+  expect(evicted).toEqual(evictionsAfterGrace);
 });
 
 it("gives the sessions on each metadata server their own time to reconnect", async () => {
@@ -61,7 +66,7 @@ it("gives the sessions on each metadata server their own time to reconnect", asy
   const both = { ...waits, waiting: ["n2", "n3"], secondsLater: 5 };
   const { evicted, deps } = cephWith([waits, both, { fileSystems: [] }]);
   await evictFormerManager(handle("n1"), { ...deps, pid: async () => null });
-  expect(evicted).toEqual(["tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true"]);
+  expect(evicted).toEqual(evictionsAfterGrace);
 });
 
 it("keeps watching while a metadata server replays its journal for minutes", async () => {
