@@ -42,12 +42,15 @@ export interface JobsDeps {
   readonly cancellable?: readonly string[];
   readonly now: () => number;
   readonly log: Logger;
+  /** Receives the end of each job, its first changes, and then one change for each tenth of its progress. */
   readonly onChange: (job: JobRecord) => void;
 }
 
 const prefix = "job/";
 const cancelPrefix = "cancelled-job/";
 const maxFinishedJobs = 100;
+/** Each announced change becomes a stored event on every member, so a job that runs for days must announce few. */
+const announcedFirstChanges = 12;
 
 /** Runs this node's jobs and stores their records durably. Each kind of job has one `JobRunner`. */
 export class Jobs {
@@ -158,11 +161,21 @@ export class Jobs {
     const change = (to: Partial<JobRecord>): void => {
       current = { ...current, ...to, updatedAt: new Date(this.#deps.now()).toISOString() };
     };
+    let announced = 0;
+    let announcedTenth = 0;
+    const announce = (): void => {
+      const tenth = Math.floor(current.progress / 10);
+      if (current.state === "running" && announced >= announcedFirstChanges && tenth <= announcedTenth)
+        return;
+      announced += 1;
+      announcedTenth = Math.max(announcedTenth, tenth);
+      this.#deps.onChange(current);
+    };
     const update = (to: Partial<JobRecord>): void => {
       change(to);
       this.#save(current);
       this.#latest.delete(job.id);
-      this.#deps.onChange(current);
+      announce();
     };
     const runner = this.#deps.runners[job.kind];
     try {
@@ -175,12 +188,10 @@ export class Jobs {
         remember: (memory) => update({ memory }),
         // Progress reports stay in memory. No job resumes from them, so they are not worth a synchronous write.
         report: (progress, step) => {
-          // An unchanged report is dropped. Each report emits an event that wakes all waiting jobs, so two jobs that
-          // repeated their reports would wake each other forever.
           if (current.progress === progress && current.step === step) return;
           change({ progress, step });
           this.#latest.set(job.id, current);
-          this.#deps.onChange(current);
+          announce();
         },
       });
       update({ state: "success", progress: 100, step: "done", result });

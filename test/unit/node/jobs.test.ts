@@ -275,3 +275,19 @@ it("tells a job that it was cancelled, also after a restart, and refuses kinds t
   expect((await second.wait(stops.id, 1000))?.result).toBe(true);
   expect((await second.wait(other.id, 1000))?.result).toBe(false);
 });
+
+it("announces few changes of a long job, and still serves its latest progress", async () => {
+  const { runner, tools, end } = held();
+  const all = jobs({ long: runner });
+  const { id } = all.start("long", null);
+  for (let second = 0; second < 20_000; second += 1) {
+    // The percentage also falls, as it does when a total grows.
+    tools[0]?.report(Math.floor(second / 200) * (second % 2), `${second} MiB`);
+    if (second % 100 === 0) tools[0]?.remember(second);
+  }
+  expect(all.get(id)).toMatchObject({ progress: 99, step: "19999 MiB", memory: 19_900 });
+  end(null);
+  await all.wait(id, 1000);
+  expect(changes.length).toBeLessThan(25);
+  expect(changes.slice(-2)).toMatchObject([{ progress: 90 }, { state: "success" }]);
+});
