@@ -5,7 +5,7 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Program } from "./programs.ts";
 
 export interface RunOptions {
-  /** Milliseconds after which the program is killed. */
+  /** Milliseconds after which the program is killed, or `Infinity`. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
   /** Text for its standard input. */
@@ -55,7 +55,7 @@ export async function runProgram(
     reject: false,
     buffer: onLine === undefined,
     // What is left of a lease is no whole number, and execa takes nothing else.
-    timeout: Math.max(1, Math.ceil(options.deadlineMs)),
+    timeout: options.deadlineMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.ceil(options.deadlineMs)),
     forceKillAfterDelay: 2000,
     maxBuffer: outputLimit,
     stripFinalNewline: true,

@@ -4,7 +4,7 @@
  */
 export const formats: Readonly<Record<number, string>> = {
   3: "the journal records SMB gateways, and gateways follow the virtual IP",
-  4: "the shared configuration stays small, and concurrent changes of it are merged safely",
+  4: "the shared configuration stays small, and concurrent changes of it are merged safely; a backup can list files that it lacks",
 };
 
 /** The format of a cluster that has never switched. */

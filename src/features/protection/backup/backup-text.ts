@@ -30,6 +30,7 @@ function lastBackupOf({
 
 function nextText({ running, next_backup_at: next, node, node_offline }: BackupTarget): string {
   if (node_offline) return `waiting for ${node}, which is offline`;
+  if (running?.progress !== undefined) return running.progress.step;
   if (running !== null) return running.operation === "backup" ? "running now" : "being checked now";
   return next === null ? "not scheduled" : utc(next);
 }
@@ -98,10 +99,13 @@ export function backupTable(backups: readonly BackupRow[]): Table {
   };
 }
 
-export function contentsTable({ sources, failures }: BackupContents): Table {
+export function contentsTable({ at: began, sources, failures }: BackupContents): Table {
   const noteOf = (name: string): string | undefined => {
     const error = failures.find(({ source }) => source === name)?.error;
-    return error && `FAILED: ${error}`;
+    const isStored = sources.some(
+      (one) => one.source === name && one.unreadable !== undefined && one.at >= began,
+    );
+    return error && `${isStored ? "INCOMPLETE" : "FAILED"}: ${error}`;
   };
   const missing = failures.filter((one) => !sources.some(({ source }) => source === one.source));
   return {
@@ -115,6 +119,12 @@ export function contentsTable({ sources, failures }: BackupContents): Table {
         noteOf(source) ?? (removed ? "no longer backed up, because it was deleted or excluded" : ""),
       ]),
       ...missing.map(({ source }) => [source, "", "", "", noteOf(source) ?? ""]),
+      ...sources.flatMap(({ source, unreadable = [] }) =>
+        unreadable.map(({ path, error, backup }) => {
+          const remedy = backup === undefined ? "" : `; try to restore it with --backup ${backup}`;
+          return [source, "", "", "", `LACKS ${JSON.stringify(path)}: ${error}${remedy}`];
+        }),
+      ),
     ],
   };
 }
@@ -124,10 +134,17 @@ export function backedUpText({
   sources,
   bytes: total,
   added_bytes: added,
+  continued_from: began,
   omissions = [],
 }: BackupResult): string {
   const stored = `Stored the backup ${id}: ${counted(sources, "source")} with ${size(total)}, of which ${size(added)} was new.`;
-  return `${[stored, ...omissions].join("\n")}\n`;
+  const continued =
+    began === undefined
+      ? []
+      : [
+          `This completed the backup that began at ${utc(began)}. To store the changes since then, run \`microceph backup run\` again.`,
+        ];
+  return `${[stored, ...continued, ...omissions].join("\n")}\n`;
 }
 
 export function verifiedText({ id, samples, read }: VerifyResult): string {
@@ -164,15 +181,17 @@ export function restoredText({
 /** The line of `status` for scripts. It names no share, because MicroCeph's clients search the output for host names. */
 export function protectionSummary(shares: readonly ShareProtection[], asOf: string): string {
   if (shares.length === 0) return "";
-  const times = shares.flatMap(({ protected_at: at }) => at ?? []).sort();
+  const times = shares.flatMap(({ protected_at: at, incomplete }) => (incomplete ? [] : (at ?? []))).sort();
   const oldest = times[0] === undefined ? "" : ` (oldest: ${ago(times[0], asOf)})`;
   return `Backed up: ${times.length} of ${counted(shares.length, "share")}${oldest}\n`;
 }
 
 /** The rows of `status` that say when each share was last backed up. */
 export function protectionRows(shares: readonly ShareProtection[], asOf: string): [string, string][] {
-  return shares.map(({ share, protected_at: at }, index) => [
-    index === 0 ? "Backup" : "",
-    `${share}: ${at === null ? "not backed up" : `backed up ${ago(at, asOf)}`}`,
-  ]);
+  const stateOf = ({ protected_at: at, incomplete }: ShareProtection): string => {
+    if (incomplete !== undefined)
+      return `partly backed up ${ago(incomplete.at, asOf)}; ${counted(incomplete.unreadable, "path")} could not be read`;
+    return at === null ? "not backed up" : `backed up ${ago(at, asOf)}`;
+  };
+  return shares.map((one, index) => [index === 0 ? "Backup" : "", `${one.share}: ${stateOf(one)}`]);
 }

@@ -10,6 +10,7 @@ import shutil
 
 from backup_contents import Contents
 from backup_placement import DIRECTORY, VOLUMES, changed_permissions, is_directory, is_vacant, lacks_anything, merge
+from backup_stages import stage_arguments
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
 from snapshot_names import Naming
@@ -45,9 +46,12 @@ def random_file(excluded: list[str]) -> str | None:
 
 def save(request: Request) -> None:
     """Reports samples that were read without restic, and then replaces this process with restic."""
-    # An empty backup would become the newest, and the repeated restore would use it.
-    if is_being_filled(request["shares"]):
-        raise OSError("a restore into it is unfinished; repeat the restore")
+    # A backup without the missing files would become the newest, and the repeated restore would use it.
+    staging = unfinished_restore(request["shares"])
+    if staging is not None:
+        raise OSError(
+            f"a restore into it is unfinished; repeat the restore, or abandon it by deleting {staging} as root"
+        )
     sampled: set[str] = set()
     for _ in range(4 * SAMPLE_COUNT):
         try:
@@ -62,7 +66,7 @@ def save(request: Request) -> None:
         sampled.add(path)
         if len(sampled) == SAMPLE_COUNT:
             break
-    os.execvp(request["restic"][0], request["restic"])
+    os.execvp(request["restic"][0], [*request["restic"], *stage_arguments(request)])
 
 
 def open_staging(name: str) -> tuple[int, int]:
@@ -92,10 +96,17 @@ def is_empty() -> bool:
         return all(entry.name.startswith(STAGING_PREFIX) for entry in entries)
 
 
-def is_being_filled(shares: str | None) -> bool:
-    if is_empty():
-        return bool(os.listdir("."))
-    return is_vacant(shares) and any(map(IN_PLACE_STAGING.fullmatch, os.listdir(".")))
+def unfinished_restore(shares: str | None) -> str | None:
+    """The staging directory of a restore that has still to move files into this directory itself."""
+    names = [name for name in os.listdir(".") if name.startswith(STAGING_PREFIX)]
+    if names and is_empty():
+        return names[0]
+    for name in filter(IN_PLACE_STAGING.fullmatch, names):
+        # A client may have written files meanwhile, or the restore may have moved some of its files already.
+        has_files = any(os.path.lexists(f"{name}/{tree}") for tree in ("partial", "ready"))
+        if is_vacant(shares) or (has_files and os.lstat(name).st_uid == os.geteuid()):
+            return name
+    return None
 
 
 def free_name(name: str, naming: Naming) -> str:

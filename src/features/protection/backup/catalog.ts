@@ -6,13 +6,13 @@ import { storageName } from "../../access/connect/contract.ts";
 import { account } from "../../access/users/accounts.ts";
 import { fileSystemName } from "../../storage/share-volumes/names.ts";
 import { shareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { type SourceFailure, sourceFailure } from "./contract.ts";
+import { type SourceFailure, sourceFailure, unreadableFile } from "./contract.ts";
 import type { Repository } from "./repository.ts";
 import { beganAt, catalogsOf, type Snapshot } from "./retention.ts";
 
 // A backup is one restic snapshot for each source, and a last one with the catalog. The catalog names the snapshots that
-// restic finished without any error, and describes how to create each source again. Data that no catalog names does not
-// count as backed up.
+// restic has finished, lists the files that they lack, and describes how to create each source again. Data that no catalog
+// names does not count as backed up.
 
 export const catalogFile = "catalog.json";
 
@@ -60,8 +60,14 @@ export const entry = z.object({
   samples: z.array(sample),
   /** True once the source has been deleted or excluded. Its last copy is kept. */
   removed: z.boolean(),
+  /** What the snapshot lacks. `keeps` is the tag by which retention finds the file's `backup`. */
+  unreadable: z.array(unreadableFile.extend({ keeps: z.string().exactOptional() })).exactOptional(),
 });
 export type Entry = z.output<typeof entry>;
+
+/** A snapshot with the files of a large source up to the path `end`. It is only the parent of the source's next snapshot. */
+const stage = entry.pick({ source: true, snapshot: true, identity: true }).extend({ end: z.string() });
+export type Stage = z.output<typeof stage>;
 
 const userRecord = z.object({ account, hash: z.string() });
 export type UserRecord = z.output<typeof userRecord>;
@@ -74,6 +80,7 @@ const catalog = z.object({
   s3Users: z.array(s3UserRecord),
   entries: z.array(entry),
   failures: z.array(sourceFailure),
+  stages: z.array(stage).exactOptional(),
 });
 export type Catalog = z.output<typeof catalog>;
 

@@ -45,13 +45,26 @@ export const outcome = z.object({ at: time, error: z.string().nullable() });
 export const operation = z.enum(["backup", "verify"]);
 export type Operation = z.output<typeof operation>;
 
+export const operationProgress = z.object({
+  at: time.describe("when the operation last advanced; it is updated every few minutes"),
+  step: z.string(),
+});
+
 const backupTarget = z.object({
   name: z.string(),
   url: z.string(),
   kind: z.enum(["directory", "sftp", "s3"]),
   node: z.string().describe("the member that runs the backups"),
   plan: backupPlan,
-  running: z.object({ operation, node: z.string(), job: z.string(), since: time }).nullable(),
+  running: z
+    .object({
+      operation,
+      node: z.string(),
+      job: z.string(),
+      since: time,
+      progress: operationProgress.optional(),
+    })
+    .nullable(),
   node_offline: z
     .boolean()
     .optional()
@@ -108,6 +121,12 @@ export type BackupRow = Shape<typeof backupRow>;
 export const sourceFailure = z.object({ source: z.string(), error: z.string() });
 export type SourceFailure = z.output<typeof sourceFailure>;
 
+export const unreadableFile = z.object({
+  path: z.string().describe("a file or directory, relative to the source"),
+  error: z.string(),
+  backup: z.string().exactOptional().describe("the last backup from before the error; it is not deleted"),
+});
+
 const backupContents = backupRow.pick({ id: true, at: true, cluster: true }).extend({
   sources: z.array(
     z.object({
@@ -118,13 +137,21 @@ const backupContents = backupRow.pick({ id: true, at: true, cluster: true }).ext
       bytes: z.number(),
       removed: z.boolean().describe("true if the source had been deleted or excluded before this backup"),
       snapshot: z.string().describe("restic's ID of the data"),
+      unreadable: z.array(unreadableFile).optional().describe("what this copy of the source lacks"),
     }),
   ),
   failures: z.array(sourceFailure),
 });
 export type BackupContents = Shape<typeof backupContents>;
 
-export const shareProtection = z.object({ share: z.string(), protected_at: time.nullable() });
+export const shareProtection = z.object({
+  share: z.string(),
+  protected_at: time.nullable(),
+  incomplete: z
+    .object({ at: time, unreadable: z.int() })
+    .optional()
+    .describe("the newest backup of the share, if that backup lacks files that could not be read"),
+});
 export type ShareProtection = Shape<typeof shareProtection>;
 
 export interface BackupResult {
@@ -132,6 +159,8 @@ export interface BackupResult {
   readonly sources: number;
   readonly bytes: number;
   readonly added_bytes: number;
+  /** When the backup began, if this job has only completed an earlier attempt. */
+  readonly continued_from?: string;
   /** Sentences that say what the backup does not contain. Earlier versions do not report them. */
   readonly omissions?: readonly string[];
 }

@@ -17,12 +17,12 @@ import { ensureSubvolume, readSubvolume } from "../../storage/share-volumes/subv
 import { writableBytes } from "../../storage/snapshots/restore-space.ts";
 import { type FileSource, filesIn, type SnapshotNode, shareSource } from "../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../storage/snapshots/store.ts";
-import { type DefinitionOf, type Sample, sample } from "./catalog.ts";
-import { helperCommand } from "./helper.ts";
+import type { DefinitionOf } from "./catalog.ts";
 import type { BackupSource } from "./make-backup.ts";
 import { restoreFiles, sharesIn } from "./restore-files.ts";
 import { refuseUnchosenKeys, shareAccessText } from "./restored-access.ts";
 import type { Outcome, Restoring } from "./restoring.ts";
+import { saveDirectory } from "./save-directory.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 
 /** restic's patterns treat these characters as syntax. */
@@ -43,34 +43,19 @@ function saveFiles(
   const mounted = mountPoint(node.deps.paths);
   const path = `/${basename(mounted)}`;
   const patterns = [...excluded.map(literalPattern), ".microceph-restore-*"];
-  return ({ repository, restic, onMessage }) =>
-    withSnapshot(snapshotStore(node, files), owner, async (snapshot) => {
-      // Naming the directory itself also stores its owner and attributes, and works if it is empty.
-      const argv = [
-        ...restic,
-        ...patterns.map((one) => `--exclude=${literalPattern(mounted)}/${one}`),
-        `..${path}`,
-      ];
-      const samples: Sample[] = [];
-      await repository.run(
-        helperCommand("save-files", {
-          restic: argv,
-          root: path,
-          excluded: [...excluded],
-          shares: sharesIn(files.target),
-        }),
-        {
-          mount: (command) =>
-            mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
-          onMessage: (message) => {
-            const taken = message.message_type === "sample" ? sample.safeParse(message).data : undefined;
-            if (taken === undefined) onMessage(message);
-            else samples.push(taken);
-          },
-        },
-      );
-      return { path, samples };
-    });
+  return (saving) =>
+    withSnapshot(snapshotStore(node, files), owner, (snapshot) =>
+      saveDirectory(saving, {
+        directory: mounted,
+        root: path,
+        // Naming the directory itself also stores its owner and attributes, and works if it is empty.
+        arguments: [...patterns.map((one) => `--exclude=${literalPattern(mounted)}/${one}`), `..${path}`],
+        excluded,
+        shares: sharesIn(files.target),
+        mount: (command) =>
+          mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
+      }),
+    );
 }
 
 export function shareBackup(node: SnapshotNode, share: Share, owner: SnapshotOwner): BackupSource {

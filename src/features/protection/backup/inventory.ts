@@ -5,6 +5,7 @@ import type { Pool } from "../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import type { ReadsDocument } from "../../../node/member/member-roles.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import { s3Kind } from "../../access/s3/kind.ts";
@@ -13,6 +14,8 @@ import { accountsOf, passwordKey } from "../../access/users/accounts.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { mayHoldImages } from "../../storage/pools/dependent-images.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { holdsOn } from "../../storage/snapshots/holds.ts";
+import type { Target } from "../../storage/snapshots/target.ts";
 import { sealedBackup } from "../state-backup/backup.ts";
 import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
 import { matches, type UserRecord } from "./catalog.ts";
@@ -81,9 +84,15 @@ export async function inventoryOf(
     listed("bucket:*", buckets),
   ]);
   const sources = [
-    ...shares.map((share) => shareBackup(node, share, owner)),
+    ...shares.map((share) =>
+      unlessHalfRestored(cluster, { kind: "share", name: share.name }, shareBackup(node, share, owner)),
+    ),
     ...(fileSystems ?? []).map(({ name }) =>
-      fileSystemBackup(node, name, shares, clientRecords(cluster), owner),
+      unlessHalfRestored(
+        cluster,
+        { kind: "fs", name },
+        fileSystemBackup(node, name, shares, clientRecords(cluster), owner),
+      ),
     ),
     ...imageSources,
     ...(s3?.sources ?? []),
@@ -96,6 +105,25 @@ export async function inventoryOf(
     users,
     s3Users: s3?.users ?? null,
     failures,
+  };
+}
+
+/** A restore in place from a snapshot leaves a mixture of two states until it has finished. */
+export function unlessHalfRestored(
+  cluster: ReadsDocument,
+  target: Target,
+  source: BackupSource,
+): BackupSource {
+  return {
+    ...source,
+    save: async (saving) => {
+      if (holdsOn(cluster, target).some(({ inPlace, path }) => inPlace && path === ""))
+        throw new MicrocephError(
+          "BACKUP_INCOMPLETE",
+          "a restore from a snapshot is unfinished; wait for its end, or repeat it with `microceph snapshot restore`",
+        );
+      return source.save(saving);
+    },
   };
 }
 

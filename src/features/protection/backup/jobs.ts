@@ -1,80 +1,123 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { formatOf } from "../../../node/member/member-format.ts";
 import { hostOf, readSecrets, removeSecrets, useRepository } from "./access.ts";
-import { announceRestore, isBeingRestoredFrom } from "./active-restores.ts";
+import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./active-restores.ts";
+import type { Catalog } from "./catalog.ts";
 import { type BackupResult, type RestoreResult, restoreSelection, type VerifyResult } from "./contract.ts";
+import { deleteExpired } from "./delete-expired.ts";
+import { untilDeletionEnds } from "./deletion-lock.ts";
 import { inventoryOf } from "./inventory.ts";
-import { backupProgress, deleteExpired, makeBackup } from "./make-backup.ts";
+import { backupProgress, makeBackup } from "./make-backup.ts";
 import { omissionsOf } from "./omissions.ts";
-import { BackupTurns, operate } from "./operations.ts";
-import { shareTimes } from "./protection.ts";
+import { BackupTurns, type OnTarget, operate } from "./operations.ts";
+import { shareStates } from "./protection.ts";
 import { failureText, restoreBackup } from "./restore-backup.ts";
 import type { Snapshot } from "./retention.ts";
+import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
+import { incompleteCopiesFormat } from "./unreadable-files.ts";
 import { verifyBackup } from "./verify-backup.ts";
 import { watched } from "./watched.ts";
 
 const targetReference = z.object({ name: z.string(), id: z.string() });
 
+/** An interruption costs a large directory at most this much reading at first, which is four hours at 40 Mbit/s. */
+const stageBytes = 64 * 1024 ** 3;
+
 export const backupJob = defineJob({
   kind: "backup.run",
-  request: targetReference,
+  request: targetReference.extend({ isRetry: z.boolean().optional() }),
   needs: "ceph",
   cancellable: true,
-  run: (request, work) =>
-    operate("backup", request, work, async (on): Promise<BackupResult> => {
-      const { target, repository, signal } = on;
-      const { cluster, daemon, report } = work;
-      const host = hostOf(cluster);
-      const now = (): number => daemon.now();
-      const prune = async (all: readonly Snapshot[], isFull: boolean): Promise<string | null> => {
-        // Deleting could destroy what a repair needs.
-        if (target.state.damage !== null) return null;
-        if (isBeingRestoredFrom(cluster.document.view().services, target.url, now()))
-          return "a restore is reading the backups";
-        return deleteExpired(repository, all, { host, keep: target.plan.keep, now: now(), isFull });
-      };
-      const { id, catalog, addedBytes, snapshots } = await makeBackup({
-        repository,
-        host,
-        clusterName: cluster.options.cluster.name,
-        keep: target.plan.keep,
-        inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
-        resumed: backupProgress.safeParse(work.memory).data ?? null,
-        remember: work.remember,
-        report,
-        confirm: on.confirm,
-        now,
-        signal,
-      }).catch(async (error: unknown) => {
-        // Otherwise a plan that keeps less could never free any space.
-        if (isMicrocephError(error, "BACKUP_TARGET_FULL")) {
-          await repository
-            .snapshots()
-            .then((all) => prune(all, true))
-            .catch((cause: unknown) =>
-              daemon.log.warn({ error: messageOf(cause) }, "could not delete old backups"),
-            );
-        }
-        throw error;
-      });
-      const current = catalog.entries.filter(({ removed }) => !removed);
-      on.record((state) => ({
-        shares: shareTimes(catalog),
-        firstStoredAt: state.firstStoredAt ?? catalog.at,
-        lastSuccessAt: catalog.failures.length === 0 ? catalog.at : state.lastSuccessAt,
-      }));
-      report(97, "deleting old backups");
-      const reason = await prune(snapshots, false);
-      on.record(({ postponedDeletion }) => ({
-        postponedDeletion: reason === null ? null : { since: postponedDeletion?.since ?? catalog.at, reason },
-      }));
-      if (catalog.failures.length > 0)
-        throw new MicrocephError("BACKUP_INCOMPLETE", `could not back up ${failureText(catalog.failures)}`);
-      const bytes = current.reduce((sum, entry) => sum + entry.bytes, 0);
-      return { id, sources: current.length, bytes, added_bytes: addedBytes, omissions: omissionsOf(current) };
-    }),
+  run: (request, work) => {
+    let retried: string | null = null;
+    return operate(
+      "backup",
+      request,
+      work,
+      (on) => backUp(on, work, retried),
+      (target) => {
+        // A regular backup may have become due while the retry waited for its turn.
+        const isRetry = request.isRetry === true && !isRegularBackupDue(target, work.daemon.now());
+        retried = isRetry ? target.state.retryBase : null;
+        return { retryBase: retried };
+      },
+    );
+  },
 });
+
+async function backUp(on: OnTarget, work: CephWork, retried: string | null): Promise<BackupResult> {
+  const { target, repository, signal, report } = on;
+  const { cluster, daemon } = work;
+  const host = hostOf(cluster);
+  const now = (): number => daemon.now();
+  const prune = async (all: readonly Snapshot[], isFull: boolean): Promise<string | null> => {
+    // Deleting could destroy what a repair needs.
+    if (target.state.damage !== null) return null;
+    return deleteUnlessRestoring(
+      () => isBeingRestoredFrom(cluster.document.view().services, target.url, now()),
+      signal,
+      (stop) =>
+        deleteExpired(repository, all, { host, keep: target.plan.keep, now: now(), isFull, signal: stop }),
+    );
+  };
+  const recordCatalog = (stored: Catalog): void =>
+    on.record((state) => ({ ...shareStates(stored, state), retryBase: stored.at }));
+  const { id, catalog, addedBytes, isContinued, snapshots } = await makeBackup({
+    repository,
+    host,
+    clusterName: cluster.options.cluster.name,
+    keep: target.plan.keep,
+    inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
+    resumed: backupProgress.safeParse(work.memory).data ?? null,
+    remember: work.remember,
+    retried,
+    mayLackFiles: formatOf(cluster) >= incompleteCopiesFormat,
+    stageBytes,
+    onInterim: recordCatalog,
+    report,
+    confirm: on.confirm,
+    now,
+    signal,
+  }).catch(async (error: unknown) => {
+    // Otherwise a plan that keeps less could never free any space.
+    if (isMicrocephError(error, "BACKUP_TARGET_FULL")) {
+      await repository
+        .snapshots()
+        .then((all) => prune(all, true))
+        .catch((cause: unknown) =>
+          daemon.log.warn({ error: messageOf(cause) }, "could not delete old backups"),
+        );
+    }
+    throw error;
+  });
+  const current = catalog.entries.filter(({ removed }) => !removed);
+  recordCatalog(catalog);
+  on.record((state) => ({
+    lastSuccessAt: catalog.failures.length === 0 ? catalog.at : state.lastSuccessAt,
+    failedSources: failedSourcesAfter(state, catalog.failures),
+  }));
+  report(97, "deleting old backups");
+  const reason = await prune(snapshots, false).finally(() =>
+    // This ends the first backup, which may have begun weeks ago. The first check is due from now on.
+    on.record(({ firstStoredAt }) => ({ firstStoredAt: firstStoredAt ?? new Date(now()).toISOString() })),
+  );
+  on.record(({ postponedDeletion }) => ({
+    postponedDeletion:
+      reason === null ? null : { since: postponedDeletion?.since ?? new Date(now()).toISOString(), reason },
+  }));
+  if (catalog.failures.length > 0)
+    throw new MicrocephError("BACKUP_INCOMPLETE", `could not back up ${failureText(catalog.failures)}`);
+  return {
+    id,
+    sources: current.length,
+    bytes: current.reduce((sum, entry) => sum + entry.bytes, 0),
+    added_bytes: addedBytes,
+    ...(isContinued && { continued_from: catalog.at }),
+    omissions: omissionsOf(current),
+  };
+}
 
 export const verifyJob = defineJob({
   kind: "backup.verify",
@@ -115,17 +158,20 @@ export const restoreJob = defineJob({
   cancellable: true,
   run: async ({ location, secretsId, isTemporary, selection }, job) => {
     const { daemon, cluster } = job;
+    const now = (): number => daemon.now();
     try {
       const secrets = await readSecrets(job, secretsId);
       job.report(0, "waiting for another restore");
       const restore = (signal: AbortSignal): Promise<RestoreResult> =>
-        useRepository({ daemon, signal }, { location, secrets }, (repository) =>
-          restoreBackup(repository, selection, hostOf(cluster), { ...job, signal }),
-        );
+        useRepository({ daemon, signal }, { location, secrets }, async (repository) => {
+          const onWait = (): void => job.report(0, "waiting until the deletion of old backups has stopped");
+          await untilDeletionEnds(repository, { now, signal, onWait });
+          return restoreBackup(repository, selection, hostOf(cluster), { ...job, signal });
+        });
       return await daemon
         .resident(BackupTurns)
         .run(["restore"], () =>
-          announceRestore(cluster, { url: location.url, now: daemon.now() }, () =>
+          announceRestore(cluster, { url: location.url, now }, () =>
             watched(job, async () => undefined, restore),
           ),
         );

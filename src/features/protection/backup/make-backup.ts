@@ -11,21 +11,31 @@ import {
   type Definition,
   type Entry,
   entry,
+  matches,
   readCatalog,
-  type Sample,
+  type Stage,
 } from "./catalog.ts";
 import type { SourceFailure } from "./contract.ts";
+import { timeLeftEstimator } from "./estimate.ts";
 import type { Message, Repository } from "./repository.ts";
 import { asFullTarget, concernsTarget } from "./restic-errors.ts";
-import { catalogsOf, expiredSnapshots, numberOf, type Retention, type Snapshot, tags } from "./retention.ts";
+import { catalogsOf, isInterim, numberOf, type Snapshot, tags } from "./retention.ts";
+import { incompleteCopies, unreadableText, withLastBackups } from "./unreadable-files.ts";
 
 /** What a source uses to store its data. */
 export interface Saving {
   readonly repository: Repository;
   /** The command line of `restic backup`, to which the source appends what to read. */
   readonly restic: readonly string[];
+  /** A directory may stop `bytes` after the path `after`. `storedBytes` is the size of a parent that is not a stage. */
+  readonly stage: { readonly after: string; readonly bytes: number; readonly storedBytes: number | null };
   /** Takes restic's progress and summary. */
   readonly onMessage: (message: Message) => void;
+}
+
+export interface Saved extends Pick<Entry, "path" | "samples" | "unreadable"> {
+  /** The last path in the snapshot, if the snapshot is only a stage. */
+  readonly stageEnd?: string;
 }
 
 export interface BackupSource {
@@ -33,8 +43,8 @@ export interface BackupSource {
   readonly definition: Definition;
   /** The expected size, if restic cannot determine it. */
   readonly bytes?: number;
-  /** Runs restic, and throws unless everything was read. */
-  save(saving: Saving): Promise<{ readonly path: string; readonly samples: Sample[] }>;
+  /** Runs restic, and throws if the snapshot lacks anything that the result does not declare. */
+  save(saving: Saving): Promise<Saved>;
 }
 
 /** What a cluster has. Users that could not be read are null, and the previous backup's are repeated. */
@@ -67,6 +77,14 @@ export interface BackupWork {
   readonly inventory: () => Promise<Inventory>;
   readonly resumed: BackupProgress | null;
   readonly remember: (progress: BackupProgress) => void;
+  /** The time of the backup that this one retries. The sources that succeeded in that backup are not read again. */
+  readonly retried: string | null;
+  /** False if a source with unreadable files has to fail, because a member would misread its entry. */
+  readonly mayLackFiles: boolean;
+  /** The size of the first stage of a large directory. */
+  readonly stageBytes: number;
+  /** Receives each catalog that is stored in the middle of the backup. */
+  readonly onInterim: (catalog: Catalog) => void;
   readonly report: (percent: number, step: string) => void;
   /** Throws if this member may no longer write to the target. */
   readonly confirm: () => Promise<void>;
@@ -78,6 +96,8 @@ export interface StoredBackup {
   readonly id: string;
   readonly catalog: Catalog;
   readonly addedBytes: number;
+  /** True if some sources were taken from an earlier attempt. */
+  readonly isContinued: boolean;
   /** All snapshots of the repository, including the new ones. */
   readonly snapshots: readonly Snapshot[];
 }
@@ -89,96 +109,47 @@ const summary = z.object({
 });
 const status = z.object({ bytes_done: z.number().default(0), total_bytes: z.number().default(0) });
 
+/** Finished sources get an interim catalog after this time, and before a source of this size. */
+const interimIntervalMs = 600_000;
+const largeSourceBytes = 10 * 1024 ** 3;
+/** Each stage lists the files of all earlier stages again, so the next stage is twice as large after a shorter one. */
+const shortStageMs = 3 * 3_600_000;
+
+interface StoredCatalog {
+  readonly snapshot: Snapshot;
+  readonly catalog: Catalog;
+}
+
 /**
- * Stores every source, and then the catalog. A source that fails does not stop the others: the catalog lists the failure
- * and repeats the source's last good copy. Throws if the target itself fails.
+ * Stores the cluster's keys, every other source, and then the catalog. A source that fails does not stop the others: the
+ * catalog lists the failure and repeats the source's last good copy. Throws if the target itself fails.
  */
 export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
-  const { repository, host, report, signal } = work;
+  const { repository, report } = work;
   report(0, `opening ${repository.url}`);
   const open = async () => {
     const listed = await repository.snapshots();
     return { snapshots: listed, previous: await previousCatalog(listed, work) };
   };
   const [{ snapshots, previous }, inventory] = await Promise.all([open(), work.inventory()]);
-  const fresh = { run: randomBytes(4).toString("hex"), at: new Date(work.now()).toISOString() };
-  let progress: BackupProgress = work.resumed ?? { ...fresh, saved: [], addedBytes: 0 };
-  const committed = catalogsOf(snapshots).find((one) => one.tags.includes(tags.run(progress.run)));
-  if (committed !== undefined) {
-    const { id } = committed;
-    return { id, catalog: await readCatalog(repository, id), addedBytes: progress.addedBytes, snapshots };
-  }
-  const wasIncluded = ({ source }: SourceFailure): boolean =>
-    previous?.entries.some((old) => old.source === source && !old.removed) ?? false;
-  const failures = [...inventory.failures, ...(inventory.absent ?? []).filter(wasIncluded)];
-  const entries: Entry[] = [];
-
-  for (const [index, one] of inventory.sources.entries()) {
-    const { source, definition } = one;
-    const finished = progress.saved.find((saved) => saved.source === source);
-    if (finished !== undefined && snapshots.some(({ id }) => id === finished.snapshot)) {
-      entries.push({ ...finished, definition });
-      continue;
-    }
-    const show = (fraction: number, detail: string): void =>
-      report(
-        Math.floor((95 * (index + fraction)) / inventory.sources.length),
-        `backing up ${source}${detail}`,
-      );
-    try {
-      show(0, "");
-      // restic copies unchanged files from the parent unread, so only a snapshot that is known to be good may be one.
-      const good = previous?.entries.find((old) => old.source === source)?.snapshot;
-      const parent = snapshots.find(({ id }) => id === good);
-      const { addedBytes, ...saved } = await saveSource(one, { parent, run: progress.run, show }, work);
-      await work.confirm();
-      entries.push({ ...saved, definition });
-      snapshots.push({ id: saved.snapshot, time: work.now(), host, tags: [tags.run(progress.run)] });
-      const others = progress.saved.filter((other) => other.source !== source);
-      progress = { ...progress, saved: [...others, saved], addedBytes: progress.addedBytes + addedBytes };
-      work.remember(progress);
-    } catch (thrown) {
-      signal.throwIfAborted();
-      const error = asFullTarget(thrown, repository.url);
-      if (concernsTarget(error) || isMicrocephError(error, "LEASE_LOST")) throw error;
-      failures.push({ source, error: messageOf(error) });
-    }
-  }
-
-  report(95, "storing the catalog");
-  const carried = carriedEntries(previous?.entries ?? [], { saved: entries, failures, snapshots });
-  const catalog: Catalog = {
-    v: 1,
-    cluster: work.clusterName,
-    at: progress.at,
-    users: inventory.users ?? previous?.users ?? [],
-    s3Users: inventory.s3Users ?? previous?.s3Users ?? [],
-    entries: [...entries, ...carried],
-    failures,
-  };
-  const catalogTags = [
-    tags.catalog,
-    tags.number(1 + Math.max(0, ...snapshots.filter((one) => one.host === host).map(numberOf))),
-    tags.run(progress.run),
-    tags.began(progress.at),
-    tags.keep(work.keep),
-    ...(failures.length > 0 ? [tags.incomplete] : []),
-    ...carried.map(({ identity, snapshot }) => tags.uses(identity ?? snapshot)),
-  ];
-  await work.confirm();
-  const id = await saveCatalog(catalog, catalogTags, work);
-  snapshots.push({ id, time: work.now(), host, tags: catalogTags });
-  return { id, catalog, addedBytes: progress.addedBytes, snapshots };
+  const { resumed } = work;
+  const committed = catalogsOf(snapshots).find(
+    (one) => resumed !== null && one.tags.includes(tags.run(resumed.run)) && !isInterim(one),
+  );
+  if (committed === undefined) return new BackupRun(work, inventory, snapshots, previous).finish();
+  const { id } = committed;
+  const catalog = await readCatalog(repository, id);
+  return { id, catalog, addedBytes: resumed?.addedBytes ?? 0, isContinued: false, snapshots };
 }
 
 async function previousCatalog(
   snapshots: readonly Snapshot[],
   { repository, host, signal }: BackupWork,
-): Promise<Catalog | null> {
+): Promise<StoredCatalog | null> {
   const own = catalogsOf(snapshots).filter((one) => one.host === host);
-  for (const { id } of own) {
+  for (const snapshot of own) {
     try {
-      return await readCatalog(repository, id);
+      return { snapshot, catalog: await readCatalog(repository, snapshot.id) };
     } catch (error) {
       signal.throwIfAborted();
       // One damaged catalog must not prevent all further backups, so the one before it is used.
@@ -188,40 +159,245 @@ async function previousCatalog(
   return null;
 }
 
+/** The previous catalog's entries that need not be read again, because this run retries it or completes a first backup. */
+function reusableEntries(
+  previous: Catalog | undefined,
+  snapshots: readonly Snapshot[],
+  { host, retried }: BackupWork,
+): Entry[] {
+  const isFirst = catalogsOf(snapshots).every((one) => one.host !== host || isInterim(one));
+  if (previous === undefined || !(isFirst || previous.at === retried)) return [];
+  return previous.entries.filter(
+    (one) => !one.removed && !previous.failures.some(({ source }) => matches(one.source, source)),
+  );
+}
+
+type Show = (fraction: number, detail: string) => void;
+
+/** One backup, from its first unfinished source to its last catalog. */
+class BackupRun {
+  readonly #work: BackupWork;
+  readonly #inventory: Inventory;
+  readonly #snapshots: Snapshot[];
+  readonly #previous: StoredCatalog | null;
+  readonly #entries: Entry[] = [];
+  readonly #failures: SourceFailure[];
+  /** The sources that have neither succeeded nor failed yet. */
+  readonly #pending: BackupSource[] = [];
+  readonly #stages: Map<string, Stage>;
+  readonly #isContinued: boolean;
+  #progress: BackupProgress;
+  #catalogStoredAt: number;
+
+  constructor(work: BackupWork, inventory: Inventory, snapshots: Snapshot[], previous: StoredCatalog | null) {
+    this.#work = work;
+    this.#inventory = inventory;
+    this.#snapshots = snapshots;
+    this.#previous = previous;
+    this.#catalogStoredAt = work.now();
+    const exists = ({ snapshot }: Pick<Entry, "snapshot">): boolean =>
+      snapshots.some(({ id }) => id === snapshot);
+    const wasIncluded = ({ source }: SourceFailure): boolean =>
+      this.#previousEntry(source)?.removed === false;
+    this.#failures = [...inventory.failures, ...(inventory.absent ?? []).filter(wasIncluded)];
+    this.#stages = new Map(previous?.catalog.stages?.filter(exists).map((one) => [one.source, one]));
+    const reusable = reusableEntries(previous?.catalog, snapshots, work).filter(exists);
+    const finished = [...(work.resumed?.saved.filter(exists) ?? []), ...reusable];
+    const rank = ({ definition }: BackupSource): number => (definition.kind === "cluster" ? 0 : 1);
+    for (const one of inventory.sources.toSorted((a, b) => rank(a) - rank(b))) {
+      const saved = finished.find(({ source }) => source === one.source);
+      if (saved === undefined) this.#pending.push(one);
+      else this.#entries.push({ ...saved, definition: one.definition });
+    }
+    this.#isContinued = reusable.length > 0;
+    const at = (this.#isContinued ? previous?.catalog.at : undefined) ?? new Date(work.now()).toISOString();
+    this.#progress = work.resumed ?? { run: randomBytes(4).toString("hex"), at, saved: [], addedBytes: 0 };
+  }
+
+  async finish(): Promise<StoredBackup> {
+    const { report, repository, signal } = this.#work;
+    const count = this.#inventory.sources.length;
+    for (const one of [...this.#pending]) {
+      const { source } = one;
+      const index = count - this.#pending.length;
+      const show: Show = (fraction, detail) =>
+        report(Math.floor((95 * (index + fraction)) / count), `backing up ${source}${detail}`);
+      let isSaved = false;
+      try {
+        show(0, "");
+        await this.#saveInStages(one, show);
+        isSaved = true;
+      } catch (thrown) {
+        signal.throwIfAborted();
+        const error = asFullTarget(thrown, repository.url);
+        if (concernsTarget(error) || isMicrocephError(error, "LEASE_LOST")) throw error;
+        this.#failures.push({ source, error: messageOf(error) });
+      }
+      this.#pending.shift();
+      if (isSaved && this.#needsInterimAfter(one)) await this.#storeCatalog();
+    }
+    report(95, "storing the catalog");
+    const { addedBytes } = this.#progress;
+    const stored = await this.#storeCatalog();
+    return { ...stored, addedBytes, isContinued: this.#isContinued, snapshots: this.#snapshots };
+  }
+
+  #previousEntry(source: string): Entry | undefined {
+    return this.#previous?.catalog.entries.find((one) => one.source === source);
+  }
+
+  /** Each catalog makes restic load its whole index, so sources that are quick share one. */
+  #needsInterimAfter(saved: BackupSource): boolean {
+    const [next] = this.#pending;
+    if (next === undefined) return false;
+    return (
+      [saved, next].some(({ source }) => this.#previousEntry(source) === undefined) ||
+      (next.bytes ?? 0) >= largeSourceBytes ||
+      this.#work.now() - this.#catalogStoredAt >= interimIntervalMs
+    );
+  }
+
+  async #saveInStages(one: BackupSource, show: Show): Promise<void> {
+    const { source, definition } = one;
+    const { now, host, confirm, remember } = this.#work;
+    const old = this.#previousEntry(source);
+    // restic copies unchanged files from the parent unread, so only a snapshot that a catalog names may be one.
+    const good = this.#snapshots.some(({ id }) => id === old?.snapshot) ? old : undefined;
+    for (let bytes = this.#work.stageBytes; ; ) {
+      const last = this.#stages.get(source);
+      const stage = {
+        after: last?.end ?? "",
+        bytes,
+        storedBytes: last === undefined ? (good?.bytes ?? null) : null,
+      };
+      const request = { parent: (last ?? good)?.snapshot, stage, run: this.#progress.run, show };
+      const startedAt = now();
+      const { addedBytes, stageEnd, ...stored } = await saveSource(one, request, this.#work);
+      await confirm();
+      this.#snapshots.push({ id: stored.snapshot, time: now(), host, tags: [tags.run(this.#progress.run)] });
+      this.#progress = { ...this.#progress, addedBytes: this.#progress.addedBytes + addedBytes };
+      if (stageEnd === undefined) {
+        const saved = this.#withLastBackups(stored);
+        this.#entries.push({ ...saved, definition });
+        const others = this.#progress.saved.filter((other) => other.source !== source);
+        this.#progress = { ...this.#progress, saved: [...others, saved] };
+        remember(this.#progress);
+        return;
+      }
+      this.#stages.set(source, {
+        source,
+        snapshot: stored.snapshot,
+        identity: stored.identity,
+        end: stageEnd,
+      });
+      await this.#storeCatalog();
+      if (now() - startedAt < shortStageMs) bytes *= 2;
+    }
+  }
+
+  #withLastBackups(saved: Omit<Entry, "definition">): Omit<Entry, "definition"> {
+    if (saved.unreadable === undefined) return saved;
+    if (!this.#work.mayLackFiles)
+      throw new MicrocephError("BACKUP_INCOMPLETE", unreadableText(saved.unreadable));
+    const entry = this.#previousEntry(saved.source);
+    const previous = this.#previous && entry ? { catalog: this.#previous.snapshot, entry } : null;
+    return { ...saved, unreadable: withLastBackups(saved.unreadable, previous) };
+  }
+
+  /** The catalog is an interim one while any source is pending. */
+  async #storeCatalog(): Promise<Pick<StoredBackup, "id" | "catalog">> {
+    const work = this.#work;
+    const { host } = work;
+    const snapshots = this.#snapshots;
+    const previous = this.#previous?.catalog;
+    const { run, at, saved } = this.#progress;
+    const unsaved = [
+      ...this.#failures,
+      ...this.#pending.map(({ source }) => ({
+        source,
+        error: "the backup had not finished this source yet",
+      })),
+    ];
+    const failures = [...unsaved, ...incompleteCopies(this.#entries)];
+    const carried = carriedEntries(previous?.entries ?? [], { saved: this.#entries, failures, snapshots });
+    const entries = [...this.#entries, ...carried];
+    const stages = [...this.#stages.values()].filter((one) =>
+      unsaved.some(({ source }) => matches(one.source, source)),
+    );
+    const catalog: Catalog = {
+      v: 1,
+      cluster: work.clusterName,
+      at,
+      users: this.#inventory.users ?? previous?.users ?? [],
+      s3Users: this.#inventory.s3Users ?? previous?.s3Users ?? [],
+      entries,
+      failures,
+      ...(stages.length > 0 && { stages }),
+    };
+    const older = entries.filter((one) => !saved.some(({ snapshot }) => snapshot === one.snapshot));
+    const used = new Set([
+      ...[...older, ...stages].map(({ identity, snapshot }) => identity ?? snapshot),
+      ...entries.flatMap(({ unreadable = [] }) => unreadable.flatMap(({ keeps }) => keeps ?? [])),
+    ]);
+    const marks = [
+      tags.catalog,
+      tags.number(1 + Math.max(0, ...snapshots.filter((one) => one.host === host).map(numberOf))),
+      tags.run(run),
+      tags.began(at),
+      tags.keep(work.keep),
+      ...(failures.length > 0 ? [tags.incomplete] : []),
+      ...(this.#pending.length > 0 ? [tags.interim] : []),
+      ...[...used].map(tags.uses),
+    ];
+    await work.confirm();
+    const id = await saveCatalog(catalog, marks, work);
+    this.#catalogStoredAt = work.now();
+    snapshots.push({ id, time: work.now(), host, tags: marks });
+    if (this.#pending.length > 0) work.onInterim(catalog);
+    return { id, catalog };
+  }
+}
+
 async function saveSource(
   one: BackupSource,
   {
     parent,
+    stage,
     run,
     show,
-  }: { parent: Snapshot | undefined; run: string; show(part: number, text: string): void },
+  }: { parent: string | undefined; stage: Saving["stage"]; run: string; show: Show },
   { repository, host, now }: BackupWork,
-): Promise<Omit<Entry, "definition"> & { addedBytes: number }> {
+): Promise<Omit<Entry, "definition"> & Saved & { identity: string; addedBytes: number }> {
   const tag = tags.source(one.source);
   const at = new Date(now()).toISOString();
   const identity = tags.identity(randomBytes(6).toString("hex"));
   const marks = [`--host=${host}`, `--tag=${tag}`, `--tag=${tags.run(run)}`, `--tag=${identity}`];
+  const timeLeft = timeLeftEstimator(now);
   let last: unknown;
-  const { path, samples } = await one.save({
+  let shown = "";
+  const saved = await one.save({
     repository,
-    restic: repository.restic("backup", ...marks, parent === undefined ? "--force" : `--parent=${parent.id}`),
+    restic: repository.restic("backup", ...marks, parent === undefined ? "--force" : `--parent=${parent}`),
+    stage,
     onMessage: (message) => {
       if (message.message_type === "summary") last = message;
       const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
-      if (counts === undefined) return;
-      const total = Math.max(one.bytes ?? counts.total_bytes, counts.bytes_done, 1);
-      show(counts.bytes_done / total, `: ${formatBytes(counts.bytes_done)} of ${formatBytes(total)}`);
+      // A report means that the backup has advanced.
+      if (counts === undefined || JSON.stringify(counts) === shown) return;
+      shown = JSON.stringify(counts);
+      const done = counts.bytes_done;
+      const total = Math.max(one.bytes ?? counts.total_bytes, done, 1);
+      show(done / total, `: ${formatBytes(done)} of ${formatBytes(total)}${timeLeft(done, total)}`);
     },
   });
   const { snapshot_id: id, total_bytes_processed: bytes, data_added: addedBytes } = summaryOf(last);
   return {
+    ...saved,
     source: one.source,
     at,
     snapshot: id.slice(0, 8),
     identity,
-    path,
     bytes,
-    samples,
     removed: false,
     addedBytes,
   };
@@ -256,34 +432,4 @@ function summaryOf(message: unknown): z.output<typeof summary> {
   if (parsed === undefined)
     throw new MicrocephError("PROGRAM_FAILED", "restic did not report a new snapshot");
   return parsed;
-}
-
-/**
- * Deletes the backups that the plan no longer keeps. Returns why that was postponed, or null.
- * @param isFull whether the target lacks the space that repacking needs
- */
-export async function deleteExpired(
-  repository: Repository,
-  snapshots: readonly Snapshot[],
-  { isFull, ...retention }: Retention & { readonly isFull: boolean },
-): Promise<string | null> {
-  const expired = expiredSnapshots(snapshots, retention);
-  if (expired.length === 0 && !isFull) return null;
-  // The data of a catalog that restic could not list would look unused.
-  if (repository.hasUnreadableSnapshots) return "restic cannot read one of the snapshots";
-  const catalogs = catalogsOf(expired);
-  const data = expired.filter((one) => !catalogs.includes(one));
-  const forget = (doomed: readonly Snapshot[], ...flags: string[]): Promise<void> =>
-    repository.run({ argv: repository.restic("forget", ...flags, ...doomed.map(({ id }) => id)) });
-  try {
-    // Catalogs go first, so that an interruption never leaves a backup without its data.
-    if (catalogs.length > 0) await forget(catalogs);
-    if (data.length > 0) await forget(data, ...(isFull ? [] : ["--prune"]));
-    // Even if nothing has expired, an earlier prune may have failed for lack of space.
-    if (isFull) await repository.run({ argv: repository.restic("prune", "--max-repack-size=0") });
-    return null;
-  } catch (error) {
-    if (!isMicrocephError(error, "BACKUP_TARGET_LOCKED")) throw asFullTarget(error, repository.url);
-    return messageOf(error);
-  }
 }

@@ -23,6 +23,8 @@ export interface OnTarget {
   readonly signal: AbortSignal;
   /** Throws if this member may no longer write to the target. */
   readonly confirm: () => Promise<void>;
+  /** Reports that the operation has advanced, in its job and in the target's state. */
+  readonly report: CephWork["report"];
   /** Changes the target's state in the document. */
   readonly record: (change: (state: TargetState) => Partial<TargetState>) => void;
 }
@@ -32,6 +34,8 @@ const fields = {
   verify: { attempt: "verifyAttemptedAt", outcome: "lastVerify" },
 } as const;
 const longestErrorText = 1500;
+/** Progress is written to the document at most this often. */
+const progressIntervalMs = 600_000;
 
 /** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
 async function requireSameRepository(
@@ -51,12 +55,14 @@ async function requireSameRepository(
 /**
  * Runs an operation on the target's runner, and publishes that it runs and how it ended. An operation that is interrupted
  * by a crash or by the loss of the role stays published as running, so that the runner, whoever that is, continues it.
+ * @param atStart what else changes in the target's state when the operation begins
  */
 export function operate<T>(
   operation: Operation,
   { name, id }: Pick<Target, "name" | "id">,
   work: CephWork,
   act: (on: OnTarget) => Promise<T>,
+  atStart?: (target: Target) => Partial<TargetState>,
 ): Promise<T> {
   const { cluster, daemon } = work;
   const time = (): string => new Date(daemon.now()).toISOString();
@@ -78,7 +84,18 @@ export function operate<T>(
     const target = targetNamed(cluster, name, id);
     confirmRunner(cluster, target);
     const running = { operation, node: cluster.self, job: work.id, since: time() };
-    record(() => ({ running, [fields[operation].attempt]: running.since }));
+    record(() => ({ ...atStart?.(target), running, [fields[operation].attempt]: running.since }));
+    let publishedAt = daemon.steadyNow();
+    const report: OnTarget["report"] = (percent, step) => {
+      work.report(percent, step);
+      if (daemon.steadyNow() - publishedAt < progressIntervalMs) return;
+      publishedAt = daemon.steadyNow();
+      try {
+        record(() => ({ running: { ...running, progress: { at: time(), step } } }));
+      } catch (error) {
+        daemon.log.warn({ error: messageOf(error) }, "could not publish the progress of a backup target");
+      }
+    };
     try {
       const confirmDisk = await requireDiskOf(work, target);
       const confirm = async (): Promise<void> => {
@@ -90,7 +107,7 @@ export function operate<T>(
         const access = { location: target, secrets, limitBytes: target.plan.limit_bytes };
         return useRepository({ daemon, signal }, access, async (repository) => {
           await requireSameRepository(target, repository);
-          return act({ target, repository, passphrase: secrets.passphrase, signal, confirm, record });
+          return act({ target, repository, passphrase: secrets.passphrase, signal, confirm, report, record });
         });
       });
       end(null);

@@ -8,7 +8,7 @@ import { type Catalog, readCatalog } from "./catalog.ts";
 import type { ShareProtection } from "./contract.ts";
 import type { Repository } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
-import { beganAt, catalogsOf, type Snapshot, tags } from "./retention.ts";
+import { beganAt, catalogsOf, isInterim, type Snapshot, tags } from "./retention.ts";
 import { initialState, type TargetState, targetsOf } from "./stored-targets.ts";
 
 /** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
@@ -29,13 +29,28 @@ export function recordRestoredShare(
     restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
 }
 
-/** When the files of each share in a backup were read, by the share's ID. */
-export function shareTimes({ entries }: Pick<Catalog, "entries">): TargetState["shares"] {
-  return Object.fromEntries(
-    entries.flatMap(({ definition, at, removed }) =>
-      definition.kind === "share" && !removed ? [[shareId(definition.settings.name), at]] : [],
-    ),
+/** When the files of each share in a backup were read. A share whose copy lacks files keeps its time from `before`. */
+export function shareStates(
+  { entries }: Pick<Catalog, "entries">,
+  before: Pick<TargetState, "shares">,
+): Pick<TargetState, "shares" | "incompleteShares"> {
+  const earlier = new Map(Object.entries(before.shares));
+  const copies = entries.flatMap(({ definition, at, removed, unreadable }) =>
+    definition.kind === "share" && !removed ? { id: shareId(definition.settings.name), at, unreadable } : [],
   );
+  return {
+    shares: Object.fromEntries(
+      copies.flatMap(({ id, at, unreadable }) => {
+        const completeAt = unreadable === undefined ? at : earlier.get(id);
+        return completeAt === undefined ? [] : [[id, completeAt]];
+      }),
+    ),
+    incompleteShares: Object.fromEntries(
+      copies.flatMap(({ id, at, unreadable }) =>
+        unreadable ? [[id, { at, unreadable: unreadable.length }]] : [],
+      ),
+    ),
+  };
 }
 
 /** The state of a new target whose repository may already have backups of this cluster. None counts as checked. */
@@ -53,7 +68,8 @@ export async function stateFromRepository(
     if (concernsTarget(error)) throw error;
     return null;
   });
-  const firstStoredAt = beganAt(catalogs.at(-1) ?? newest);
+  const oldest = catalogs.findLast((one) => !isInterim(one));
+  const firstStoredAt = oldest === undefined ? null : new Date(oldest.time).toISOString();
   if (catalog === null) return { ...initialState, firstStoredAt };
   const failed = catalog.failures.map(({ source }) => source).join(", ");
   return {
@@ -64,7 +80,7 @@ export async function stateFromRepository(
       error: failed === "" ? null : `could not back up ${failed.slice(0, 1000)}`,
     },
     lastSuccessAt: complete === undefined ? null : beganAt(complete),
-    shares: shareTimes(catalog),
+    ...shareStates(catalog, initialState),
   };
 }
 
@@ -81,7 +97,12 @@ export function protectionOf(services: DesiredServices): { backups?: ShareProtec
     const restored = restoredEntry.get(services, shareId(name));
     if (restored?.createdAt === createdAt && intact.some((one) => one.repositoryId === restored.repositoryId))
       times.push(restored.at);
-    return { share: name, protected_at: times.sort().at(-1) ?? null };
+    const completeAt = times.sort().at(-1) ?? null;
+    const [incomplete] = intact
+      .flatMap(({ state }) => new Map(Object.entries(state.incompleteShares)).get(shareId(name)) ?? [])
+      .filter(({ at }) => at >= createdAt && at > (completeAt ?? ""))
+      .sort((a, b) => (a.at < b.at ? 1 : -1));
+    return { share: name, protected_at: completeAt, ...(incomplete !== undefined && { incomplete }) };
   });
   return { backups };
 }

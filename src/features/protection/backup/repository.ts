@@ -42,6 +42,10 @@ export type Message = z.output<typeof message>;
 
 export interface RunOptions {
   readonly onMessage?: (message: Message) => void;
+  /** Receives restic's messages about single files that it could not process. */
+  readonly onError?: (message: Message) => void;
+  /** Stops this command, in addition to the repository's signal. */
+  readonly signal?: AbortSignal;
   /** Receives the lines of standard output that are not messages. */
   readonly onOutput?: (line: string) => void;
   readonly cwd?: string;
@@ -52,8 +56,8 @@ export interface RunOptions {
   readonly deadlineMs?: number;
 }
 
-/** The longest delay of a timer, which is 24 days. */
-const longestRunMs = 2 ** 31 - 1;
+/** A backup, a check or a restore can take months. */
+const longestRunMs = Number.POSITIVE_INFINITY;
 /** restic would retry an unreachable server for 15 minutes. */
 const openTimeoutMs = 45_000;
 const listTimeoutMs = 240_000;
@@ -225,6 +229,7 @@ export class Repository {
         else onMessage?.(parsed);
         return;
       }
+      if (parsed?.message_type === "error") options.onError?.(parsed);
       const text = parsed === undefined ? line : (parsed.error?.message ?? parsed.message ?? "");
       // That the context was cancelled only repeats that we have stopped restic.
       if (text.trim() === "" || text.endsWith("context canceled")) return;
@@ -240,7 +245,7 @@ export class Repository {
     try {
       await runProgram("setpriv", started.args, {
         deadlineMs,
-        signal: AbortSignal.any([signal, refused.signal]),
+        signal: AbortSignal.any([signal, refused.signal, options.signal ?? signal]),
         env: { ...this.#environment(), ...env, ...started.env },
         onLine,
         ...(cwd !== undefined && { cwd }),

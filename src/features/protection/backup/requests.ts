@@ -24,9 +24,9 @@ import { checkPassphrase, passphraseJob } from "./passphrase.ts";
 import { relayJob } from "./relay.ts";
 import type { Repository } from "./repository.ts";
 import { checkSelection } from "./restore-selection.ts";
-import { beganAt, catalogsOf, tags } from "./retention.ts";
+import { backupsOf, beganAt, tags } from "./retention.ts";
 import { routes } from "./routes.ts";
-import { dueOperation } from "./schedule.ts";
+import { dueOperation, isRegularBackupDue } from "./schedule.ts";
 import { type Target, targetNamed } from "./stored-targets.ts";
 import { memberName } from "./targets.ts";
 
@@ -108,8 +108,11 @@ export function startOperation(
     if (isRunning || dueOperation(target, daemon.now()) !== operation)
       throw new MicrocephError("NOT_READY", `no operation on the backup target ${name} is due`);
   }
+  // A user's request must not join a retry, which skips sources. Any request continues an unfinished first backup.
+  const isRetry =
+    origin === "schedule" && state.firstStoredAt !== null && !isRegularBackupDue(target, daemon.now());
   return operation === "backup"
-    ? call.join(backupJob, { name, id })
+    ? call.join(backupJob, { name, id, ...(isRetry && { isRetry }) })
     : call.join(verifyJob, { name, id, all });
 }
 
@@ -177,7 +180,7 @@ export async function listBackups(name: string, call: Request): Promise<readonly
       await readFrom(cluster, onlineRunner(cluster, target), path, call),
     );
   }
-  return catalogsOf(await readTarget(call, target, (repository) => repository.snapshots())).map((one) => {
+  return backupsOf(await readTarget(call, target, (repository) => repository.snapshots())).map((one) => {
     const own = one.host === hostOf(cluster);
     return {
       id: one.id,
@@ -202,12 +205,13 @@ export async function showBackup(name: string, id: string, call: Request): Promi
     chooseBackup(snapshots, { id, ownHost: hostOf(cluster), isEverything: false });
     return withCurrentIds(await readCatalog(repository, id), snapshots);
   });
-  const sources = catalog.entries.map(({ source, at, bytes, removed, snapshot }) => ({
+  const sources = catalog.entries.map(({ source, at, bytes, removed, snapshot, unreadable }) => ({
     source,
     at,
     bytes,
     removed,
     snapshot,
+    ...(unreadable && { unreadable: unreadable.map(({ keeps: _, ...file }) => file) }),
   }));
   return { id, at: catalog.at, cluster: catalog.cluster, sources, failures: catalog.failures };
 }

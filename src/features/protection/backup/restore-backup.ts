@@ -22,6 +22,7 @@ import { concernsTarget } from "./restic-errors.ts";
 import { isUserSelected, relativePath, selectEntries } from "./restore-selection.ts";
 import { restoreS3User, restoreUser } from "./restore-users.ts";
 import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
+import { incompleteCopies } from "./unreadable-files.ts";
 
 /** What a restore has finished so far. After a crash, it continues from there, with the same backup. */
 const restoreProgress = z.object({
@@ -122,7 +123,15 @@ export async function restoreBackup(
       reason:
         "restic has copied or repaired this backup. If it was repaired, the damaged data is missing from what was restored",
     }));
-  const skipped = [...progress.skipped, ...rewritten, ...(wanted.isEverything ? gapsOf(catalog) : [])];
+  const lacking = incompleteCopies(
+    catalog.entries.filter(({ source }) => progress.restored.some((one) => one.source === source)),
+  ).map(({ source, error }) => ({ source, reason: error }));
+  const skipped = [
+    ...progress.skipped,
+    ...rewritten,
+    ...lacking,
+    ...(wanted.isEverything ? gapsOf(catalog) : []),
+  ];
   const omissions = selection.path === undefined ? omissionsOf(progress.restored) : [];
   return { id, at: catalog.at, omissions, restored: progress.restored, skipped, access: progress.access };
 }
@@ -135,9 +144,10 @@ function grantedText({ access }: Pick<z.output<typeof restoreProgress>, "access"
 }
 
 /** The sources that a restore of everything leaves out, or has only from an earlier day. */
-function gapsOf({ failures, entries }: Catalog): RestoreResult["skipped"] {
-  const failed = failures.map(({ source }) => {
+function gapsOf({ at, failures, entries }: Catalog): RestoreResult["skipped"] {
+  const failed = failures.flatMap(({ source }) => {
     const older = entries.find((entry) => entry.source === source);
+    if (older?.unreadable !== undefined && older.at >= at) return [];
     const rest = older === undefined ? "" : `, so the newest copy is from ${older.at}`;
     return { source, reason: `the backup of this source failed${rest}` };
   });

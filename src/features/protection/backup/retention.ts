@@ -19,6 +19,8 @@ export interface Snapshot {
 export const tags = {
   catalog: "catalog",
   incomplete: "incomplete",
+  /** A catalog from the middle of a backup. The next catalog replaces it. */
+  interim: "interim",
   /** The position of a catalog among those of its cluster. */
   number: (position: number): string => `number:${position}`,
   /** When the backup began. The time of the catalog's snapshot is when the backup ended. */
@@ -28,7 +30,7 @@ export const tags = {
   run: (id: string): string => `run:${id}`,
   /** Identifies a source's snapshot even after `restic copy` or `restic repair` has given it another ID. */
   identity: (random: string): string => `identity:${random}`,
-  /** Takes a snapshot's identity tag, or its ID if it has none. */
+  /** Takes a snapshot's identity tag, a catalog's number tag, or the ID of a snapshot that has no such tag. */
   uses: (snapshot: string): string => `uses:${snapshot}`,
   /** restic separates tags with commas. */
   source: (source: string): string => source.replaceAll(",", "%2C"),
@@ -78,6 +80,22 @@ export function catalogsOf(snapshots: readonly Snapshot[]): Snapshot[] {
   );
 }
 
+function isUsedBy(usersTags: ReadonlySet<string>, one: Snapshot): boolean {
+  return [one.id, ...one.tags].some((name) => usersTags.has(tags.uses(name)));
+}
+
+/** The catalogs in the order of `catalogsOf`, without the interim catalogs that have been replaced and are not used. */
+export function backupsOf(snapshots: readonly Snapshot[]): Snapshot[] {
+  return [...Map.groupBy(catalogsOf(snapshots), ({ host }) => host).values()].flatMap((group) => {
+    const allTags = new Set(group.flatMap((one) => one.tags));
+    return group.filter((one, index) => index === 0 || !isInterim(one) || isUsedBy(allTags, one));
+  });
+}
+
+export function isInterim(catalog: Snapshot): boolean {
+  return catalog.tags.includes(tags.interim);
+}
+
 export interface Retention {
   readonly host: string;
   readonly keep: string;
@@ -86,7 +104,7 @@ export interface Retention {
 
 /**
  * The snapshots that may be deleted, catalogs first. Snapshots of other clusters and of other programs are never among
- * them. Neither is the last good copy of any source, because the newest catalog uses it.
+ * them. Neither is the last good copy of any source or unreadable file, because the newest catalog uses it.
  */
 export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: Retention): Snapshot[] {
   const runOf = (one: Snapshot): string | undefined => one.tags.find((tag) => tag.startsWith(tags.run("")));
@@ -95,20 +113,22 @@ export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: 
   const [newest] = catalogs;
   if (newest === undefined) return [];
   // A backup from a clock that was ahead is kept as a recent one, and must not displace another backup.
-  const counted = catalogs.filter(({ time }) => !isInFuture(time, now));
+  const finished = catalogs.filter((one) => !isInterim(one));
+  const counted = finished.filter(({ time }) => !isInFuture(time, now));
   // Complete backups are also counted separately, so that weeks of failures do not displace them.
   const complete = counted.filter((one) => !one.tags.includes(tags.incomplete));
   const kept = new Set([
     newest,
-    ...catalogs.filter(({ time }) => time > now - dayMs),
+    ...finished.filter(({ time }) => time > now - dayMs),
     ...keptByRule(counted, keep),
     ...keptByRule(complete, keep),
   ]);
+  // A catalog that is kept only for another one keeps no third catalog, or the chain would never expire.
+  const usersTags = new Set([...kept].flatMap((one) => one.tags));
+  for (const one of catalogs) if (isUsedBy(usersTags, one)) kept.add(one);
   const keptTags = new Set([...kept].flatMap((one) => one.tags));
   const isUsed = (one: Snapshot): boolean =>
-    one.time >= newest.time ||
-    keptTags.has(runOf(one) ?? "") ||
-    [one.id, ...one.tags].some((name) => keptTags.has(tags.uses(name)));
+    one.time >= newest.time || keptTags.has(runOf(one) ?? "") || isUsedBy(keptTags, one);
   return [
     ...catalogs.filter((one) => !kept.has(one)),
     ...own.filter((one) => !one.tags.includes(tags.catalog) && !isUsed(one)),

@@ -10,11 +10,14 @@ import {
   runnerRemoved,
   targetUnreachable,
 } from "./condition-kinds.ts";
-import type { Operation } from "./contract.ts";
-import type { Target } from "./stored-targets.ts";
+import type { Operation, SourceFailure } from "./contract.ts";
+import type { Target, TargetState } from "./stored-targets.ts";
 
 /** A failed operation is tried again after this time. */
 const retryMs = 3_600_000;
+/** The delay doubles up to this time while the same sources fail. */
+const longestRetryMs = 86_400_000;
+const mostRecordedFailures = 100;
 /** A backup that has missed its time is overdue after one more interval, but no later than after this time. */
 const longestGraceMs = 86_400_000;
 
@@ -26,11 +29,13 @@ function pastTime(time: string, now: number): number {
   return parsed > now + retryMs ? 0 : parsed;
 }
 
-/** When the next backup is due, which may be in the past; null without a schedule. */
-export function nextBackupAt(
+const localOffsetMinutes = (time: number): number => -new Date(time).getTimezoneOffset();
+
+/** The first regular time for a backup after the last attempt; null without a schedule. */
+function nextSlotAt(
   { addedAt, plan, state }: Planned,
   now: number,
-  utcOffsetMinutes = (time: number): number => -new Date(time).getTimezoneOffset(),
+  utcOffsetMinutes = localOffsetMinutes,
 ): number | null {
   if (plan.every_seconds === null) return null;
   const everyMs = plan.every_seconds * 1000;
@@ -40,10 +45,38 @@ export function nextBackupAt(
   // When daylight saving time ends, the local time of the last backup can come round again.
   const setBackMs = Math.max(0, utcOffsetMinutes(last) - utcOffsetMinutes(now)) * 60_000;
   const after = last + Math.min(setBackMs, everyMs / 2);
-  const slot = anchor + (Math.floor((after - anchor) / everyMs) + 1) * everyMs;
-  const { lastBackup } = state;
-  if (lastBackup === null || lastBackup.error === null) return slot;
-  return Math.min(slot, Math.max(last, pastTime(lastBackup.at, now)) + retryMs);
+  return anchor + (Math.floor((after - anchor) / everyMs) + 1) * everyMs;
+}
+
+/** Whether a regular backup is due. Any other backup that the schedule starts only retries what has failed. */
+export function isRegularBackupDue(target: Planned, now: number): boolean {
+  return (nextSlotAt(target, now) ?? Number.POSITIVE_INFINITY) <= now;
+}
+
+/** When the next backup or retry is due, which may be in the past; null without a schedule. */
+export function nextBackupAt(
+  target: Planned,
+  now: number,
+  utcOffsetMinutes = localOffsetMinutes,
+): number | null {
+  const slot = nextSlotAt(target, now, utcOffsetMinutes);
+  const { lastBackup, attemptedAt, failedSources } = target.state;
+  if (slot === null || lastBackup === null || lastBackup.error === null) return slot;
+  // If the target itself has failed since, all sources are waiting.
+  const attempts = failedSources?.attemptedAt === attemptedAt ? failedSources.attempts : 1;
+  const endedAt = Math.max(pastTime(attemptedAt ?? target.addedAt, now), pastTime(lastBackup.at, now));
+  return Math.min(slot, endedAt + Math.min(retryMs * 2 ** (attempts - 1), longestRetryMs));
+}
+
+/** The state's record of a backup's failures. A source that has not failed before starts the back-off again. */
+export function failedSourcesAfter(
+  { failedSources: before, attemptedAt }: TargetState,
+  failures: readonly SourceFailure[],
+): TargetState["failedSources"] {
+  if (failures.length === 0) return null;
+  const sources = failures.slice(0, mostRecordedFailures).map(({ source }) => source);
+  const isRepeated = before !== null && sources.every((one) => before.sources.includes(one));
+  return { sources, attempts: isRepeated ? before.attempts + 1 : 1, attemptedAt };
 }
 
 function nextVerifyAt({ plan, state }: Planned, now: number): number | null {
@@ -79,6 +112,14 @@ function isOverdue(since: string, everySeconds: number | null, now: number): boo
   return now - pastTime(since, now) > everyMs + Math.min(everyMs, longestGraceMs);
 }
 
+/** The operation that is running, unless it has stalled for a day. */
+function advancingOperation({ running }: TargetState, now: number): Operation | null {
+  if (running === null) return null;
+  return now - pastTime(running.progress?.at ?? running.since, now) > longestGraceMs
+    ? null
+    : running.operation;
+}
+
 /** A target's runner that cannot run it; null if the runner is online. */
 export type OfflineRunner = MemberRef | "removed" | null;
 
@@ -106,7 +147,11 @@ export function backupConditions(
   const isStopped = conditions.length > 0;
   if (lastBackup?.error != null)
     conditions.push(backupFailed.raise({ name, at: lastBackup.at, error: lastBackup.error }));
-  if (isOverdue(lastSuccessAt ?? addedAt, plan.every_seconds, now))
+  const advancing = isStopped ? null : advancingOperation(state, now);
+  const isFirstBackupAdvancing = advancing === "backup" && firstStoredAt === null;
+  // No backup can start while the previous one runs, so the delay counts from the end of that one.
+  const backedUpAt = lastSuccessAt !== null && lastBackup?.error === null ? lastBackup.at : lastSuccessAt;
+  if (!isFirstBackupAdvancing && isOverdue(backedUpAt ?? addedAt, plan.every_seconds, now))
     conditions.push(backupOverdue.raise({ name, lastSuccessAt }));
   const postponed = state.postponedDeletion;
   if (postponed !== null) {
@@ -122,6 +167,7 @@ export function backupConditions(
     if (!isStopped) conditions.push(checkFailed.raise({ name, error: lastVerify.error }));
   } else if (
     firstStoredAt !== null &&
+    advancing !== "verify" &&
     isOverdue(lastVerify?.at ?? firstStoredAt, plan.verify_every_seconds, now)
   ) {
     conditions.push(checkOverdue.raise(name));

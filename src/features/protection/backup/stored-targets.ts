@@ -6,7 +6,14 @@ import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { type Fields, type MergeRule, rivalsFor } from "../../../state/document/merge-rule.ts";
-import { type BackupPlan, backupPlan, operation, outcome, targetName } from "./contract.ts";
+import {
+  type BackupPlan,
+  backupPlan,
+  operation,
+  operationProgress,
+  outcome,
+  targetName,
+} from "./contract.ts";
 import { longerRule } from "./retention.ts";
 
 // A target has three entries in the document, so that each entry has one kind of writer: the operator writes the
@@ -29,10 +36,26 @@ export type TargetSettings = Omit<z.output<typeof targetSettings>, "plan"> & { r
 
 const targetState = z.object({
   /** It stays set after a crash, so that the next runner continues the operation. */
-  running: z.object({ operation, node: peer, job: z.string(), since: time }).nullable().default(null),
+  running: z
+    .object({
+      operation,
+      node: peer,
+      job: z.string(),
+      since: time,
+      progress: operationProgress.exactOptional(),
+    })
+    .nullable()
+    .default(null),
   /** When the last backup began, even if it failed or was cancelled. */
   attemptedAt: time.nullable().default(null),
   lastBackup: outcome.nullable().default(null),
+  /** The time of the catalog that a retry may build on. Every backup that is not a retry clears it when it begins. */
+  retryBase: time.nullable().default(null),
+  /** The sources that failed in the backup of `attemptedAt`, and how many backups in a row had no other failures. */
+  failedSources: z
+    .object({ sources: z.array(z.string()), attempts: z.int(), attemptedAt: time.nullable() })
+    .nullable()
+    .default(null),
   /** When the last backup began that included every source. */
   lastSuccessAt: time.nullable().default(null),
   /** When the first backup was stored, even if it was incomplete. */
@@ -48,8 +71,10 @@ const targetState = z.object({
   postponedDeletion: z.object({ since: time, reason: z.string() }).nullable().default(null),
   /** Why the last probe could not reach the target. */
   unreachable: z.string().nullable().default(null),
-  /** When the files of each share were last read, by the share's ID. */
+  /** When all files of each share were last read, by the share's ID. */
   shares: z.record(z.string(), time).default({}),
+  /** The shares whose newest copy lacks files, by the share's ID. */
+  incompleteShares: z.record(z.string(), z.object({ at: time, unreadable: z.int() })).default({}),
 });
 export type TargetState = z.output<typeof targetState>;
 export const initialState: TargetState = targetState.parse({});

@@ -1,8 +1,10 @@
 import { describe, expect, it } from "vitest";
+import { timeLeftEstimator } from "../../../../../src/features/protection/backup/estimate.ts";
 import { isProbeDue } from "../../../../../src/features/protection/backup/probe.ts";
 import {
   backupConditions,
   dueOperation,
+  failedSourcesAfter,
   nextBackupAt,
 } from "../../../../../src/features/protection/backup/schedule.ts";
 import {
@@ -10,6 +12,7 @@ import {
   initialState,
   type TargetState,
 } from "../../../../../src/features/protection/backup/stored-targets.ts";
+import type { PeerId } from "../../../../../src/ids/ids.ts";
 
 const iso = (time: string): string => `2026-03-${time}:00.000Z`;
 const at = (time: string): number => Date.parse(iso(time));
@@ -42,6 +45,30 @@ describe("the schedule of a target", () => {
   it("tries a failed backup again after an hour", () => {
     const failed = { attemptedAt: iso("02T02:00"), lastBackup: { at: iso("02T02:30"), error: "full" } };
     expect(nextBackupAt(target(failed), at("02T03:00"), () => 0)).toBe(at("02T03:30"));
+  });
+
+  it("retries a failing source less and less often, but not a new failure or a failed target", () => {
+    let state = initialState;
+    const hoursAfter = (...sources: string[]): number => {
+      const time = iso("02T02:00");
+      state = { ...state, attemptedAt: time, lastBackup: { at: time, error: "failed" } };
+      const failures = sources.map((source) => ({ source, error: "broken" }));
+      state = { ...state, failedSources: failedSourcesAfter(state, failures) };
+      return ((nextBackupAt(target(state), at("02T02:00"), () => 0) ?? 0) - at("02T02:00")) / 3_600_000;
+    };
+    expect(Array.from({ length: 7 }, () => hoursAfter("a"))).toEqual([1, 2, 4, 8, 16, 24, 24]);
+    const unreachable = target({ ...state, attemptedAt: iso("02T05:00") });
+    expect(nextBackupAt(unreachable, at("02T05:00"), () => 0)).toBe(at("02T06:00"));
+    expect(hoursAfter("a", "b")).toBe(1);
+  });
+
+  it("estimates the remaining time from the recent rate", () => {
+    let minutes = 0;
+    const timeLeft = timeLeftEstimator(() => minutes * 60_000);
+    expect(timeLeft(0, 5000)).toBe("");
+    // The first 3500 were unchanged, and passed at once.
+    for (minutes = 1; minutes < 60; minutes += 1) timeLeft(3500 + minutes, 5000);
+    expect(timeLeft(3560, 5000)).toBe(", about 1 d left");
   });
 
   it("is not postponed by a time from a wrong clock", () => {
@@ -89,6 +116,35 @@ describe("the conditions of a target", () => {
     expect(codes({}, "03T12:01")).toEqual(["BACKUP_OVERDUE warning"]);
     const unchecked = { ...succeeded("20T02:00"), firstStoredAt: iso("02T02:00") };
     expect(codes(unchecked, "20T03:00")).toEqual(["BACKUP_CHECK_OVERDUE warning"]);
+  });
+
+  const running = (operation: "backup" | "verify", advancedAt: string): Partial<TargetState> => ({
+    running: {
+      operation,
+      node: "n1" as PeerId,
+      job: "1",
+      since: iso("02T02:00"),
+      progress: { at: iso(advancedAt), step: "" },
+    },
+  });
+
+  it("does not call a first backup overdue while it advances, or just after its end", () => {
+    expect(codes(running("backup", "20T02:00"), "20T03:00")).toEqual([]);
+    expect(codes(running("backup", "18T02:00"), "20T03:00")).toEqual(["BACKUP_OVERDUE warning"]);
+    const ended = { ...succeeded("20T02:00"), lastSuccessAt: iso("02T02:00") };
+    expect(codes(ended, "20T03:00")).toEqual([]);
+    // A later backup that runs for days leaves sources without a recent copy.
+    expect(codes({ ...succeeded("02T02:00"), ...running("backup", "06T02:00") }, "06T03:00")).toEqual([
+      "BACKUP_OVERDUE warning",
+    ]);
+  });
+
+  it("does not call a check overdue while it advances", () => {
+    const unchecked = { ...succeeded("20T02:00"), firstStoredAt: iso("02T02:00") };
+    expect(codes({ ...unchecked, ...running("verify", "20T02:00") }, "20T03:00")).toEqual([]);
+    expect(codes({ ...unchecked, ...running("verify", "18T02:00") }, "20T03:00")).toEqual([
+      "BACKUP_CHECK_OVERDUE warning",
+    ]);
   });
 
   it("does not let times from a clock that was ahead hide a problem", () => {

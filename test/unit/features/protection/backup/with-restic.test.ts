@@ -3,13 +3,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { sample, withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
-import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
+import { withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
+import { deleteExpired } from "../../../../../src/features/protection/backup/delete-expired.ts";
 import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
 import {
   type BackupProgress,
   type BackupSource,
-  deleteExpired,
   makeBackup,
   type StoredBackup,
 } from "../../../../../src/features/protection/backup/make-backup.ts";
@@ -18,11 +17,8 @@ import { stateFromRepository } from "../../../../../src/features/protection/back
 import { Repository, type Secrets } from "../../../../../src/features/protection/backup/repository.ts";
 import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
 import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring.ts";
-import {
-  beganAt,
-  catalogsOf,
-  extendedRule,
-} from "../../../../../src/features/protection/backup/retention.ts";
+import { backupsOf, beganAt, extendedRule } from "../../../../../src/features/protection/backup/retention.ts";
+import { saveDirectory } from "../../../../../src/features/protection/backup/save-directory.ts";
 import { verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
@@ -53,21 +49,15 @@ describe.skipIf(!isInstalled("restic"))(
       return {
         source: `fs:${name}`,
         definition: { kind: "fs", name },
-        save: async ({ repository, restic, onMessage }) => {
-          const samples: unknown[] = [];
-          const request = {
-            restic: [...restic, `../${name}`, ...unreadable],
+        save: (saving) =>
+          saveDirectory(saving, {
+            cwd: join(base, name),
+            directory: join(base, name),
             root: `/${name}`,
+            arguments: [`../${name}`, ...unreadable],
             excluded: [],
             shares: null,
-          };
-          await repository.run(helperCommand("save-files", request), {
-            cwd: join(base, name),
-            onMessage: (message) =>
-              message.message_type === "sample" ? samples.push(message) : onMessage(message),
-          });
-          return { path: `/${name}`, samples: sample.array().parse(samples) };
-        },
+          }),
       };
     }
 
@@ -97,6 +87,10 @@ describe.skipIf(!isInstalled("restic"))(
           remember(latest) {
             progress = latest;
           },
+          retried: null,
+          mayLackFiles: true,
+          stageBytes: 2 ** 30,
+          onInterim() {},
           report() {},
           async confirm() {},
           now: Date.now,
@@ -110,6 +104,7 @@ describe.skipIf(!isInstalled("restic"))(
           keep: "1d",
           now: Infinity,
           isFull,
+          signal,
         }),
       );
     const snapshotIds = async (): Promise<string[]> =>
@@ -231,7 +226,7 @@ describe.skipIf(!isInstalled("restic"))(
     });
 
     it("reads the state of a target from its repository, with the times at which backups began", async () => {
-      expect(catalogsOf(first.snapshots).map(beganAt)).toEqual([first.catalog.at]);
+      expect(backupsOf(first.snapshots).map(beganAt)).toEqual([first.catalog.at]);
       const state = await use(async (one) => stateFromRepository(one, await one.snapshots(), host));
       expect(state).toMatchObject({
         lastSuccessAt: first.catalog.at,
@@ -293,6 +288,15 @@ describe.skipIf(!isInstalled("restic"))(
       const { catalog } = await backUp(directory("unfinished"));
       expect(catalog.failures).toEqual([
         { source: "fs:unfinished", error: expect.stringContaining("repeat the restore") },
+      ]);
+    });
+
+    it("does not store a directory as whole while a restore has moved only some of its files", async () => {
+      await mkdir(join(base, "half/.microceph-restore-01234567/ready"), { recursive: true });
+      await writeFile(join(base, "half/moved"), "restored");
+      const { catalog } = await backUp(directory("half"));
+      expect(catalog.failures).toEqual([
+        { source: "fs:half", error: expect.stringContaining("repeat the restore") },
       ]);
     });
 

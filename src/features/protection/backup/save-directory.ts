@@ -1,0 +1,75 @@
+import { relative, resolve } from "node:path/posix";
+import { z } from "zod";
+import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { type Sample, sample } from "./catalog.ts";
+import { helperCommand } from "./helper.ts";
+import type { Saved, Saving } from "./make-backup.ts";
+import type { Message, RunOptions } from "./repository.ts";
+import { exitCodeOf, exitCodes } from "./restic-errors.ts";
+
+/** With more unreadable files than this, the source fails, and its previous copy remains the newest. */
+const mostUnreadable = 1000;
+/** These errors concern the mount, so that restic cannot even name the files that it has missed. */
+const lostMount = /transport endpoint|connection abort/i;
+
+const stageEnd = z.object({ end: z.string(), total_bytes: z.number() });
+
+export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd"> {
+  /** The absolute path under which restic sees the directory. */
+  readonly directory: string;
+  /** The directory's path in the snapshot. */
+  readonly root: string;
+  /** The rest of restic's command line, which names the directory. */
+  readonly arguments: readonly string[];
+  readonly excluded: readonly string[];
+  readonly shares: string | null;
+}
+
+/** Stores a directory, or its next stage, and returns the files that restic could not read. */
+export async function saveDirectory(
+  { repository, restic, stage, onMessage }: Saving,
+  { directory, root, arguments: rest, excluded, shares, ...place }: SavedDirectory,
+): Promise<Saved> {
+  const samples: Sample[] = [];
+  const errors = new Map<string, string>();
+  let staged: z.output<typeof stageEnd> | undefined;
+  let hasLostMount = false;
+  const onError = ({ item, error, during }: Message): void => {
+    if (during !== "archival") return;
+    const text = error?.message ?? "";
+    const cause = text.slice(text.lastIndexOf(": ") + 1).trim();
+    hasLostMount ||= lostMount.test(cause);
+    if (errors.size <= mostUnreadable)
+      errors.set(relative(directory, resolve(directory, item ?? "")), cause.slice(0, 200));
+  };
+  const request = { restic: [...restic, ...rest], root, excluded: [...excluded], shares, stage };
+  try {
+    await repository.run(helperCommand("save-files", request), {
+      ...place,
+      onError,
+      onMessage: (message) => {
+        if (message.message_type === "sample")
+          samples.push(...(sample.array().safeParse([message]).data ?? []));
+        else if (message.message_type === "stage") staged = stageEnd.safeParse(message).data;
+        // restic counts only the files of this stage.
+        else onMessage(staged?.total_bytes ? { ...message, total_bytes: staged.total_bytes } : message);
+      },
+    });
+  } catch (error) {
+    const isInside = (path: string): boolean => path !== "" && path.split("/")[0] !== "..";
+    const isStored =
+      isMicrocephError(error, "BACKUP_INCOMPLETE") && exitCodeOf(error) === exitCodes.incomplete;
+    const isListed = errors.size > 0 && errors.size <= mostUnreadable && [...errors.keys()].every(isInside);
+    if (!isStored || !isListed || hasLostMount) throw error;
+  }
+  const unreadable = [...errors].map(([path, error]) => ({ path, error }));
+  return {
+    path: root,
+    // A sample reads only the beginning of a file, so restic may still have failed to read that file.
+    samples: samples.filter(
+      ({ path }) => !unreadable.some((one) => `${path}/`.startsWith(`${root}/${one.path}/`)),
+    ),
+    ...(unreadable.length > 0 && { unreadable }),
+    ...(staged !== undefined && { stageEnd: staged.end }),
+  };
+}
