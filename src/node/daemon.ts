@@ -43,6 +43,7 @@ import { recentOwnInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import { runtimeOf } from "./runtime-of.ts";
+import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { SecretStore } from "./secret-store.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
@@ -138,6 +139,11 @@ export class Daemon implements NodeContext {
 
   notifyStorageRemoved(storage: RemovedStorage): void {
     for (const feature of features) feature.onStorageRemoved?.(runtimeOf(this), storage);
+  }
+
+  async savedSettings(saved: SavedConfiguration, signal: AbortSignal): Promise<SavedSetting[]> {
+    const lists = features.map(async (feature) => (await feature.savedSettings?.(saved, this, signal)) ?? []);
+    return (await Promise.all(lists)).flat();
   }
 
   resident<One extends Resident>(kind: ResidentKind<One>): One {

@@ -12,6 +12,7 @@ import { firstMonitorEntry } from "./member/genesis.ts";
 import type { Decisions, MemberContext } from "./member/member-context.ts";
 import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, RemovedStorage, ResidentKind } from "./node-context.ts";
+import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { ReplicatedSecrets } from "./secret-store.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
@@ -54,6 +55,15 @@ export interface AnyFeature {
    * storage, such as snapshot schedules. The call is repeated after a crash.
    */
   readonly onStorageRemoved?: (cluster: MemberContext, storage: RemovedStorage) => void;
+  /**
+   * Lists the feature's settings in another cluster's backup that this cluster lacks, so that a rebuild can restore
+   * them. It must not change anything.
+   */
+  readonly savedSettings?: (
+    saved: SavedConfiguration,
+    node: NodeContext,
+    signal: AbortSignal,
+  ) => readonly SavedSetting[] | Promise<readonly SavedSetting[]>;
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
   /** The incidents that the feature derives from the conditions of all features. */

@@ -17,6 +17,7 @@ import type { MemberContext } from "./member/member-context.ts";
 import type { LoopWatch } from "./metrics/loop-watch.ts";
 import type { NodeDisks } from "./node-disks.ts";
 import type { ProgramVersions } from "./program-versions.ts";
+import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { SecretStore } from "./secret-store.ts";
 import type { DaemonSettings } from "./settings.ts";
 import type { SnapRefresh } from "./snap-refresh.ts";
@@ -81,6 +82,8 @@ export interface NodeContext {
   conditions(mesh: MeshStatus): Condition[];
   /** Calls `onStorageRemoved` of all features. Throws NOT_INITIALIZED. */
   notifyStorageRemoved(storage: RemovedStorage): void;
+  /** Calls `savedSettings` of all features. Throws NOT_INITIALIZED. */
+  savedSettings(saved: SavedConfiguration, signal: AbortSignal): Promise<SavedSetting[]>;
   /** The PeerIds of the nodes that this node currently discovers by mDNS. */
   heard(): ReadonlySet<string>;
   now(): number;

@@ -5,7 +5,12 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import type { Connection } from "../../src/features/access/connect/contract.ts";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
+import type { AlertStatus } from "../../src/features/monitoring/alerts/contract.ts";
+import type {
+  BackupResult,
+  BackupRow,
+  RestoreResult,
+} from "../../src/features/protection/backup/contract.ts";
 import { hash32 } from "../../src/mesh/overlay/hash32.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
@@ -178,6 +183,7 @@ rootSuite("restores in any order", "mounts", () => {
       restored: [],
       access: [],
     });
+    expect(await host.json("backup target list")).toEqual([]);
   });
 
   it("lets Kubernetes find its volumes again, with a key that is still confined", async () => {
@@ -199,5 +205,113 @@ rootSuite("restores in any order", "mounts", () => {
         csi: { nodeStageSecretRef: { name: labelOf(client) } },
       });
     }
+  });
+});
+
+rootSuite("the settings of a lost cluster", "mounts", () => {
+  const repository = "/mnt/usb/backup";
+  const plan = { every_seconds: 31_536_000, keep: "3d,5y", exclude: ["bucket:*"] };
+  let lab: Lab;
+  let host: BackupHost;
+  let carried: string;
+  let releasedBackup: string;
+  let currentBackup: string;
+
+  const restore = (words: string): Promise<RestoreResult> =>
+    host.json(`backup restore --from ${repository} ${words}`);
+  const names = async (list: string): Promise<string[]> =>
+    (await host.json<{ name: string }[]>(list)).map(({ name }) => name);
+  const channels = async (): Promise<string[]> =>
+    (await host.json<AlertStatus>("alert list")).channels.map(({ name }) => name);
+  const repositoryFiles = async (): Promise<string[]> =>
+    (await host.sh(`find ${repository} -type f | sort`)).trim().split("\n");
+
+  /** The host has a backup disk, and a server on port 8099 that logs the path of each request. */
+  async function newCluster(): Promise<void> {
+    lab = await Lab.up("settings", { nodes: 1 });
+    host = new BackupHost(lab, "n1");
+    await host.sh(`cat >/run/receiver.py <<'END'
+from http.server import BaseHTTPRequestHandler, HTTPServer
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("content-length", 0)))
+        self.send_response(204)
+        self.end_headers()
+    do_POST = do_GET
+HTTPServer(("127.0.0.1", 8099), Handler).serve_forever()
+END
+      setsid python3 /run/receiver.py >/run/requests 2>&1 </dev/null &
+      microceph cluster bootstrap; microceph disk add loop,2G,1; microceph waitready --storage`);
+    await host.attachDisk("300M");
+  }
+
+  beforeAll(async () => {
+    carried = await mkdtemp("/var/tmp/microceph-backup-test-");
+    useVersion("9f8c854");
+    try {
+      await newCluster();
+      await addUser(lab, "n1", "alice");
+      await host.sh(`microceph share create photos
+        microceph snapshot policy set photos --keep 24h,7d,4w,6mo
+        microceph alert add hook --webhook http://127.0.0.1:8099/secret-path
+        microceph alert add alive --heartbeat http://127.0.0.1:8099/heartbeat
+        echo annas-long-password | microceph account add anna
+        microceph backup target add usb ${repository}
+        microceph backup plan usb --every 365d --keep 3d,5y --exclude 'bucket:*' --verify-every off`);
+      await host.inFiles("photos", "echo sand >beach");
+      await host.useCheapKey(repository);
+      releasedBackup = (await host.json<BackupResult>("backup run")).id;
+      await lab.kill("n1", "daemon");
+    } finally {
+      useVersion("current");
+    }
+    await lab.start("n1");
+    await host.sh(`microceph waitready --storage
+      echo berts-long-password | microceph account add bert --role viewer`);
+    currentBackup = (await host.json<BackupResult>("backup run")).id;
+    await host.sh(`cp -a ${repository} ${carried}`);
+    await lab.down();
+    await newCluster();
+    await host.sh(`cp -a ${carried}/backup /mnt/usb`);
+  }, 600_000);
+  afterAll(async () => {
+    await lab?.down();
+    await rm(carried, { recursive: true, force: true });
+  });
+
+  it("are only listed without --yes", async () => {
+    const before = await repositoryFiles();
+    const output = await host.sh(`microceph backup restore cluster --from ${repository}`);
+    expect(output).toContain(`restore cluster --from ${repository} --backup ${currentBackup} --yes`);
+    expect(output).toMatch(/account anna \(administrator\)/);
+    expect(output).not.toContain("secret-path");
+    expect([await names("account list"), await names("backup target list"), await channels()]).toEqual([
+      [],
+      [],
+      [],
+    ]);
+    expect(await repositoryFiles()).toEqual(before);
+  });
+
+  it("come back from a backup of the release, although the daemon is killed", async () => {
+    const killed = restore(`--backup ${releasedBackup} --yes`).catch(() => null);
+    await expect.poll(() => names("account list"), { timeout: 60_000 }).toEqual(["anna"]);
+    expect(await names("backup target list")).toEqual([]);
+    await lab.kill("n1", "daemon");
+    await lab.start("n1");
+    await killed;
+    const { result, error } = await host.ended("backup.restore");
+    expect(error).toBeNull();
+    expect(result).toMatchObject({
+      access: expect.arrayContaining([
+        { source: "account:anna", text: expect.stringContaining("as administrator") },
+      ]),
+      skipped: expect.arrayContaining([
+        expect.objectContaining({ source: "alert:hook", reason: expect.stringContaining("lacks the URL") }),
+      ]),
+    });
+    expect(await host.json("snapshot policy list")).toMatchObject([{ keep: "24h,7d,4w,6mo" }]);
+    expect(await host.target("usb")).toMatchObject({ url: repository, plan });
+    expect(await host.inFiles("photos", "cat beach")).toContain("sand");
   });
 });

@@ -34,7 +34,7 @@ import { type Declarations, KeyRules } from "./key-rules.ts";
 import { type LostEdit, lostEdits, noteLosses } from "./lost-edits.ts";
 import { OwnFacts } from "./own-facts.ts";
 import { Replica } from "./replica.ts";
-import { encodeDocument } from "./saved-document.ts";
+import { encodeDocument, readSavedDocument } from "./saved-document.ts";
 import { type DecodedFacts, decodeFacts, type Sign, type Verify } from "./signed-facts.ts";
 import { resolveView, type TimeIndependentView, timeIndependentView } from "./view.ts";
 
@@ -239,6 +239,11 @@ export class DocumentStore {
       settings: automerge.save(),
       observations: observations.list(),
     });
+  }
+
+  /** Reads a document that `save` has written on any cluster. Throws BACKUP_REFUSED. */
+  readSaved(bytes: Uint8Array): Pick<ClusterDocument, "settings" | "services"> {
+    return readSavedDocument(bytes, this.#rules);
   }
 
   /** Starts one side of Automerge's sync protocol with one other node. */

@@ -3,9 +3,15 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ClusterId } from "../../ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
+import { type Root, valuesIn } from "./automerge-map.ts";
+import type { ClusterDocument } from "./cluster-document.ts";
 import { DocumentStorage } from "./document-storage.ts";
+import { type EntrySource, keyOf, readEntries } from "./entries.ts";
 import { firstEpoch, initialHead } from "./initial-change.ts";
+import type { KeyRules } from "./key-rules.ts";
 import { type Observation, Observations, observationSchema } from "./observations.ts";
+import { StoredVersions } from "./stored-versions.ts";
+import { timeIndependentView } from "./view.ts";
 
 /** A whole document, as a backup holds it. */
 export interface SavedDocument {
@@ -32,27 +38,54 @@ export function encodeDocument(saved: SavedDocument): Uint8Array {
 
 /** Writes a saved document to the store, from which it is loaded at the next `open`. Throws BACKUP_REFUSED. */
 export function putDocument(store: LocalStore, cluster: ClusterId, bytes: Uint8Array): void {
+  const { epoch, settings: snapshot, observations } = withDocument(bytes, (saved) => saved);
+  new Observations(store, cluster).merge(observations, () =>
+    new DocumentStorage(store, cluster).replace({ epoch, refetching: false, snapshot }),
+  );
+}
+
+/** The settings and the features' entries of a saved document. Nothing is stored. Throws BACKUP_REFUSED. */
+export function readSavedDocument(
+  bytes: Uint8Array,
+  rules: KeyRules,
+): Pick<ClusterDocument, "settings" | "services"> {
+  return withDocument(bytes, ({ epoch, observations }, doc) => {
+    const stored: EntrySource = { keys: () => Object.keys(doc), values: (key) => valuesIn(doc, key) };
+    const versions = new StoredVersions(stored, rules);
+    const observed = new Map(observations.map(({ key, text }) => [key, text === null ? [] : [text]]));
+    const values = (key: string): readonly unknown[] =>
+      observed.get(key) ?? (epoch === firstEpoch ? stored.values(key) : versions.valuesOf(key));
+    const keys = [...new Set([...stored.keys(), ...observed.keys()])]
+      .filter((key) => key.startsWith(keyOf.setting("")) || key.startsWith(keyOf.service("")))
+      .filter((key) => values(key).length > 0);
+    const entries = readEntries({ keys: () => keys, values }, () => {
+      throw new TypeError("the facts of a saved document are not read");
+    });
+    const { settings, services } = timeIndependentView(entries);
+    return { settings, services };
+  });
+}
+
+/** Throws BACKUP_REFUSED. */
+function withDocument<T>(bytes: Uint8Array, read: (saved: SavedDocument, doc: Automerge.Doc<Root>) => T): T {
   let saved: SavedDocument;
-  let doc: Automerge.Doc<unknown>;
+  let doc: Automerge.Doc<Root>;
   try {
     saved = decodeDocument(Buffer.from(bytes));
-    doc = Automerge.load(saved.settings);
+    doc = Automerge.load<Root>(saved.settings);
   } catch (error) {
     throw new MicrocephError("BACKUP_REFUSED", "the cluster configuration in the backup cannot be read", {
       cause: error,
     });
   }
-  const isOurs = Automerge.hasHeads(doc, [initialHead]);
-  Automerge.free(doc);
-  if (!isOurs) {
-    throw new MicrocephError(
-      "BACKUP_REFUSED",
-      "the cluster configuration in the backup has an incompatible format",
-    );
+  try {
+    if (Automerge.hasHeads(doc, [initialHead])) return read(saved, doc);
+  } finally {
+    Automerge.free(doc);
   }
-  const { epoch, settings: snapshot, observations } = saved;
-  new Observations(store, cluster).merge(observations, () =>
-    new DocumentStorage(store, cluster).replace({ epoch, refetching: false, snapshot }),
+  throw new MicrocephError(
+    "BACKUP_REFUSED",
+    "the cluster configuration in the backup has an incompatible format",
   );
 }
 

@@ -12,12 +12,21 @@ import {
 import { Accounts } from "./accounts.ts";
 import { pageSecrets, stateMessage } from "./collection.ts";
 import { accountEndpoints } from "./contract.ts";
+import { savedAccounts } from "./saved-accounts.ts";
 
 /** The accounts that sign in to the web page, and the history of what they did. */
 export const feature: Feature<typeof accountEndpoints> = {
   endpoints: accountEndpoints,
   secrets: [pageSecrets],
   resident: Accounts,
+  savedSettings: (saved, node) => {
+    const { replica, activity } = node.resident(Accounts);
+    return savedAccounts(saved, {
+      replica,
+      beforeFirst: () => node.resident(Certificates).served.shareOwn(),
+      record: (account) => activity.recordCommand("restoreAccount", account),
+    });
+  },
   handlers: {
     accounts: (_, { daemon }) => listAccounts(daemon.resident(Accounts)),
     addAccount: (request, call) =>

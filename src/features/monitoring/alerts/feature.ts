@@ -1,9 +1,11 @@
 import type { Feature } from "../../../node/feature.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
+import { channelsIn } from "./channels.ts";
 import { alertEndpoints } from "./contract.ts";
 import { checkDestination } from "./destination.ts";
 import { destinationSecrets } from "./destination-secrets.ts";
 import { Alerts } from "./member-alerts.ts";
+import { savedChannels } from "./saved-channels.ts";
 
 const alertsOf = (node: Pick<NodeContext, "resident">): Alerts["member"] => node.resident(Alerts).member;
 
@@ -12,6 +14,10 @@ export const feature: Feature<typeof alertEndpoints> = {
   endpoints: alertEndpoints,
   secrets: [destinationSecrets],
   resident: Alerts,
+  savedSettings: (saved, node) => {
+    const { cluster, admin } = alertsOf(node);
+    return savedChannels(saved, channelsIn(cluster.document.view().settings), admin);
+  },
   conditions: (node) => node.resident(Alerts).current?.admin.conditions() ?? [],
   handlers: {
     alertChannels: (_, { daemon }) => alertsOf(daemon).admin.status(),

@@ -144,11 +144,15 @@ export const commands: CliCommand[] = [
       )
       .option("--backup <id>", "backup to restore from (default: the newest)")
       .option("--path <path>", "restore only this file or directory of a share or file system")
-      .option("--as <name>", "restore the source under this new name"),
+      .option("--as <name>", "restore the source under this new name")
+      .option(
+        "--yes",
+        "when rebuilding a lost cluster, also restore its alert channels, web page accounts and snapshot policies, and resume the backups to this repository. The source 'cluster' restores only these settings",
+      ),
   ).run(async (session, sources, options) => {
     const { client, io } = session;
     const { from, backup: id, path, as } = options;
-    const selection = { id, sources: sources.map(sourceName), path, as };
+    const selection = { id, sources: sources.map(sourceName), path, as, confirmed: options.yes || undefined };
     const job = /[/:]/.test(from ?? "")
       ? client.restoreRepository({
           url: from ?? "",

@@ -106,6 +106,13 @@ export const restoreSelection = z.object({
     .max(255)
     .optional()
     .describe("restore the source under this new name; requires exactly one source"),
+  // It has no default, so that a request without it still suits an older member, which refuses unknown fields.
+  confirmed: z
+    .boolean()
+    .optional()
+    .describe(
+      "also restore another cluster's alert channels, web page accounts, snapshot policies and backup target (default: false)",
+    ),
 });
 export type RestoreSelection = Shape<typeof restoreSelection>;
 

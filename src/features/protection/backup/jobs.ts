@@ -166,7 +166,7 @@ export const restoreJob = defineJob({
         useRepository({ daemon, signal }, { location, secrets }, async (repository) => {
           const onWait = (): void => job.report(0, "waiting until the deletion of old backups has stopped");
           await untilDeletionEnds(repository, { now, signal, onWait });
-          return restoreBackup(repository, selection, hostOf(cluster), { ...job, signal });
+          return restoreBackup(repository, selection, hostOf(cluster), { ...job, signal }, secrets);
         });
       return await daemon
         .resident(BackupTurns)

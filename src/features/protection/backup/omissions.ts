@@ -1,10 +1,10 @@
 /** What a backup does not contain, by the kind of source. The manual's page on backups lists the same. */
 const omissions = {
   share:
-    "A backup of a share omits its snapshots, its snapshot policy, and the quotas and layouts of its subdirectories.",
-  fs: "A backup of a file system omits its snapshots, its snapshot policy, its NFS exports, and the quotas and layouts of its directories and subvolumes.",
+    "A backup of a share omits its snapshots, and the quotas and layouts of its subdirectories. Its snapshot policy is restored only on a rebuilt cluster.",
+  fs: "A backup of a file system omits its snapshots, its NFS exports, and the quotas and layouts of its directories and subvolumes. Its snapshot policy is restored only on a rebuilt cluster.",
   image:
-    "A backup of an image omits its snapshots, snapshot policy, features, striping, metadata, data pool, mirroring and link to a template.",
+    "A backup of an image omits its snapshots, features, striping, metadata, data pool, mirroring and link to a template. Its snapshot policy is restored only on a rebuilt cluster.",
   bucket:
     "A backup of a bucket omits earlier versions, object lock, bucket policies, ACLs, tags, lifecycle and CORS rules, and the objects' times and ETags.",
 };

@@ -29,6 +29,15 @@ export function recordRestoredShare(
     restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
 }
 
+/** Where the files of a share came from; undefined unless the present share of this name was filled from a backup. */
+export function originOfShare(
+  services: DesiredServices,
+  name: string,
+): { readonly repositoryId: string; readonly at: string } | undefined {
+  const restored = restoredEntry.get(services, shareId(name));
+  return restored?.createdAt === findShare(services, name)?.createdAt ? restored : undefined;
+}
+
 /** When the files of each share in a backup were read. A share whose copy lacks files keeps its time from `before`. */
 export function shareStates(
   { entries }: Pick<Catalog, "entries">,
@@ -94,8 +103,8 @@ export function protectionOf(services: DesiredServices): { backups?: ShareProtec
       .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(shareId(name)) ?? [])
       // An earlier time belongs to a removed share with the same name.
       .filter((at) => at >= createdAt);
-    const restored = restoredEntry.get(services, shareId(name));
-    if (restored?.createdAt === createdAt && intact.some((one) => one.repositoryId === restored.repositoryId))
+    const restored = originOfShare(services, name);
+    if (restored !== undefined && intact.some((one) => one.repositoryId === restored.repositoryId))
       times.push(restored.at);
     const completeAt = times.sort().at(-1) ?? null;
     const [incomplete] = intact

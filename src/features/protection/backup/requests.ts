@@ -135,8 +135,8 @@ export async function startRestoreFromUrl(
   request: RestoreSelection & Credentials & { readonly url: string },
   call: Request,
 ): Promise<Job> {
-  const { url: text, id, sources, path, as, ...given } = request;
-  const selection = { id, sources, path, as };
+  const { url: text, id, sources, path, as, confirmed, ...given } = request;
+  const selection = { id, sources, path, as, confirmed };
   const { kind, url } = parseLocation(text);
   const location = { kind, url };
   checkSelection(selection);

@@ -17,11 +17,12 @@ import { restoreFileSystem, restoreShare } from "./file-sources.ts";
 import { restoreImage } from "./image-sources.ts";
 import { omissionsOf } from "./omissions.ts";
 import { recordRestoredShare } from "./protection.ts";
-import type { Repository } from "./repository.ts";
+import type { Repository, Secrets } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
 import { isUserSelected, relativePath, selectEntries } from "./restore-selection.ts";
 import { restoreS3User, restoreUser } from "./restore-users.ts";
 import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
+import { inOrder, planSettings } from "./setting-steps.ts";
 import { incompleteCopies } from "./unreadable-files.ts";
 
 /** What a restore has finished so far. After a crash, it continues from there, with the same backup. */
@@ -53,6 +54,7 @@ export async function restoreBackup(
   selection: RestoreSelection,
   ownHost: string,
   work: CephWork,
+  secrets: Secrets,
 ): Promise<RestoreResult> {
   const { report, signal } = work;
   report(0, `opening ${repository.url}`);
@@ -73,12 +75,15 @@ export async function restoreBackup(
   };
   const lostUsers = host === ownHost ? [] : catalog.s3Users;
   // The jobs of other features run as parts of this one, without its memory and its progress.
-  const steps = stepsOf({ catalog, lostUsers }, selection, repository, {
+  const data = stepsOf({ catalog, lostUsers }, selection, repository, {
     ...work,
     memory: null,
     remember() {},
     report() {},
   });
+  const backup = { id, catalog, isOwn: host === ownHost, repository, secrets };
+  const settings = await planSettings(backup, selection, work);
+  const steps = inOrder(data, settings.steps);
   const failures: SourceFailure[] = [];
   for (const [index, { source, run }] of steps.entries()) {
     if ([...progress.restored, ...progress.skipped].some((one) => one.source === source)) continue;
@@ -132,7 +137,8 @@ export async function restoreBackup(
     ...lacking,
     ...(wanted.isEverything ? gapsOf(catalog) : []),
   ];
-  const omissions = selection.path === undefined ? omissionsOf(progress.restored) : [];
+  const omissions =
+    selection.path === undefined ? [...omissionsOf(progress.restored), ...settings.omissions] : [];
   return { id, at: catalog.at, omissions, restored: progress.restored, skipped, access: progress.access };
 }
 
@@ -258,7 +264,7 @@ async function restoreSource(
       return restoreBucket(definition, restoring, lostUsers);
     case "cluster":
       return {
-        skipped: "the cluster's keys and settings can be restored only with `microceph cluster restore`",
+        skipped: "the cluster's keys can be restored only with `microceph cluster restore`",
       };
   }
 }

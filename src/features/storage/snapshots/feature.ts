@@ -1,5 +1,6 @@
 import type { Feature } from "../../../node/feature.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
 import { unawareMembers } from "../../../node/services/known-kinds.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
@@ -10,6 +11,7 @@ import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-pl
 import { restoreJob } from "./restore-job.ts";
 import { planRestore } from "./restore-plan.ts";
 import { writableBytes } from "./restore-space.ts";
+import { savedPolicies } from "./saved-policies.ts";
 import { Scheduler } from "./scheduler.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
 import { waitsForCopies } from "./source-pools.ts";
@@ -23,6 +25,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
   entries: [policyEntry, problemEntry, outageEntry, holdEntry, futureEntry],
   jobs: [restoreJob, purgeJob],
   onStorageRemoved: endPoliciesOn,
+  savedSettings: (saved, node, signal) => savedPolicies(saved, runtimeOf(node), signal),
   reconcilers: (member) => {
     const scheduler = new Scheduler(member);
     return [
