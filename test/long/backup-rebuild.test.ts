@@ -6,11 +6,7 @@ import { checkout } from "../../scripts/lab/layout.ts";
 import type { Connection } from "../../src/features/access/connect/contract.ts";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { AlertStatus } from "../../src/features/monitoring/alerts/contract.ts";
-import type {
-  BackupResult,
-  BackupRow,
-  RestoreResult,
-} from "../../src/features/protection/backup/contract.ts";
+import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
 import { hash32 } from "../../src/mesh/overlay/hash32.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
