@@ -1,5 +1,6 @@
 import { isatty } from "node:tty";
 import { pause } from "../api/client.ts";
+import { savedTextStream } from "../files/saved-text.ts";
 import type { Output } from "./io.ts";
 import { runCli } from "./program.ts";
 
@@ -29,7 +30,8 @@ async function askOnTerminal(question: string, signal: AbortSignal, secret = fal
     // An `import()` would have Node warn of how programs of ours are loaded, in the middle of the question.
     const { createInterface } = process.getBuiltinModule("node:readline");
     // On a terminal, readline does the echoing itself, and here it has no output to echo to.
-    const input = createInterface({ input: process.stdin, terminal: isHidden, historySize: 0 });
+    const text = isatty(0) ? process.stdin : process.stdin.pipe(savedTextStream());
+    const input = createInterface({ input: text, terminal: isHidden, historySize: 0 });
     reader = input;
     lines = input[Symbol.asyncIterator]();
   }

@@ -65,6 +65,22 @@ describe("the program as it is packed", () => {
     expect(new Set(uses)).toEqual(new Set(["commander: import-statement", "yaml: dynamic-import"]));
   });
 
+  test.for([
+    ["UTF-8 with a byte-order mark", "utf8", 0],
+    ["UTF-16", "utf16le", 0],
+    ["Windows-1252", "latin1", 2],
+  ] as const)("reads a passphrase in %s from standard input, or refuses it", async ([, encoding, code]) => {
+    await using api = await runServer();
+    const backup = vi.spyOn(api.operations, "backup");
+    const args = ["cluster", "backup", "/srv/one", "--passphrase-file", "-"];
+    const child = spawn(process.execPath, [program, "--state-dir", api.stateDir, ...args]);
+    child.stdin.end(Buffer.from(`${code === 0 ? "\ufeff" : ""}Grüße aus Köln\r\n`, encoding));
+    expect(await new Promise((done) => child.on("close", done))).toBe(code);
+    expect(backup.mock.calls.map(([input]) => input)).toMatchObject(
+      code === 0 ? [{ passphrase: "Grüße aus Köln" }] : [],
+    );
+  });
+
   test("talks to a daemon and passes exit codes and streams on", async () => {
     await using api = await runServer();
     const status = await run(["--state-dir", api.stateDir, "status"]);

@@ -1,8 +1,6 @@
-import { readFile } from "node:fs/promises";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { savedText } from "../../../files/saved-text.ts";
+import { readNewSecret } from "../../../cli/secret-input.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
 import type { ChangedUser } from "./contract.ts";
 
@@ -47,17 +45,7 @@ function changedText(what: string): (user: ChangedUser) => string {
   return ({ name, applied }) => `${what} ${name}.\n${applied ? "" : unconfirmedText}`;
 }
 
-/** A password is never an argument, because every user of the host can see arguments. Throws USAGE. */
-export async function readPassword(io: CliIo, file: string | undefined): Promise<string> {
-  if (file !== undefined && file !== "-") {
-    const bytes = await readFile(file).catch((error: unknown) => {
-      throw new MicrocephError("USAGE", `cannot read the password: ${messageOf(error)}`);
-    });
-    return savedText(bytes).split(/\r?\n/)[0] ?? "";
-  }
-  const password = await io.ask(io.isInteractive ? "Password: " : "", { secret: true });
-  if (password === null) throw new MicrocephError("USAGE", "no password was entered");
-  if (io.isInteractive && password !== (await io.ask("Repeat the password: ", { secret: true })))
-    throw new MicrocephError("USAGE", "the two passwords differ, so nothing was changed");
-  return password;
+/** Reads a password that is about to be set. Throws USAGE. */
+export function readPassword(io: CliIo, file: string | undefined): Promise<string> {
+  return readNewSecret(io, { what: "password", file });
 }

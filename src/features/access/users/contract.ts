@@ -1,13 +1,15 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { type Shape, time } from "../../../api/contract/shape.ts";
+import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
 import { userName } from "../../storage/share-volumes/user-names.ts";
 
 const password = z
   .string()
   .min(8, "must be at least 8 characters long")
   .max(127, "must be at most 127 characters long")
-  .regex(/^[^\p{Cc}\p{Cs}]*$/u, "must not contain control characters");
+  .regex(/^[^\p{Cc}\p{Cs}]*$/u, "must not contain control characters")
+  .refine((text) => !isMisread(text), misreadRule);
 
 const userRow = z.object({
   name: z.string(),

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { json, name, type Shape, time } from "../../../api/contract/shape.ts";
+import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
 import { recordedChange } from "../../cluster/certificates/contract.ts";
 import { userName } from "../../storage/share-volumes/user-names.ts";
 import { outcome, role } from "./state.ts";
@@ -9,7 +10,8 @@ export const accountPassword = z
   .string()
   .min(10, "must be at least 10 characters long")
   .max(256, "must be at most 256 characters long")
-  .regex(/^[^\p{Cc}\p{Cs}]*$/u, "must not contain control characters");
+  .regex(/^[^\p{Cc}\p{Cs}]*$/u, "must not contain control characters")
+  .refine((text) => !isMisread(text), misreadRule);
 
 const accountRow = z.object({
   name,

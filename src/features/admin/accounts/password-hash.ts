@@ -1,4 +1,5 @@
 import { randomBytes, scrypt, timingSafeEqual } from "node:crypto";
+import { typedAndMisread } from "../../../ids/misread-text.ts";
 
 /** One of the settings in OWASP's Password Storage Cheat Sheet. It needs 32 MiB, which small hosts can spare. */
 const cost = { logN: 15, r: 8, p: 3 };
@@ -15,9 +16,13 @@ export async function hashPassword(password: string, { logN, r, p } = cost): Pro
 /** Without a hash it takes as long as with one, so that the time does not reveal which accounts exist. */
 export async function verifyPassword(password: string, hash: string | undefined): Promise<boolean> {
   const [, logN = cost.logN, r = cost.r, p = cost.p, salt = "", key = ""] = hash?.split("$") ?? [];
-  const derived = await derive(password, salt, [Number(logN), Number(r), Number(p)]);
   const expected = Buffer.from(key, "base64url");
-  return expected.length === keyBytes && timingSafeEqual(derived, expected);
+  // Earlier versions stored a password from a file in Windows-1252 with replacement characters.
+  for (const form of typedAndMisread(password)) {
+    const derived = await derive(form, salt, [Number(logN), Number(r), Number(p)]);
+    if (expected.length === keyBytes && timingSafeEqual(derived, expected)) return true;
+  }
+  return false;
 }
 
 function derive(password: string, salt: string, [logN, r, p]: [number, number, number]): Promise<Buffer> {

@@ -4,6 +4,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { disconnectOption } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { warningLines } from "../../../cli/render/words.ts";
+import { asTyped } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type {
@@ -57,7 +58,11 @@ export const commands: CliCommand[] = [
     .option(...waitOption)
     .option(...skipOption)
     .run(async (session, key, value, { section, wait, skipRestart: skip_restart }) =>
-      follow(session, wait, await session.client.changeConfig({ key, value, section, skip_restart })),
+      follow(
+        session,
+        wait,
+        await session.client.changeConfig({ key, value: asTyped(value, "value"), section, skip_restart }),
+      ),
     ),
 
   command("cluster config reset", "Reset an option to Ceph's default")

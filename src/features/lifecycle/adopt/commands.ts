@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { savedText } from "../../../files/saved-text.ts";
 import type { TakeOverPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -59,7 +60,7 @@ async function keyText(file: string, io: CliIo): Promise<string> {
     return lines.join("\n");
   }
   try {
-    return readFileSync(file, "utf8");
+    return savedText(readFileSync(file));
   } catch (error) {
     // Without its name: that may be the key itself.
     throw new MicrocephError("USAGE", `cannot read the key file (${(error as NodeJS.ErrnoException).code})`);

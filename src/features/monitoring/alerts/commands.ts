@@ -3,6 +3,7 @@ import { parseDuration } from "../../../cli/duration.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { line, moment, warningLines } from "../../../cli/render/words.ts";
+import { asTyped } from "../../../cli/secret-input.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { AlertStatus, ChannelKind, ChannelStatus, Destination, TestResult } from "./contract.ts";
 
@@ -84,8 +85,8 @@ async function destinationOf(options: ChannelOptions, io: Pick<CliIo, "ask">): P
       "--mail requires a mail server: add --smtp smtp://USER:PASSWORD@HOST:587",
     );
   }
-  const url = given === "-" ? ((await io.ask("URL: ")) ?? "").trim() : given;
-  return { kind, url, to: mail, from };
+  const url = given === "-" ? ((await io.ask("URL: ")) ?? "") : given;
+  return { kind, url: asTyped(url.trim(), "URL"), to: mail, from };
 }
 
 function addedText({ name, kind, target, missingOn }: ChannelStatus): string {

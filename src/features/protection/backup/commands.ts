@@ -1,9 +1,10 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { parseDuration } from "../../../cli/duration.ts";
+import { readNewSecret } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
-import { askCredentials, askNewPassphrase, withCredentialOptions } from "./ask-credentials.ts";
+import { askCredentials, withCredentialOptions } from "./ask-credentials.ts";
 import {
   addedText,
   backedUpText,
@@ -56,7 +57,8 @@ export const commands: CliCommand[] = [
     .option("--passphrase-file <file>", "file with the new passphrase (default: ask)")
     .run(async (session, given, { passphraseFile }) => {
       const name = await chosenTarget(session, given);
-      const passphrase = await askNewPassphrase(session.io, passphraseFile);
+      // $MICROCEPH_PASSPHRASE may still hold the old passphrase.
+      const passphrase = await readNewSecret(session.io, { what: "new passphrase", file: passphraseFile });
       await session.printResult(session.client.setBackupPassphrase({ name, passphrase }), passphraseText);
     }),
 
@@ -124,7 +126,7 @@ export const commands: CliCommand[] = [
     "Check the integrity of a backup target, and test-restore samples of its newest backup",
   )
     .argument("[name]", targetHelp)
-    .option("--all", "read all stored data instead of a tenth")
+    .option("--all", "read all stored data instead of a part")
     .run(async (session, given, { all }) =>
       session.printResult(
         session.client.verifyBackup({ name: await chosenTarget(session, given), all }),

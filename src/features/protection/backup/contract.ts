@@ -239,7 +239,7 @@ export const dataBackupEndpoints = {
     summary:
       "Check the integrity of a backup target, and test-restore samples; the job's result: {id, samples, read}",
     params: targetParams,
-    body: z.strictObject({ all: flag("read all stored data instead of a tenth"), origin }),
+    body: z.strictObject({ all: flag("read all stored data instead of a part"), origin }),
   },
   backups: {
     summary: "The backups in a backup target, newest first",

@@ -3,6 +3,7 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { exists } from "../../../files/exists.ts";
+import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
@@ -25,6 +26,7 @@ const callMs = 15_000;
  */
 export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { cluster, daemon, signal }) => {
   await checkTarget(path);
+  if (isMisread(passphrase)) throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`);
   if (passphrase.length < shortestPassphrase) {
     throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
   }

@@ -1,13 +1,18 @@
-import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { savedText } from "../../../files/saved-text.ts";
+import {
+  asTyped,
+  readSecret,
+  type Secret,
+  passphraseVariable as variable,
+} from "../../../cli/secret-input.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { isWrongPassphrase } from "../../../health/older-members.ts";
+import { isMisread, misreadRule, typedAndMisread } from "../../../ids/misread-text.ts";
 import type { BackupReply, RestoreReply } from "./contract.ts";
 
-const variable = "MICROCEPH_PASSPHRASE";
+const longestPassphrase = 1024;
 const passphraseOption = [
   "--passphrase-file <file>",
   `file with the passphrase on its first line, or - for standard input (default: $${variable})`,
@@ -21,7 +26,7 @@ export const commands: CliCommand[] = [
     .argument("<file>", "backup file to create")
     .option(...passphraseOption)
     .run(async ({ client, io, print, tell }, file, options) => {
-      const [passphrase] = await passphraseOf(io, options.passphraseFile);
+      const passphrase = asTyped((await passphraseOf(io, options.passphraseFile, true)).text, "passphrase");
       const blank = blankOf(passphrase);
       if (blank !== null) {
         tell(
@@ -40,39 +45,44 @@ export const commands: CliCommand[] = [
   )
     .argument("<file>", "backup file to read")
     .option(...passphraseOption)
-    .run(async ({ client, io, print }, file, options) => {
-      const [meant, undecoded = meant] = await passphraseOf(io, options.passphraseFile);
-      const restore = (passphrase: string) => client.restore({ path: resolve(file), passphrase });
-      const reply = await restore(meant)
-        .catch((error: unknown) => {
-          if (undecoded === meant || !isMicrocephError(error, "BACKUP_REFUSED")) throw error;
-          return restore(undecoded);
-        })
-        .catch((error: unknown) => {
-          throw withBlankNamed(error, meant);
+    .run(async ({ client, io, print, tell }, file, options) => {
+      const given = await passphraseOf(io, options.passphraseFile, false);
+      let refusal: unknown;
+      for (const passphrase of sealedForms(given)) {
+        const reply = await client.restore({ path: resolve(file), passphrase }).catch((error: unknown) => {
+          if (!isMicrocephError(error, "BACKUP_REFUSED") || !isWrongPassphrase(error)) throw error;
+          refusal ??= withCauseNamed(error, given.text);
         });
-      await print(reply, restoredText);
+        if (reply === undefined) continue;
+        if (passphrase !== given.text || isMisread(passphrase)) tell(misreadWarning, (text) => `${text}\n`);
+        return print(reply, restoredText);
+      }
+      throw refusal;
     }),
 ];
 
-/**
- * Never an argument: those are seen by every user of the host. Of a file also its bytes taken for UTF-8, byte-order mark
- * included: earlier versions sealed backups with that. Throws USAGE.
- */
-async function passphraseOf(io: CliIo, file: string | undefined): Promise<[string, string?]> {
-  if (file === "-") return [(await io.ask("")) ?? ""];
-  if (file !== undefined) {
-    const bytes = await readFile(file).catch((error: unknown) => {
-      throw new MicrocephError("USAGE", `cannot read the passphrase: ${messageOf(error)}`);
-    });
-    return [firstLine(savedText(bytes)), firstLine(bytes.toString())];
-  }
-  const set = io.env[variable];
-  if (set !== undefined && set !== "") return [firstLine(set)];
+const misreadWarning =
+  "Warning: this backup was encrypted with a misread passphrase, because the passphrase was not plain UTF-8 text. Save the passphrase as UTF-8, and create a new backup with: microceph cluster backup FILE --passphrase-file FILE";
+
+/** Throws USAGE. */
+async function passphraseOf(io: CliIo, file: string | undefined, isNew: boolean): Promise<Secret> {
+  if (file !== undefined || io.env[variable])
+    return readSecret(io, { what: "passphrase", file, variable, isNew });
   throw new MicrocephError(
     "USAGE",
     `a passphrase is required: use --passphrase-file FILE, or set $${variable}`,
   );
+}
+
+/** The passphrase, followed by the texts that earlier versions made of it, depending on how it had been saved. */
+function sealedForms({ text, undecoded }: Secret): string[] {
+  const utf16 = Buffer.from(`\ufeff${text}\r\n`, "utf16le");
+  const piped = [utf16, utf16.subarray(2), Buffer.from(utf16).swap16()].map(
+    (bytes) => bytes.toString().split(/[\r\n]/)[0] ?? "",
+  );
+  const saved = [...typedAndMisread(text), `\ufeff${text}`].flatMap((form) => [form, `${form}\r`]);
+  const others = [undecoded, ...saved, ...piped].filter(({ length }) => length <= longestPassphrase);
+  return [...new Set([text, ...others])];
 }
 
 /** Describes a blank at either end of a passphrase, where an editor does not show it. */
@@ -81,18 +91,17 @@ function blankOf(passphrase: string): string | null {
   return passphrase === passphrase.trimStart() ? null : "the passphrase begins with a space";
 }
 
-function withBlankNamed(error: unknown, passphrase: string): unknown {
-  if (!isMicrocephError(error, "BACKUP_REFUSED") || !isWrongPassphrase(error)) return error;
+function withCauseNamed(error: MicrocephError, passphrase: string): MicrocephError {
+  if (isMisread(passphrase)) {
+    const hint = `The passphrase ${misreadRule}. Save it as UTF-8, and try again.`;
+    return new MicrocephError(error.code, error.message, { data: error.data, hint });
+  }
   const blank = blankOf(passphrase);
   const hint =
     blank === null
       ? "Check the passphrase. If the passphrase file had a trailing space when the backup was created, that space is part of the passphrase."
       : `Note that ${blank}. Remove the space and try again.`;
   return new MicrocephError(error.code, error.message, { data: error.data, hint });
-}
-
-function firstLine(text: string): string {
-  return text.split(/\r?\n/)[0] ?? "";
 }
 
 function writtenText({ path, bytes, name, ceph_records: records }: BackupReply): string {

@@ -18,7 +18,7 @@ it.for(["utf8", "utf16le"] as const)("seals with what a Windows file in %s says"
 it("opens a backup that was sealed with the byte-order mark", async () => {
   await using api = await runServer();
   const [restore, file] = [vi.spyOn(api.operations, "restore"), join(api.stateDir, "passphrase")];
-  restore.mockRejectedValueOnce(new MicrocephError("BACKUP_REFUSED", "another passphrase"));
+  restore.mockRejectedValueOnce(new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong"));
   writeFileSync(file, `\ufeff${passphrase}\r\n`);
   const { code } = await microceph(api.stateDir, [
     "cluster",
@@ -49,4 +49,24 @@ it("names a space at the end of the passphrase when it seals, and when the backu
   expect((await type("restore")).stderr).toContain("the passphrase ends with a space");
   writeFileSync(file, `${passphrase}\n`);
   expect((await type("backup")).stderr).toBe("");
+});
+
+it.for([
+  ["the same file", "latin1"],
+  ["the paper copy", "utf8"],
+] as const)("opens a backup that was sealed from a file in Windows-1252 with %s", async ([, encoding]) => {
+  await using api = await runServer();
+  const [open, file] = [api.operations.restore.bind(api.operations), join(api.stateDir, "passphrase")];
+  vi.spyOn(api.operations, "restore").mockImplementation((...args) => {
+    if ((args as unknown as [{ passphrase: string }])[0].passphrase === "Gr\ufffd\ufffde aus K\ufffdln")
+      return open(...args);
+    throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong");
+  });
+  writeFileSync(file, "Grüße aus Köln\r\n", encoding);
+  expect(
+    await microceph(api.stateDir, ["cluster", "restore", "/srv/one", "--passphrase-file", file]),
+  ).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("misread passphrase"),
+  });
 });
