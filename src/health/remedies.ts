@@ -236,6 +236,10 @@ export const remedies = {
 
   // Protection and alerts
   runBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup run ${name}` },
+  setBackupPassphrase: {
+    view: "backups",
+    command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,
+  },
   verifyBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup verify ${name}` },
   listSnapshots: { view: "snapshots", command: ({ name }: Named) => sh`microceph snapshot list ${name}` },
   removeSnapshotPolicy: {

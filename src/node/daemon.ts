@@ -7,6 +7,7 @@ import { cephPaths } from "../ceph/config/ceph-paths.ts";
 import { startMovedOsds } from "../ceph/daemons/osd-control.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { Exclusive } from "../ceph/disks/exclusive.ts";
+import type { BudgetedDaemon } from "../ceph/plan/memory-budget.ts";
 import type { CephNode } from "../control/ceph-node.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { features } from "../features/features.ts";
@@ -131,6 +132,10 @@ export class Daemon implements NodeContext {
 
   conditions(mesh: MeshStatus): Condition[] {
     return features.flatMap((feature) => feature.conditions?.(this, mesh) ?? []);
+  }
+
+  memoryUse(): BudgetedDaemon[] {
+    return features.flatMap((feature) => feature.memoryUse?.(runtimeOf(this)) ?? []);
   }
 
   get secrets(): SecretStore {

@@ -1,5 +1,6 @@
 import type { Endpoint, InputOf } from "../api/contract/endpoint.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
+import type { BudgetedDaemon } from "../ceph/plan/memory-budget.ts";
 import { KindRegistry } from "../control/services/registry.ts";
 import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { Endpoints } from "../features/routes.ts";
@@ -64,6 +65,8 @@ export interface AnyFeature {
     node: NodeContext,
     signal: AbortSignal,
   ) => readonly SavedSetting[] | Promise<readonly SavedSetting[]>;
+  /** The programs that the feature runs on this member besides its `services`, for the member's memory budget. */
+  readonly memoryUse?: (cluster: MemberContext) => readonly BudgetedDaemon[];
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
   /** The incidents that the feature derives from the conditions of all features. */

@@ -3,6 +3,7 @@ import type { AvailableDisk } from "../api/contract/disks.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import type { Exclusive } from "../ceph/disks/exclusive.ts";
+import type { BudgetedDaemon } from "../ceph/plan/memory-budget.ts";
 import type { KindRegistry } from "../control/services/registry.ts";
 import type { Condition } from "../health/condition.ts";
 import type { Handle } from "../ids/ids.ts";
@@ -80,6 +81,8 @@ export interface NodeContext {
   resident<One extends Resident>(kind: ResidentKind<One>): One;
   /** The health conditions of all features, each with a stable code. */
   conditions(mesh: MeshStatus): Condition[];
+  /** The `memoryUse` of all features. Throws NOT_INITIALIZED. */
+  memoryUse(): BudgetedDaemon[];
   /** Calls `onStorageRemoved` of all features. Throws NOT_INITIALIZED. */
   notifyStorageRemoved(storage: RemovedStorage): void;
   /** Calls `savedSettings` of all features. Throws NOT_INITIALIZED. */

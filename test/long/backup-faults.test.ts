@@ -52,6 +52,24 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     expect(lab.logs(10_000)).not.toContain(passphrase.slice(-6));
   });
 
+  it("warns about a passphrase that an earlier version misread, until it is set again", async () => {
+    const isWarned = async (): Promise<boolean> => (await incidents()).includes("BACKUP_PASSPHRASE_MISREAD");
+    await host.sh(`
+      printf 'K\\357\\277\\275ln am Rhein' >/mnt/misread; printf 'K\\303\\266ln am Rhein' >/mnt/paper
+      restic -r ${repository}.old -p /mnt/misread init
+      microceph backup target add old ${repository}.old --passphrase-file /mnt/paper`);
+    await lab.waitFor("the warning", isWarned, { ...minutes(1), everyMs: 2000 });
+    await host.sh(`
+      microceph backup target set-passphrase old --passphrase-file /mnt/paper
+      restic -r ${repository}.old -p /mnt/paper cat config`);
+    await lab.waitFor("the warning to end", async () => !(await isWarned()), {
+      ...minutes(1),
+      everyMs: 2000,
+    });
+    expect(await host.sh("microceph memory")).toMatch(/n1 +2 x backup/);
+    await host.sh(`microceph backup target remove old; rm -r ${repository}.old`);
+  });
+
   it("reports a full disk, keeps the earlier backups, and recovers once there is space", async () => {
     const before = await backups();
     await host.sh("fallocate -l 55M /mnt/usb/filler");
@@ -170,12 +188,18 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
   });
 
   it("backs up to S3 on a schedule, and refuses a wrong key and the cluster's own gateway", async () => {
-    const { keys, endpoints } = await host.json<S3User>("s3 user key app");
+    await host.sh("microceph enable rgw");
+    const { keys, endpoints } = await host.json<S3User>("s3 user create nas");
     const add = (secret: string | undefined, url: string | undefined): string =>
-      `echo '${secret}' | microceph backup target add cloud s3:${url}/docs/repository --access-key ${keys[0]?.access_key}`;
+      `echo '${secret}' | microceph backup target add cloud s3:${url}/nas/repository --access-key ${keys[0]?.access_key}`;
     expect(await host.refusal(add(keys[0]?.secret_key, endpoints[0]))).toContain("own S3 gateway");
-    // At an address that the cluster does not know as its own, the gateway stands in for another S3 service.
-    const [plain, secure] = ["http://127.0.0.2", "https://127.0.0.2"];
+    expect(await host.refusal(add(keys[0]?.secret_key, "http://127.0.0.2"))).toContain("own S3 gateway");
+    // Behind other ports, the gateway stands in for another S3 service.
+    await host.sh(`
+      printf 'defaults\\n timeout connect 5s\\n timeout client 1m\\n timeout server 1m\\n' >/mnt/nas.cfg
+      printf 'listen p%s\\n bind 127.0.0.2:%s\\n server gateway 127.0.0.2:%s\\n' 1 9080 80 2 9443 443 >>/mnt/nas.cfg
+      haproxy -D -f /mnt/nas.cfg </dev/null >/dev/null 2>&1`);
+    const [plain, secure] = ["http://127.0.0.2:9080", "https://127.0.0.2:9443"];
     expect(await host.refusal(add("mistaken", plain))).toMatch(/key.*BACKUP_TARGET_UNREACHABLE/s);
     await host.sh(`
       openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=nas -addext subjectAltName=IP:127.0.0.2 \\

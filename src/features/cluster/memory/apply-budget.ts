@@ -21,6 +21,8 @@ export interface BudgetInput {
   readonly configuredBytes: number | null;
   /** Stopped units count too, so that the other daemons do not grow into memory that will be needed again. */
   readonly units: readonly Pick<UnitStatus, "unit" | "pid">[];
+  /** The programs that are not units, such as the backups' restic. */
+  readonly programs?: readonly BudgetedDaemon[];
   /** The operator's values of the previous round, by unit. They stand in for daemons that do not answer now. */
   readonly operatorValues: ReadonlyMap<string, number>;
 }
@@ -47,7 +49,8 @@ export async function applyBudget(input: BudgetInput, deps: BudgetDeps): Promise
   const daemons = await Promise.all(
     units.map((unit) => inspect(unit, budgetBytes, input.operatorValues, deps)),
   );
-  const plan = planMemory(budgetBytes, daemons);
+  const { programs = [] } = input;
+  const plan = planMemory(budgetBytes, [...daemons, ...programs]);
   const applied = await Promise.all(
     daemons.map((daemon, index) => apply(daemon, plan.targets[index] ?? 0, deps)),
   );
@@ -56,7 +59,7 @@ export async function applyBudget(input: BudgetInput, deps: BudgetDeps): Promise
     pendingAtBytes: applied[index]?.pendingAtBytes,
   }));
   return {
-    facts: memoryFacts(input.host, budgetBytes, reported, plan),
+    facts: memoryFacts(input.host, budgetBytes, [...reported, ...programs], plan),
     operatorValues: new Map(
       daemons.flatMap(({ unit, fixedBytes }) => (fixedBytes === undefined ? [] : [[unit, fixedBytes]])),
     ),

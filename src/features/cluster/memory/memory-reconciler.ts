@@ -34,7 +34,7 @@ interface Member extends Pick<MemberContext, "handle"> {
   };
 }
 
-interface Node extends Pick<BudgetDeps, "kinds">, Pick<NodeContext, "log"> {
+interface Node extends Pick<BudgetDeps, "kinds">, Pick<NodeContext, "log" | "memoryUse"> {
   readonly cluster: Member | null;
   readonly settings: Pick<NodeContext["settings"], "runner">;
 }
@@ -103,6 +103,7 @@ export class MemoryReconciler implements Resident {
     const timerBefore = this.#timer;
     const configuredBytes = budgetOf(member);
     this.#configuredBytes = configuredBytes;
+    const programs = this.#node.cluster === member ? this.#node.memoryUse() : [];
     const [host, units] = await Promise.all([
       readHostMemory(settings.runner === "systemd" ? `/${daemonSlice}` : null),
       runner.list(),
@@ -111,7 +112,10 @@ export class MemoryReconciler implements Resident {
     const operatorValues =
       this.#last?.operatorValues ??
       publishedOperatorValues(member.document.view().nodes[member.self]?.memory?.daemons ?? [], units);
-    const result = await applyBudget({ host, configuredBytes, units, operatorValues }, { kinds, paths, log });
+    const result = await applyBudget(
+      { host, configuredBytes, units, programs, operatorValues },
+      { kinds, paths, log },
+    );
     if (member !== this.#member) return null;
 
     if (!isDeepStrictEqual(result.facts, this.#last?.facts)) member.reconcilers.reportMemory(result.facts);

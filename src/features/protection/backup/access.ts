@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { jsonIn } from "../../../ids/json.ts";
+import { isMisread, misreadRule, typedAndMisread } from "../../../ids/misread-text.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { requireBackupDisk } from "./backup-disk.ts";
@@ -72,6 +73,29 @@ export async function useRepository<T>(
 ): Promise<T> {
   await requirePrograms(access.location, { name: daemon.settings.name, isSnap: daemon.refresh !== null });
   return Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal }, work);
+}
+
+/**
+ * Like `useRepository`, for a passphrase that the operator has just entered. It also opens a repository that an earlier
+ * version created from the same passphrase in Windows-1252. `work` receives the credentials that it is tried with.
+ */
+export async function useEnteredRepository<T>(
+  node: NodeAccess,
+  { location, secrets: given }: { location: Pick<Location, "kind" | "url">; secrets: Credentials },
+  work: (repository: Repository, secrets: Credentials) => Promise<T>,
+): Promise<T> {
+  let refusal: unknown;
+  for (const passphrase of typedAndMisread(given.passphrase)) {
+    const secrets = { ...given, passphrase };
+    try {
+      return await useRepository(node, { location, secrets }, (repository) => work(repository, secrets));
+    } catch (error) {
+      if (!isMicrocephError(error, "BACKUP_PASSPHRASE_WRONG")) throw error;
+      const hint = `The passphrase ${misreadRule}. Save it as UTF-8, and try again.`;
+      refusal = isMisread(given.passphrase) ? new MicrocephError(error.code, error.message, { hint }) : error;
+    }
+  }
+  throw refusal;
 }
 
 /** See `requireBackupDisk`. A server has no disk to check. */

@@ -8,6 +8,7 @@ interface Mount {
   readonly device: string;
   readonly type: string;
   readonly source: string;
+  readonly options: string;
 }
 
 /** The mount that holds a path. `mountinfo` is the text of proc_pid_mountinfo(5), where later mounts cover earlier ones. */
@@ -16,13 +17,14 @@ function mountOf(mountinfo: string, path: string): Mount | undefined {
   for (const line of mountinfo.split("\n")) {
     const [left = "", right = ""] = line.split(" - ");
     const [, , device = "", , escaped] = left.split(" ");
-    const [type = "", source = ""] = right.split(" ");
+    const [type = "", source = "", options = ""] = right.split(" ");
     const point = escaped?.replace(/\\([0-7]{3})/g, (_, code: string) =>
       String.fromCharCode(Number.parseInt(code, 8)),
     );
     if (point === undefined || !`${path}/`.startsWith(point === "/" ? point : `${point}/`)) continue;
     // The root may be listed after the mounts that were moved onto it.
-    if (point !== "/" || found === undefined || found.point === "/") found = { point, device, type, source };
+    if (point !== "/" || found === undefined || found.point === "/")
+      found = { point, device, type, source, options };
   }
   return found;
 }
@@ -62,6 +64,27 @@ export async function sharedDiskReason(
   return shared === undefined
     ? null
     : `is on the system disk /dev/${shared}, and would be lost with that disk`;
+}
+
+export interface FileServer {
+  readonly protocol: "NFS" | "SMB";
+  /** The address that the kernel connected to, or the name in the mount's source if the kernel lists no address. */
+  readonly host: string;
+}
+
+/** The server of the network share that holds a directory; null if the directory is not on a share. */
+export function fileServerOf(mountinfo: string, directory: string): FileServer | null {
+  const mount = mountOf(mountinfo, directory);
+  if (mount === undefined || !["nfs", "nfs4", "cifs", "smb3"].includes(mount.type)) return null;
+  const named = /^\/\/([^/]+)|^\[([^\]]+)\]:|^([^:]+):/.exec(mount.source)?.slice(1).join("");
+  const host = /(?:^|,)addr=([^,%]+)/.exec(mount.options)?.[1] ?? named ?? "";
+  return { protocol: mount.type.startsWith("nfs") ? "NFS" : "SMB", host };
+}
+
+/** Like `fileServerOf`, with this host's mounts. Throws BACKUP_TARGET_UNREACHABLE. */
+export async function mountedFileServer(directory: string): Promise<FileServer | null> {
+  const path = await resolved(directory);
+  return fileServerOf(await readFile("/proc/self/mountinfo", "utf8"), path);
 }
 
 /** Resolves the links of a path whose last parts may not exist yet. */

@@ -87,3 +87,21 @@ export const checkOverdue = defineCondition<string>({
   problem: (name) => say`the check of the backup in ${name} is overdue`,
   advice: (name) => say`to check it now, ${run("verifyBackup", { name })}`,
 });
+
+export const targetInsideCluster = defineCondition<{ name: string; reason: string }>({
+  code: "BACKUP_INSIDE_CLUSTER",
+  severity: "warning",
+  problem: ({ name, reason }) =>
+    say`the backup target ${name} ${reason}, so its backups would be lost with the cluster`,
+  advice: ({ name }) =>
+    say`add a backup target on a separate disk or on another server, and then remove the backup target ${name}`,
+});
+
+export const passphraseMisread = defineCondition<string>({
+  code: "BACKUP_PASSPHRASE_MISREAD",
+  severity: "warning",
+  problem: (name) =>
+    say`the passphrase of the backup target ${name} was not entered as UTF-8 text, so restic does not accept the passphrase as you wrote it down`,
+  advice: (name) =>
+    say`to set the passphrase again, which may be the same one, ${run("setBackupPassphrase", { name })}`,
+});

@@ -15,6 +15,8 @@ import {
   startRestore,
   startRestoreFromUrl,
 } from "./requests.ts";
+import { resticMemory } from "./restic-memory.ts";
+import { reviewConditions, reviewTargets } from "./review-targets.ts";
 import { reconcileBackups } from "./runner.ts";
 import { backupConditions } from "./schedule.ts";
 import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./stored-targets.ts";
@@ -26,13 +28,15 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
   entries: [settingsEntry, runnerEntry, stateEntry, removedEntry, restoringEntry, restoredEntry],
   jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
   resident: BackupTurns,
-  reconcilers: (member) => [...reconcileBackups(member), ...probeTargets(member)],
+  reconcilers: (member) => [...reconcileBackups(member), ...probeTargets(member), ...reviewTargets(member)],
+  memoryUse: resticMemory,
   conditions: (node) => {
     const { cluster } = node;
     if (cluster === null) return [];
-    return targetsIn(cluster).flatMap((target) =>
-      backupConditions(target, node.now(), offlineRunner(cluster, target)),
-    );
+    return targetsIn(cluster).flatMap((target) => [
+      ...backupConditions(target, node.now(), offlineRunner(cluster, target)),
+      ...reviewConditions(target),
+    ]);
   },
   handlers: {
     backupTargets: (_, { cluster, daemon }) =>

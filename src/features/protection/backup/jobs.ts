@@ -17,7 +17,7 @@ import { failureText, restoreBackup } from "./restore-backup.ts";
 import type { Snapshot } from "./retention.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
 import { incompleteCopiesFormat } from "./unreadable-files.ts";
-import { verifyBackup } from "./verify-backup.ts";
+import { checkBudget, verifyBackup } from "./verify-backup.ts";
 import { watched } from "./watched.ts";
 
 const targetReference = z.object({ name: z.string(), id: z.string() });
@@ -126,20 +126,27 @@ export const verifyJob = defineJob({
   cancellable: true,
   run: (request, work) =>
     operate("verify", request, work, async ({ target, repository, record }): Promise<VerifyResult> => {
-      const { damage, passedChecks } = target.state;
-      // Another tenth could miss the damage, and would then end the incident.
-      const part = request.all || damage !== null ? "all" : passedChecks;
+      const { damage, passedChecks, interruptedChecks = 0 } = target.state;
       try {
         const result = await verifyBackup({
           repository,
           host: hostOf(work.cluster),
-          part,
+          part: request.all ? "all" : passedChecks,
+          budgetBytes: checkBudget(target),
           report: work.report,
         });
-        record(() => ({ damage: null, passedChecks: passedChecks + 1 }));
+        // One part could miss the damage, and must not end the incident.
+        record(() => ({
+          damage: request.all ? null : damage,
+          passedChecks: passedChecks + 1,
+          interruptedChecks: 0,
+        }));
         return result;
       } catch (error) {
-        if (isMicrocephError(error, "BACKUP_DAMAGED")) record(() => ({ damage: error.message }));
+        if (isMicrocephError(error, "BACKUP_DAMAGED"))
+          record(() => ({ damage: error.message, interruptedChecks: 0 }));
+        else if (isMicrocephError(error) && error.data.wasDownloading === true)
+          record(() => ({ interruptedChecks: interruptedChecks + 1 }));
         throw error;
       }
     }),

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { shortestPassphrase } from "../state-backup/sealed-file.ts";
 import { readSecrets, removeSecrets, requireDiskOf, storeSecrets, useRepository } from "./access.ts";
@@ -13,6 +14,15 @@ export function checkPassphrase(passphrase: string): void {
   if (passphrase.length >= shortestPassphrase && passphrase === passphrase.trim()) return;
   const rule = `at least ${shortestPassphrase} characters, and must not begin or end with a space`;
   throw new MicrocephError("USAGE", `the passphrase must have ${rule}`);
+}
+
+/** Checks a passphrase that is about to become a key of a repository. Throws USAGE. */
+export function checkNewPassphrase(passphrase: string): void {
+  checkPassphrase(passphrase);
+  if (!isMisread(passphrase)) return;
+  throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`, {
+    hint: "Nothing was changed. Save the file or script as UTF-8, or set the terminal to UTF-8, and run the command again.",
+  });
 }
 
 export interface PassphraseWork {

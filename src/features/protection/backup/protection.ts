@@ -93,11 +93,11 @@ export async function stateFromRepository(
   };
 }
 
-/** When each share was last backed up to a target that is not known to be damaged; nothing without a target. */
+/** When each share was last backed up to an undamaged target outside the cluster; nothing without a target. */
 export function protectionOf(services: DesiredServices): { backups?: ShareProtection[] } {
   const targets = targetsOf(services);
   if (targets.length === 0) return {};
-  const intact = targets.filter(({ state }) => state.damage === null);
+  const intact = targets.filter(({ state }) => state.damage === null && state.insideCluster == null);
   const backups = sharesOf(services).map(({ name, createdAt }) => {
     const times = intact
       .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(shareId(name)) ?? [])

@@ -10,7 +10,18 @@ import { signatureV2Credentials } from "../../access/s3/client-settings.ts";
 import { credentials } from "./contract.ts";
 import type { Command } from "./helper.ts";
 import type { Location } from "./location.ts";
-import { exitCodeOf, exitCodes, isDeniedOverHttp, isFinalRefusal, resticFailure } from "./restic-errors.ts";
+import { cacheEviction, prepareCache } from "./restic-cache.ts";
+import {
+  exitCodeOf,
+  exitCodes,
+  type Finding,
+  findingOf,
+  isDeniedOverHttp,
+  isFinalRefusal,
+  resticFailure,
+  withoutRetry,
+} from "./restic-errors.ts";
+import { expendable } from "./restic-memory.ts";
 import type { Snapshot } from "./retention.ts";
 
 /** Everything secret about a repository. The monitors' key store holds it. */
@@ -54,6 +65,8 @@ export interface RunOptions {
   /** Runs the command in a directory of CephFS. */
   readonly mount?: (argv: readonly string[]) => Promise<MountedCommand>;
   readonly deadlineMs?: number;
+  /** Ends the command at the first file that cannot be downloaded. restic would try each other file for 15 minutes. */
+  readonly stopsWhenInterrupted?: boolean;
 }
 
 /** A backup, a check or a restore can take months. */
@@ -81,12 +94,15 @@ export class Repository {
   /** A private directory that is deleted after the operation. */
   readonly workDirectory: string;
   readonly #options: RepositoryOptions;
+  readonly #usesCache: boolean;
+  readonly #findings = new Map<Finding, string>();
   #hasUnreadableSnapshots = false;
   #id: string | undefined;
   /** The variables that replace the access key once the server has denied an upload with the default signature. */
   #olderSignature: Record<string, string> | undefined;
 
-  private constructor(options: RepositoryOptions, workDirectory: string) {
+  private constructor(options: RepositoryOptions, workDirectory: string, usesCache: boolean) {
+    this.#usesCache = usesCache;
     this.url = options.location.url;
     this.workDirectory = workDirectory;
     this.#options = options;
@@ -100,16 +116,18 @@ export class Repository {
       const isLeftByCrash = name.startsWith("work-") && !name.startsWith(prefix);
       if (isLeftByCrash) await rm(join(directory, name), { recursive: true, force: true });
     }
-    await removeDamagedCacheVersions(join(directory, "cache"));
+    const usesCache = await prepareCache(directory);
     const workDirectory = await mkdtemp(join(directory, prefix));
+    const eviction = cacheEviction(directory);
     try {
       if (secrets.ssh_key !== undefined) {
         const key = `${secrets.ssh_key.replaceAll("\r", "").trim()}\n`;
         await writeFile(join(workDirectory, "ssh-key"), key, { mode: 0o600 });
         await writeFile(join(workDirectory, "known-hosts"), secrets.host_keys ?? "", { mode: 0o600 });
       }
-      return await work(new Repository(options, workDirectory));
+      return await work(new Repository(options, workDirectory, usesCache));
     } finally {
+      await eviction.stop();
       await rm(workDirectory, { recursive: true, force: true });
     }
   }
@@ -119,6 +137,11 @@ export class Repository {
     return this.#hasUnreadableSnapshots;
   }
 
+  /** The first complaint of each kind that restic has made during this operation. */
+  get findings(): ReadonlyMap<Finding, string> {
+    return this.#findings;
+  }
+
   /** The command line of restic for this repository. It contains no secret. */
   restic(...args: readonly string[]): string[] {
     const { location, limitBytes } = this.#options;
@@ -126,6 +149,7 @@ export class Repository {
     return [
       "restic",
       "--json",
+      ...(this.#usesCache ? [] : ["--no-cache"]),
       ...(limit === null ? [] : [`--limit-upload=${limit}`, `--limit-download=${limit}`]),
       ...(location.kind === "sftp" ? ["--option", `sftp.args=${this.#sshArguments()}`] : []),
       ...args,
@@ -218,7 +242,11 @@ export class Repository {
     const { signal, secrets } = this.#options;
     const { onMessage, onOutput, cwd, input, mount, deadlineMs = longestRunMs } = options;
     // On SIGTERM, restic removes its lock.
-    const started = (await mount?.(argv)) ?? { args: ["--pdeathsig", "TERM", ...argv], env: {} };
+    const started = (await mount?.(expendable(argv))) ?? {
+      args: ["--pdeathsig", "TERM", ...expendable(argv)],
+      env: {},
+    };
+    const localDirectory = `${this.#options.directory}/`;
     const complaints = new Set<string>();
     const refused = new AbortController();
     let last = "";
@@ -235,11 +263,20 @@ export class Repository {
       if (text.trim() === "" || text.endsWith("context canceled")) return;
       if (text.includes("failed to load snapshot")) this.#hasUnreadableSnapshots = true;
       last = redacted(
-        text.replace(/^Fatal: |^.* returned error, retrying after \S+ /, "").replace(/\s+/g, " "),
+        withoutRetry(text)
+          .replace(/^Fatal: /, "")
+          .replace(/\s+/g, " ")
+          .trim(),
         secrets,
       ).slice(0, 300);
-      const isFinal = isFinalRefusal(this.url, last);
-      if (isFinal || complaints.size < keptComplaints) complaints.add(last);
+      const finding = findingOf(text, localDirectory);
+      if (finding !== null && !this.#findings.has(finding)) this.#findings.set(finding, last);
+      const isFinal =
+        isFinalRefusal(this.url, text) ||
+        (finding === "interrupted" && options.stopsWhenInterrupted === true);
+      if (refused.signal.aborted) return;
+      if (isFinal) complaints.clear();
+      if (complaints.size < keptComplaints) complaints.add(last);
       if (isFinal) refused.abort();
     };
     try {
@@ -253,12 +290,12 @@ export class Repository {
       });
     } catch (error) {
       signal.throwIfAborted();
-      if (last !== "") complaints.add(last);
-      throw resticFailure(
-        mountFailure(error),
-        { url: this.url, localDirectory: `${this.#options.directory}/` },
-        [...(await this.#takeSshErrors()), ...complaints],
-      );
+      options.signal?.throwIfAborted();
+      if (last !== "" && !refused.signal.aborted) complaints.add(last);
+      throw resticFailure(mountFailure(error), { url: this.url, localDirectory }, [
+        ...(await this.#takeSshErrors()),
+        ...complaints,
+      ]);
     }
   }
 
@@ -332,17 +369,6 @@ export class Repository {
       host: hostname,
       tags: tags ?? [],
     }));
-  }
-}
-
-/**
- * restic refuses a repository whose cache has no number in its file `version`, and writes that file again if it is
- * missing. restic verifies the other files of its cache itself.
- */
-async function removeDamagedCacheVersions(cache: string): Promise<void> {
-  for (const repository of await readdir(cache).catch(() => [])) {
-    const path = join(cache, repository, "version");
-    if (!/^\d+$/.test(await readFile(path, "utf8").catch(() => "1"))) await rm(path, { force: true });
   }
 }
 

@@ -7,7 +7,14 @@ import { type Call, publicJob } from "../../../node/call.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember, readFrom } from "../../../node/member-job.ts";
-import { checkCredentials, hostOf, readSecrets, storeSecrets, useRepository } from "./access.ts";
+import {
+  checkCredentials,
+  hostOf,
+  readSecrets,
+  storeSecrets,
+  useEnteredRepository,
+  useRepository,
+} from "./access.ts";
 import { chooseBackup, readCatalog, withCurrentIds } from "./catalog.ts";
 import {
   type BackupContents,
@@ -20,7 +27,7 @@ import {
 } from "./contract.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { parseLocation } from "./location.ts";
-import { checkPassphrase, passphraseJob } from "./passphrase.ts";
+import { checkNewPassphrase, passphraseJob } from "./passphrase.ts";
 import { relayJob } from "./relay.ts";
 import type { Repository } from "./repository.ts";
 import { checkSelection } from "./restore-selection.ts";
@@ -77,7 +84,7 @@ export async function startPassphraseChange(
   call: Request,
 ): Promise<Job> {
   const { cluster } = call;
-  checkPassphrase(passphrase);
+  checkNewPassphrase(passphrase);
   const target = targetNamed(cluster, name);
   if (target.runner !== cluster.self) {
     const { peer, path, body } = forRunner(cluster, target, "setBackupPassphrase", origin, { passphrase });
@@ -111,9 +118,11 @@ export function startOperation(
   // A user's request must not join a retry, which skips sources. Any request continues an unfinished first backup.
   const isRetry =
     origin === "schedule" && state.firstStoredAt !== null && !isRegularBackupDue(target, daemon.now());
+  // Only a check of all data can end known damage. The schedule never downloads that much from a server.
+  const mayReadAll = origin !== "schedule" || target.kind === "directory";
   return operation === "backup"
     ? call.join(backupJob, { name, id, ...(isRetry && { isRetry }) })
-    : call.join(verifyJob, { name, id, all });
+    : call.join(verifyJob, { name, id, all: all || (state.damage !== null && mayReadAll) });
 }
 
 const isElsewhere = ({ kind, runner }: Target, { self }: KnowsMembers): boolean =>
@@ -146,10 +155,10 @@ export async function startRestoreFromUrl(
       hint: "Add disks with `microceph disk add`, and then run the command again.",
     });
   }
-  const hostKeys = await useRepository(call, { location, secrets: given }, async (repository) => {
+  const secrets = await useEnteredRepository(call, { location, secrets: given }, async (repository, used) => {
     const wanted = { id, ownHost: hostOf(call.cluster), isEverything: sources.length === 0 };
     chooseBackup(await repository.snapshots(), wanted);
-    return kind === "sftp" ? repository.hostKeys() : undefined;
+    return { ...used, host_keys: kind === "sftp" ? await repository.hostKeys() : undefined };
   });
   // A job that has resumed after a crash has credentials under another ID, so `join` would not recognise it.
   const wanted = JSON.stringify([restoreJob.kind, location, selection]);
@@ -159,7 +168,7 @@ export async function startRestoreFromUrl(
   });
   if (resumed !== undefined) return publicJob(resumed);
   const secretsId = `restore-${randomBytes(6).toString("hex")}`;
-  await storeSecrets(call, secretsId, { ...given, host_keys: hostKeys });
+  await storeSecrets(call, secretsId, secrets);
   return call.join(restoreJob, { location, secretsId, isTemporary: true, selection });
 }
 

@@ -91,7 +91,10 @@ function nextVerifyAt({ plan, state }: Planned, now: number): number | null {
   const isRetry = state.lastVerify?.error != null && state.damage === null;
   const attemptedAt = pastTime(state.verifyAttemptedAt, now);
   if (!isRetry) return attemptedAt + everyMs;
-  const retryAt = attemptedAt + Math.min(retryMs, everyMs);
+  // Each attempt downloads its part again, which would use up a provider's download cap every day.
+  const repeats = Math.max(0, (state.interruptedChecks ?? 0) - 1);
+  const retryAt = attemptedAt + Math.min(retryMs * 4 ** repeats, everyMs);
+  if (repeats > 0) return retryAt;
   // A backup that has succeeded since shows that the target works again.
   const succeededAt = state.lastSuccessAt === null ? 0 : pastTime(state.lastSuccessAt, now);
   return succeededAt > attemptedAt ? Math.min(succeededAt, retryAt) : retryAt;

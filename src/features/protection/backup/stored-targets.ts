@@ -65,6 +65,12 @@ const targetState = z.object({
   lastVerify: outcome.nullable().default(null),
   /** The number of passed checks. It selects the part of the data that the next check reads. */
   passedChecks: z.int().default(0),
+  /** The number of checks that were interrupted since a check last came to a result. */
+  interruptedChecks: z.int().optional(),
+  /** How the target depends on the cluster that it should protect, as the predicate of a sentence. */
+  insideCluster: z.string().nullable().optional(),
+  /** True if an earlier version has stored the passphrase with replacement characters. */
+  hasMisreadPassphrase: z.boolean().optional(),
   /** What a check found. Only a check that reads all data clears it. */
   damage: z.string().nullable().default(null),
   /** Since when, and why, old backups could not be deleted. */

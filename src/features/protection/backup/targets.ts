@@ -4,21 +4,21 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { Call } from "../../../node/call.ts";
 import { isAlive, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, WritesDocument } from "../../../node/member/member-roles.ts";
-import { endpoints } from "../../access/s3/s3-users.ts";
 import {
   checkCredentials,
   hostOf,
   removeSecrets,
   requireDiskOf,
   storeSecrets,
-  useRepository,
+  useEnteredRepository,
 } from "./access.ts";
 import type { BackupPlan, BackupTarget, Credentials } from "./contract.ts";
+import { insideClusterReason } from "./inside-cluster.ts";
 import { type Location, parseLocation } from "./location.ts";
-import { checkPassphrase } from "./passphrase.ts";
+import { checkNewPassphrase, checkPassphrase } from "./passphrase.ts";
 import { stateFromRepository } from "./protection.ts";
 import { asFullTarget } from "./restic-errors.ts";
-import { extendedRule } from "./retention.ts";
+import { extendedRule, longerRule, type Snapshot } from "./retention.ts";
 import { chooseRunner } from "./runner.ts";
 import { nextBackupAt, type OfflineRunner } from "./schedule.ts";
 import {
@@ -93,21 +93,32 @@ function sameTarget(cluster: KnowsMembers, name: string, { kind, url }: Location
   );
 }
 
-function refuseOwnGateway({ cluster }: Pick<Call, "cluster">, location: Location): void {
-  if (location.kind !== "s3") return;
-  const members = namedMembers(cluster).flatMap(({ name }) => [name, `${name}.local`]);
-  const isOwn = endpoints(cluster).some((endpoint) => {
-    const { hostname, port, protocol } = new URL(endpoint);
-    const hosts = [hostname.replace(/^\[|\]$/g, ""), "localhost", "127.0.0.1", "::1", ...members];
-    return (
-      hosts.includes(location.host) && location.port === Number(port || (protocol === "https:" ? 443 : 80))
-    );
-  });
-  if (isOwn)
-    throw new MicrocephError(
-      "USAGE",
-      `${location.url} is this cluster's own S3 gateway, so a backup there would be lost with the cluster`,
-    );
+async function refuseInsideCluster({ cluster }: Pick<Call, "cluster">, location: Location): Promise<void> {
+  const reason = await insideClusterReason(cluster, location);
+  if (reason == null) return;
+  throw new MicrocephError(
+    "USAGE",
+    `${location.url} ${reason}, so a backup there would be lost with the cluster`,
+    {
+      hint: "Use a separate disk, or a server outside this cluster.",
+    },
+  );
+}
+
+/**
+ * The plan of a target whose repository is new to it. The default plan could delete years of backups.
+ * @param before the plan of the same target, if its disk was swapped
+ * @param former the plan with which the repository was last used
+ */
+function planFor(
+  before: BackupPlan | undefined,
+  former: BackupPlan | undefined,
+  snapshots: readonly Snapshot[],
+  host: string,
+): BackupPlan {
+  const plan = before ?? former ?? defaultPlan;
+  const keep = former === undefined ? extendedRule(plan.keep, snapshots, host) : former.keep;
+  return { ...plan, keep: keep === plan.keep ? keep : longerRule(plan.keep, keep) };
 }
 
 /**
@@ -123,14 +134,15 @@ export async function addTarget(
   checkCredentials(location, given);
   checkPassphrase(given.passphrase);
   sameTarget(cluster, name, location);
-  refuseOwnGateway(call, location);
   await requireDiskOf(call, location);
-  const { created, repositoryId, snapshots, state, hostKeys } = await useRepository(
+  await refuseInsideCluster(call, location);
+  const { created, repositoryId, snapshots, state, secrets } = await useEnteredRepository(
     call,
     { location, secrets: given },
-    async (repository) => {
+    async (repository, used) => {
       const exists = await repository.exists();
       if (!exists) {
+        checkNewPassphrase(used.passphrase);
         await repository.create().catch((error: unknown) => {
           throw asFullTarget(error, location.url);
         });
@@ -141,7 +153,7 @@ export async function addTarget(
         repositoryId: await repository.id(),
         snapshots: stored,
         state: await stateFromRepository(repository, stored, hostOf(cluster)),
-        hostKeys: location.kind === "sftp" ? await repository.hostKeys() : undefined,
+        secrets: { ...used, host_keys: location.kind === "sftp" ? await repository.hostKeys() : undefined },
       };
     },
   );
@@ -149,17 +161,18 @@ export async function addTarget(
   const before = sameTarget(cluster, name, location);
   // Another repository has none of the backups that the target's state describes.
   const isReplaced = created || (before?.repositoryId ?? repositoryId) !== repositoryId;
-  if (isReplaced && before !== undefined) await removeTarget(name, call);
   const existing = isReplaced ? undefined : before;
   const id = existing?.id ?? randomBytes(6).toString("hex");
-  await storeSecrets(call, id, { ...given, host_keys: hostKeys });
+  await storeSecrets(call, id, secrets);
   if (existing === undefined) {
-    // The default plan could delete years of backups, and a check of one tenth would probably miss known damage.
+    if (before !== undefined) await removeSecrets(call, before.id);
+    // The settings are replaced and never removed, so that no failure or crash can lose the plan.
+    const replaced = sameTarget(cluster, name, location);
+    // A check of one part would probably miss known damage.
     const removed = removedEntry.get(cluster.document.view().services, repositoryId);
     stateEntry.put(cluster.document, { ...state, ...removed?.checks }, id);
     runnerEntry.put(cluster.document, { node: runner }, id);
     const addedAt = new Date(daemon.now()).toISOString();
-    const plan = before?.plan ?? defaultPlan;
     storeSettings(cluster, {
       name,
       id,
@@ -167,8 +180,9 @@ export async function addTarget(
       url: location.url,
       repositoryId,
       addedAt,
-      plan: removed?.plan ?? { ...plan, keep: extendedRule(plan.keep, snapshots, hostOf(cluster)) },
+      plan: planFor(replaced?.plan, removed?.plan, snapshots, hostOf(cluster)),
     });
+    if (replaced !== undefined) retireRepository(cluster, replaced);
     if (removed !== undefined) removedEntry.remove(cluster.document, repositoryId);
   }
   return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created };
@@ -179,12 +193,19 @@ export async function removeTarget(
   name: string,
   call: Pick<Call, "cluster" | "ceph" | "signal">,
 ): Promise<void> {
-  const { id, repositoryId, plan, state } = targetNamed(call.cluster, name);
-  await removeSecrets(call, id);
-  const { document } = call.cluster;
+  const target = targetNamed(call.cluster, name);
+  await removeSecrets(call, target.id);
+  retireRepository(call.cluster, target);
+  settingsEntry.remove(call.cluster.document, name);
+}
+
+/** Removes what a target knew about its repository, except what is needed if the repository is added again. */
+function retireRepository(
+  { document }: Pick<WritesDocument, "document">,
+  { id, repositoryId, plan, state }: Target,
+): void {
   const checks = { damage: state.damage, passedChecks: state.passedChecks };
   if (repositoryId !== undefined) removedEntry.put(document, { plan, checks }, repositoryId);
-  settingsEntry.remove(document, name);
   runnerEntry.remove(document, id);
   stateEntry.remove(document, id);
 }

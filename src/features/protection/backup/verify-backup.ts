@@ -1,31 +1,72 @@
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { join } from "node:path";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { chooseBackup, type Entry, readCatalog, type Sample, sample } from "./catalog.ts";
 import type { VerifyResult } from "./contract.ts";
 import { helperCommand } from "./helper.ts";
 import type { Repository } from "./repository.ts";
+import type { Target } from "./stored-targets.ts";
 
-/** A check reads one of this many parts of the stored data, and the next check reads the next part. */
-const parts = 10;
+/** A check reads one part of the stored data, and the next check reads the next part. restic allows at most 256 parts. */
+const partCounts = [10, 16, 32, 64, 128, 256] as const;
+/** restic's default size of the files in which it stores data. */
+const packBytes = 16 * 2 ** 20;
+const largestDownloadBytes = 10 * 2 ** 30;
+const longestDownloadSeconds = 4 * 3600;
 const mostSamples = 20;
+const reopenTimeoutMs = 45_000;
 
 export interface VerifyWork {
   readonly repository: Repository;
   readonly host: string;
   /** The number of earlier checks, or `all`. */
   readonly part: number | "all";
+  /** How much stored data one part should hold; null or absent if reading costs nothing. */
+  readonly budgetBytes?: number | null;
   readonly report: (percent: number, step: string) => void;
 }
 
+/** How much stored data one check may download from a target. */
+export function checkBudget({ kind, plan }: Pick<Target, "kind" | "plan">): number | null {
+  if (kind === "directory") return null;
+  return Math.min(
+    largestDownloadBytes,
+    (plan.limit_bytes ?? Number.POSITIVE_INFINITY) * longestDownloadSeconds,
+  );
+}
+
+/** The number of parts changes only when the repository doubles, so that successive checks read different data. */
+async function countParts(repository: Repository, budgetBytes: number | null): Promise<number> {
+  if (budgetBytes === null) return partCounts[0];
+  let bytes = 0;
+  const onOutput = (): void => {
+    bytes += packBytes;
+  };
+  await repository.run({ argv: repository.restic("--no-lock", "list", "packs") }, { onOutput });
+  return partCounts.find((count) => bytes / count <= budgetBytes) ?? Math.max(...partCounts);
+}
+
 /** Has restic check the repository, and restores and compares samples of the newest backup. Throws BACKUP_DAMAGED. */
-export async function verifyBackup({ repository, host, part, report }: VerifyWork): Promise<VerifyResult> {
+export async function verifyBackup({
+  repository,
+  host,
+  part,
+  budgetBytes = null,
+  report,
+}: VerifyWork): Promise<VerifyResult> {
   report(0, `opening ${repository.url}`);
   const snapshots = await repository.snapshots();
   const { id } = chooseBackup(snapshots, { id: undefined, ownHost: host, isEverything: false });
+  const parts = await countParts(repository, part === "all" ? null : budgetBytes);
   try {
-    report(5, part === "all" ? "reading all stored data" : "reading a tenth of the stored data");
+    report(5, part === "all" ? "reading all stored data" : `reading 1/${parts} of the stored data`);
     const subset = part === "all" ? "--read-data" : `--read-data-subset=${(part % parts) + 1}/${parts}`;
     // Only the runner deletes data, and never during its own check. A lost member's stale lock could block a new lock.
-    await repository.read(["check", subset]);
+    // The check fills a cache of its own, which is deleted with the work directory even if restic is killed.
+    const cache = `--cache-dir=${join(repository.workDirectory, "cache")}`;
+    await repository.run(
+      { argv: repository.restic("--no-lock", cache, "check", subset) },
+      { stopsWhenInterrupted: true },
+    );
     const { entries } = await readCatalog(repository, id);
     const missing = entries.find(
       (entry) => !entry.removed && !snapshots.some((one) => one.id === entry.snapshot),
@@ -46,10 +87,29 @@ export async function verifyBackup({ repository, host, part, report }: VerifyWor
     }
     return { id, samples: chosen.length, read: part === "all" ? "all" : `1/${parts}` };
   } catch (error) {
-    // A restic that was killed, for example for lack of memory, has found nothing.
-    if (!isMicrocephError(error, "PROGRAM_FAILED") || error.data.exitCode !== 1) throw error;
-    throw new MicrocephError("BACKUP_DAMAGED", `restic found errors: ${messageOf(error)}`, { cause: error });
+    if (!isMicrocephError(error) || ["BACKUP_DAMAGED", "CANCELLED"].includes(error.code)) throw error;
+    const damage = await damageFound(repository);
+    if (damage !== undefined)
+      throw new MicrocephError("BACKUP_DAMAGED", `restic found errors: ${damage}`, { cause: error });
+    throw new MicrocephError(error.code, error.message, {
+      cause: error,
+      data: { ...error.data, wasDownloading: true },
+      hint: "The backup could not be checked, and no damage was found. Remove the cause, and run `microceph backup verify` again.",
+    });
   }
+}
+
+/** restic calls a repository damaged whenever it cannot read a file, so its complaints have to decide. */
+async function damageFound(repository: Repository): Promise<string | undefined> {
+  const { findings } = repository;
+  if (findings.has("corrupt")) return findings.get("corrupt");
+  if (!findings.has("missing")) return findings.has("interrupted") ? undefined : findings.get("unexplained");
+  const missing = findings.get("missing");
+  // Every file is missing from a disk that was unplugged.
+  return repository.read(["cat", "config"], reopenTimeoutMs).then(
+    () => missing,
+    () => undefined,
+  );
 }
 
 async function compareSample(repository: Repository, entry: Entry, expected: Sample): Promise<void> {

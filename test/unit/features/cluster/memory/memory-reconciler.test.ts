@@ -1,5 +1,6 @@
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { BudgetedDaemon } from "../../../../../src/ceph/plan/memory-budget.ts";
 import type { UnitState, UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
 import { MemoryReconciler } from "../../../../../src/features/cluster/memory/memory-reconciler.ts";
 import { handle } from "../../../../../src/ids/ids.ts";
@@ -15,11 +16,13 @@ function gateway(state: UnitState): UnitStatus {
 function start(
   units: UnitStatus[],
   memory?: MemoryFacts,
+  programs: BudgetedDaemon[] = [],
 ): { reconciler: MemoryReconciler; reports: MemoryFacts[] } {
   const reports: MemoryFacts[] = [];
   const runner = { list: async () => [...units], onChange: () => () => undefined };
   const reconciler = new MemoryReconciler({
     kinds: registeredKinds,
+    memoryUse: () => programs,
     settings: { runner: "systemd" },
     log: pino({ level: "silent" }),
     cluster: {
@@ -59,4 +62,11 @@ it("remembers the operator's value of a stopped daemon across a restart", async 
     daemons,
   });
   expect((await reconciler.reconcile())?.daemons).toEqual(daemons);
+});
+
+it("plans memory for a program that is not a unit", async () => {
+  const without = await start([]).reconciler.reconcile();
+  const facts = await start([], undefined, [{ type: "backup", fixedBytes: 2 ** 30 }]).reconciler.reconcile();
+  expect(facts?.daemons).toEqual([{ type: "backup", count: 1, bytes: 2 ** 30, source: "estimate" }]);
+  expect(facts?.plannedBytes).toBe((without?.plannedBytes ?? 0) + 2 ** 30);
 });

@@ -183,3 +183,12 @@ describe("the conditions of a target", () => {
     ]);
   });
 });
+
+it("waits longer before each repetition of a check whose download was interrupted", () => {
+  const checked = { verifyAttemptedAt: iso("02T03:00"), lastVerify: { at: iso("02T04:00"), error: "cap" } };
+  const plan = { ...defaultPlan, every_seconds: null };
+  const due = (interruptedChecks: number, now: string): string | null =>
+    dueOperation(target({ ...succeeded("02T02:00"), ...checked, interruptedChecks }, plan), at(now));
+  expect([due(1, "02T04:30"), due(3, "02T18:00"), due(3, "02T19:00")]).toEqual(["verify", null, "verify"]);
+  expect(due(30, "09T03:00")).toBe("verify");
+});

@@ -1,0 +1,25 @@
+import { type BudgetedDaemon, mib } from "../../../ceph/plan/memory-budget.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { targetsIn } from "./stored-targets.ts";
+
+const tib = 2 ** 40;
+const defaultCopies = 3;
+const baseBytes = 256 * mib;
+/** restic holds an index of about a million chunks per TiB in memory, at 64 bytes each, and twice that while it prunes. */
+const bytesPerTib = 192 * mib;
+
+/** The memory that this member sets aside for restic. Each of its targets counts, because they back up concurrently. */
+export function resticMemory(
+  cluster: Pick<MemberContext, "self" | "document" | "cephView">,
+): BudgetedDaemon[] {
+  // Whole TiB keep the published budget from changing with every write.
+  const storedTib = Math.round((cluster.cephView.health?.usage.usedBytes ?? 0) / defaultCopies / tib);
+  return targetsIn(cluster)
+    .filter(({ runner }) => runner === cluster.self)
+    .map(() => ({ type: "backup", fixedBytes: baseBytes + storedTib * bytesPerTib }));
+}
+
+/** Makes a command and its children yield the processor and the disks, and be killed first when memory runs out. */
+export function expendable(argv: readonly string[]): string[] {
+  return ["nice", "-n", "10", "ionice", "-t", "-c", "2", "-n", "7", "choom", "-n", "1000", "--", ...argv];
+}

@@ -1,0 +1,261 @@
+import { randomBytes } from "node:crypto";
+import { existsSync, globSync, readFileSync, rmSync, statfsSync, statSync } from "node:fs";
+import { chmod, cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { getPriority, tmpdir } from "node:os";
+import { join } from "node:path";
+import { execaSync } from "execa";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestContext, vi } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import * as disk from "../../../../../src/features/protection/backup/backup-disk.ts";
+import * as helper from "../../../../../src/features/protection/backup/helper.ts";
+import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
+import { type BackupSource, makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
+import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
+import { asFullTarget, isFinalRefusal } from "../../../../../src/features/protection/backup/restic-errors.ts";
+import { defaultPlan, targetsIn } from "../../../../../src/features/protection/backup/stored-targets.ts";
+import { addTarget, changePlan } from "../../../../../src/features/protection/backup/targets.ts";
+import { checkBudget, verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
+import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { type Refusal, serveBucket } from "../../../../support/s3-mock.ts";
+
+const host = "ours";
+const { signal } = new AbortController();
+const typed = "Grüße aus Köln 2026";
+const misread = Buffer.from(typed, "latin1").toString();
+const capMessage = "Cannot download file, download bandwidth or transaction (Class B) cap exceeded.";
+
+describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic", { timeout: 60_000 }, () => {
+  let base: string;
+  let original: string;
+
+  function use<T>(url: string, work: (repository: Repository) => Promise<T>, state = "state"): Promise<T> {
+    const kind = url.startsWith("s3:") ? "s3" : "directory";
+    const secrets = { passphrase: misread, access_key: "access", secret_key: "hidden", region: "us-east-1" };
+    return Repository.use({ location: { kind, url }, secrets, directory: join(base, state), signal }, work);
+  }
+  const check = (url: string, state?: string): Promise<unknown> =>
+    use(url, (repository) => verifyBackup({ repository, host, part: "all", report() {} }), state);
+  const write = (url: string): Promise<void> =>
+    use(url, (one) => one.run({ argv: one.restic("backup", "--stdin") }, { input: "new" }));
+
+  /** A copy of the repository, and its largest file, which holds data and no directories. */
+  async function copy(): Promise<{ directory: string; pack: string }> {
+    const directory = await mkdtemp(join(base, "copy-"));
+    await cp(original, directory, { recursive: true });
+    const [pack = ""] = globSync(`${directory}/data/*/*`).sort((a, b) => statSync(b).size - statSync(a).size);
+    await chmod(pack, 0o600);
+    return { directory, pack };
+  }
+
+  async function mount({ skip }: TestContext, name: string, ...args: string[]): Promise<string> {
+    const point = join(base, name);
+    await mkdir(point);
+    if (execaSync("mount", ["-n", ...args, point], { reject: false }).failed) skip("this user cannot mount");
+    onTestFinished(() => void execaSync("umount", ["-n", point]));
+    return point;
+  }
+
+  beforeAll(async () => {
+    base = await mkdtemp(join(tmpdir(), "target-faults-"));
+    original = join(base, "repository");
+    await use(original, (one) => one.create());
+    await use(original, (one) => replaceWithCheapKey(one, misread));
+    await writeFile(join(base, "file"), randomBytes(100_000));
+    const source: BackupSource = {
+      source: "fs:a",
+      definition: { kind: "fs", name: "a" },
+      save: async ({ repository, restic, onMessage }) => {
+        await repository.run({ argv: [...restic, "file"] }, { cwd: base, onMessage });
+        return { path: "/file", samples: [] };
+      },
+    };
+    const inventory = {
+      sources: [source],
+      users: [],
+      s3Users: [],
+      failures: [],
+      absent: absentFileSystems([], []),
+    };
+    await use(original, (repository) =>
+      makeBackup({
+        ...{ repository, host, clusterName: "home", keep: "7d", resumed: null, now: Date.now, signal },
+        ...{ retried: null, mayLackFiles: true, stageBytes: 2 ** 30, onInterim() {} },
+        inventory: async () => inventory,
+        remember() {},
+        report() {},
+        async confirm() {},
+      }),
+    );
+  }, 120_000);
+  afterAll(() => rm(base, { recursive: true, force: true }));
+
+  it.for([
+    [{ status: 403, code: "AccessDenied", message: capMessage }, "download limit is reached"],
+    [{ status: 403, code: "CapExceeded", message: capMessage }, "download limit is reached"],
+    [{ status: 403, code: "AccessDenied", message: "Der Tarif ist aufgebraucht" }, "Der Tarif"],
+  ] as const)("does not take a refused download for damage: %j", async ([refusal, cause]) => {
+    const { directory, pack } = await copy();
+    using bucket = await serveBucket(directory, (_, key) =>
+      key !== "" && pack.endsWith(key) ? refusal : null,
+    );
+    await expect(check(bucket.url)).rejects.toMatchObject({
+      code: expect.not.stringMatching("DAMAGED"),
+      message: expect.stringContaining(cause),
+      data: { wasDownloading: true },
+    });
+  });
+
+  it.for([
+    ["a changed byte", (pack: string) => writeFile(pack, readFileSync(pack).fill(0, 500, 510))],
+    ["a truncated file", (pack: string) => writeFile(pack, readFileSync(pack).subarray(0, 500))],
+    ["a missing file", (pack: string) => rm(pack)],
+    [
+      "a missing index",
+      (pack: string) => Promise.all(globSync(join(pack, "../../../index/*")).map((one) => rm(one))),
+    ],
+  ] as const)("reports %s as damage", async ([, damage]) => {
+    const { directory, pack } = await copy();
+    await damage(pack);
+    await expect(check(directory)).rejects.toMatchObject({ code: "BACKUP_DAMAGED" });
+  });
+
+  it("checks without a cache on a nearly full system disk, and names a full one", async (context) => {
+    const state = await mount(context, "full", "-t", "tmpfs", "-o", "size=1m", "state");
+    await writeFile(join(state, "filler"), Buffer.alloc(2 ** 20));
+    expect(await check(original, "full")).toMatchObject({ read: "all" });
+    const { directory } = await copy();
+    await expect(
+      use(directory, (one) => one.run({ argv: one.restic("backup", "--stdin") }, { input: "new" }), "full"),
+    ).rejects.toThrow("system disk is full");
+  });
+
+  it("gives up cached files while it runs, to leave the monitor a tenth of the disk", async (context) => {
+    const state = await mount(context, "small", "-t", "tmpfs", "-o", "size=1m", "state");
+    const watch = async (repository: Repository): Promise<void> => {
+      const data = join(repository.workDirectory, "cache/check/repository/data/aa");
+      await mkdir(data, { recursive: true });
+      for (const digit of "0123456789")
+        await writeFile(join(data, digit.repeat(64)), Buffer.alloc(96 * 1024));
+      await vi.waitUntil(() => statfsSync(state).bavail >= statfsSync(state).blocks / 10, 10_000);
+      expect(existsSync(join(data, "9".repeat(64)))).toBe(true);
+    };
+    await use(original, watch, "small");
+  });
+
+  it("names a read-only disk at once, and still checks it", async (context) => {
+    const point = await mount(context, "read-only", "-o", "bind,ro", original);
+    await expect(write(point)).rejects.toMatchObject({
+      code: "BACKUP_TARGET_UNREACHABLE",
+      message: expect.stringContaining("The backup disk is read-only"),
+    });
+    expect(await check(point)).toMatchObject({ read: "all" });
+  });
+
+  it.for<Refusal>([
+    { status: 403, code: "QuotaExceeded", message: "" },
+    { status: 400, code: "XMinioAdminBucketQuotaExceeded", message: "Bucket quota exceeded" },
+  ])("takes $code for a full target at once", async (refusal) => {
+    using bucket = await serveBucket(original, (method) =>
+      ["PUT", "DELETE"].includes(method) ? refusal : null,
+    );
+    expect(await write(bucket.url).catch((error: unknown) => asFullTarget(error, bucket.url))).toMatchObject({
+      code: "BACKUP_TARGET_FULL",
+      message: expect.stringMatching(/quota ?exceeded/i),
+    });
+  });
+
+  it("runs its programs at a low priority, as the first to be killed", async () => {
+    const lines: string[] = [];
+    const argv = ["sh", "-c", "nice; cat /proc/self/oom_score_adj; kill -KILL $$"];
+    const running = use(original, (one) => one.run({ argv }, { onOutput: (line) => lines.push(line) }));
+    await expect(running).rejects.toThrow("ran out of memory");
+    expect(lines).toEqual([String(Math.min(19, getPriority() + 10)), "1000"]);
+  });
+
+  it("reads a smaller part of a repository whose tenth exceeds the budget", async () => {
+    const packs = globSync(`${original}/data/*/*`).length;
+    const budgetBytes = (packs * 16 * 2 ** 20) / 50;
+    expect(
+      await use(original, (repository) =>
+        verifyBackup({ repository, host, part: 70, budgetBytes, report() {} }),
+      ),
+    ).toMatchObject({ read: "1/64" });
+  });
+
+  describe("target add", () => {
+    function cluster() {
+      // These repositories are on the system disk, and no test mounts CephFS.
+      const spies = [
+        vi.spyOn(disk, "requireBackupDisk").mockResolvedValue(async () => undefined),
+        vi.spyOn(helper, "requirePrograms").mockResolvedValue(),
+      ];
+      for (const spy of spies) onTestFinished(() => spy.mockRestore());
+      const self = `12D3KooW${"a".repeat(44)}`;
+      const services: Record<string, unknown> = {};
+      const member = partialMember({
+        self,
+        options: { cluster: { id: "12345678" } },
+        journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]) },
+        document: {
+          view: () => ({ services, labels: {}, nodes: {} }),
+          setService: (key, value) =>
+            value === null ? delete services[key] : Object.assign(services, { [key]: value }),
+        },
+      });
+      const ceph = {
+        setSecret: vi.fn(async (_key: string, _value: string) => undefined),
+        removeSecret: async () => undefined,
+      };
+      const daemon = { settings: { name: "n1", stateDir: base }, refresh: null, now: Date.now };
+      const call = { cluster: member, ceph, daemon, signal } as unknown as Parameters<typeof addTarget>[1];
+      const add = (url: string, passphrase = misread) => addTarget({ name: "usb", url, passphrase }, call);
+      return { member, ceph, add };
+    }
+
+    it("opens a repository with a misread passphrase from the paper copy, but creates none", async () => {
+      const { ceph, add } = cluster();
+      await expect(add(join(base, "new"))).rejects.toThrow("not valid UTF-8");
+      expect(existsSync(join(base, "new"))).toBe(false);
+      await add(original, typed);
+      const stored = Buffer.from(ceph.setSecret.mock.calls[0]?.[1] ?? "", "base64").toString();
+      expect(JSON.parse(stored)).toEqual({ passphrase: misread });
+    });
+
+    it("keeps the schedule when disks are swapped, even if a swap is interrupted", async () => {
+      const { member, ceph, add } = cluster();
+      const { directory } = await copy();
+      await add(directory);
+      changePlan(member, "usb", { at: "05:00", keep: "3y" });
+      rmSync(directory, { recursive: true });
+      await use(directory, (one) => one.create());
+      await use(directory, (one) => replaceWithCheapKey(one, misread));
+      ceph.setSecret.mockRejectedValueOnce(new MicrocephError("DEADLINE_EXCEEDED", "no answer"));
+      await expect(add(directory)).rejects.toThrow("no answer");
+      expect((await add(directory)).plan).toMatchObject({ at: "05:00", keep: "3y" });
+      changePlan(member, "usb", { every_seconds: 3600, keep: "7d" });
+      rmSync(directory, { recursive: true });
+      await cp(original, directory, { recursive: true });
+      expect((await add(directory)).plan).toMatchObject({ at: "05:00", every_seconds: 3600, keep: "7d,3y" });
+      expect(targetsIn(member)).toHaveLength(1);
+    });
+  });
+});
+
+it("budgets only the checks of a server, and less under a bandwidth limit", () => {
+  expect(checkBudget({ kind: "directory", plan: defaultPlan })).toBeNull();
+  expect(checkBudget({ kind: "s3", plan: defaultPlan })).toBe(10 * 2 ** 30);
+  expect(checkBudget({ kind: "sftp", plan: { ...defaultPlan, limit_bytes: 100_000 } })).toBe(1_440_000_000);
+});
+
+it.each([
+  ["812.5ms", 'sftp: "Failure" (SSH_FX_FAILURE)', false],
+  ["4.31s", 'sftp: "Failure" (SSH_FX_FAILURE)', true],
+  ["1m2.5s", 'sftp: "Failure" (SSH_FX_FAILURE)', true],
+  ["812.5ms", "write /mnt/nas/data/00/tmp: disk quota exceeded", true],
+  ["1m2.5s", "connection lost", false],
+])("stops restic's retries after a pause of %s for %s: %s", (pause, error, isFinal) => {
+  const complaint = `Save(<data/1>) returned error, retrying after ${pause}: ${error}`;
+  expect(isFinalRefusal("sftp:backup@nas:/srv", complaint)).toBe(isFinal);
+});
