@@ -175,6 +175,8 @@ export interface VoterContext {
   readonly generation: number;
   /** Why this voter runs without its etcd; null if its etcd is intact. */
   readonly lost: string | null;
+  /** Whether this member has given up a voter role that an open decision removes, so that its etcd never starts again. */
+  readonly hasGivenUp: boolean;
   /**
    * Why this voter's etcd cannot start until another version of etcd is installed; null if there is no such problem.
    */

@@ -9,7 +9,7 @@ import { JournalSync } from "../../state/journal/journal-sync.ts";
 import { EventRelay } from "../events/event-relay.ts";
 import { nodeSigner, nodeVerifier } from "../node-signature.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
-import { keyInUse } from "./cluster-facts.ts";
+import { hasLostVoterRole, keyInUse } from "./cluster-facts.ts";
 import { trustedSealKeyOf } from "./member-certificate.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
@@ -181,10 +181,17 @@ export function survivorOf(member: MemberContext, voter: Voter): Survivor {
     hasQuorum: () => member.quorum.report().ok,
     members: (): PeerId[] => [...journal.members().keys()],
     isGone: (peer) => member.isGone(peer),
+    leavingPartner: () => {
+      if (!voter.votes || !member.voters().includes(self) || recoveryRequestOf(member) !== null) return null;
+      const [other, third] = member.voters().filter((peer) => peer !== self);
+      const isLeaving = other !== undefined && hasLostVoterRole(journal.entries(), other);
+      return isLeaving && third === undefined ? other : null;
+    },
     generation: () => journal.head()?.generation ?? 1,
     ask: (peer, body, signal) => mesh.request(peer, methods.survivor, body, { deadlineMs: rpcMs, signal }),
     continueAlone: async ({ generation, lost, agreed, isStill }) => {
-      const remember = (): void => putRecoveryRequest(deps.store, { generation, lost: [lost], agreed });
+      const request = { generation, lost: lost === null ? [] : [lost], agreed };
+      const remember = (): void => putRecoveryRequest(deps.store, request);
       await voter.recover(generation, { isStill, remember });
       member.wake("recovery");
     },

@@ -64,10 +64,11 @@ export function recoveryPlanner(
     if (voter.generation < generation) return [];
     const body = { peer: self, generation, lost: [...lost] } as unknown as Json;
     const who = agreed === null ? "an operator declared" : `a majority of ${agreed} members declared`;
-    const cause =
-      lost.length === 0
+    const withoutLoss =
+      agreed === null
         ? "too many voters have lost their etcd data"
-        : `${who} ${counted(lost.length, "voter")} lost`;
+        : "etcd was interrupted while it removed the other voter";
+    const cause = lost.length === 0 ? withoutLoss : `${who} ${counted(lost.length, "voter")} lost`;
     const reason = request.fromCopy
       ? `an operator recovered ${handle} from a rollback`
       : `${cause}; ${handle} is now the only voter`;

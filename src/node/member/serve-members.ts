@@ -83,7 +83,8 @@ export function serveMembers(runtime: MemberContext): void {
   serve(methods.survivor, async (_from, body) => {
     const { lost, generation } = survivorRequest.parse(body);
     const known = runtime.journal.head()?.generation ?? 0;
-    const agrees = runtime.isGone(lost) && !runtime.quorum.report().ok && known <= generation;
+    const isLost = lost === runtime.self ? runtime.voter.hasGivenUp : runtime.isGone(lost);
+    const agrees = isLost && !runtime.quorum.report().ok && known <= generation;
     return { agrees };
   });
   serve(methods.monitorReport, () => ownMonitorReport(runtime));

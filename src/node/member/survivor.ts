@@ -22,6 +22,8 @@ export interface SurvivorDeps {
   readonly members: () => readonly PeerId[];
   /** Whether a member is unreachable for a reason other than maintenance. */
   readonly isGone: (peer: PeerId) => boolean;
+  /** If this node is one of two voters, and an open decision removes the other one, that voter; otherwise null. */
+  readonly leavingPartner: () => PeerId | null;
   /** The generation of the newest decision that this node has. */
   readonly generation: () => number;
   readonly ask: (peer: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
@@ -31,10 +33,11 @@ export interface SurvivorDeps {
    */
   readonly continueAlone: (spec: {
     readonly generation: number;
-    readonly lost: PeerId;
+    /** Null if the other voter is online, and has given up its role. */
+    readonly lost: PeerId | null;
     /** The number of members that agree, including this one. */
     readonly agreed: number;
-    readonly isStill: (etcd: OwnEtcd) => boolean;
+    readonly isStill?: (etcd: OwnEtcd) => boolean;
   }) => Promise<void>;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
@@ -51,13 +54,14 @@ export const goneMs = 30_000;
 /**
  * If one of exactly two voters is lost, lets the remaining voter continue alone, provided that this is safe. A cluster
  * that grows from one voter to three has two voters for a moment. Without this class, losing a voter at that moment
- * would leave the cluster without a quorum, although nearly all members are online.
+ * would leave the cluster without a quorum, although nearly all members are online. The same holds for a cluster that
+ * shrinks to one voter (see `#completeRemoval`).
  */
 export class Survivor extends Poller {
   protected readonly everyMs = 5_000;
   readonly #deps: SurvivorDeps;
   #ledTerm: number | null = null;
-  #gone: { readonly peer: PeerId; readonly since: number } | null = null;
+  #gone: { readonly peer: PeerId; readonly isOffline: boolean; readonly since: number } | null = null;
 
   constructor(deps: SurvivorDeps) {
     super();
@@ -74,7 +78,9 @@ export class Survivor extends Poller {
   }
 
   async #check(stopped: AbortSignal): Promise<void> {
-    const { self, isGone, members, now, log } = this.#deps;
+    const { self, isGone, members, log } = this.#deps;
+    const leaving = this.#deps.hasQuorum() ? null : this.#deps.leavingPartner();
+    if (leaving !== null && !isGone(leaving)) return this.#completeRemoval(leaving, stopped);
     // An etcd that is a learner or is still starting does not answer.
     const etcd = await this.#deps.etcd().catch(() => null);
     if (etcd?.leads) this.#ledTerm = etcd.term;
@@ -84,10 +90,10 @@ export class Survivor extends Poller {
       this.#gone = null;
       return;
     }
-    if (this.#gone?.peer !== lost) this.#gone = { peer: lost, since: now() };
-    if (now() - this.#gone.since < goneMs) return;
+    if (!this.#hasLasted(lost)) return;
     const all = members();
-    const agreeing = await this.#agreeing(all, lost, stopped);
+    const others = all.filter((peer) => peer !== self && peer !== lost);
+    const agreeing = await this.#agreeing(others, lost, stopped);
     if (!isAgreed(self, all, agreeing) || stopped.aborted) return;
     const agreed = agreeing.size + 1;
     log.warn(
@@ -100,9 +106,33 @@ export class Survivor extends Poller {
     this.#gone = null;
   }
 
-  async #agreeing(members: readonly PeerId[], lost: PeerId, stopped: AbortSignal): Promise<Set<PeerId>> {
-    const { self, ask, generation } = this.#deps;
-    const others = members.filter((peer) => peer !== self && peer !== lost);
+  /** Whether this voter has been waiting for the other voter for `goneMs`. The first call starts that time. */
+  #hasLasted(peer: PeerId): boolean {
+    const now = this.#deps.now();
+    const isOffline = this.#deps.isGone(peer);
+    if (this.#gone?.peer !== peer || this.#gone.isOffline !== isOffline)
+      this.#gone = { peer, isOffline, since: now };
+    return now - this.#gone.since >= goneMs;
+  }
+
+  /**
+   * Continues alone if the other voter confirms that it has applied its own removal, and has given up its etcd.
+   *
+   * etcd writes its commit index to disk only with the next entry. If it is killed right after it has removed the other
+   * of two voters, it forgets that the removal was committed, and waits for that voter forever. It does not answer
+   * clients meanwhile. This voter has every decision, because each one needed both voters.
+   */
+  async #completeRemoval(removed: PeerId, stopped: AbortSignal): Promise<void> {
+    const { generation, log } = this.#deps;
+    if (!this.#hasLasted(removed)) return;
+    if ((await this.#agreeing([removed], removed, stopped)).size === 0 || stopped.aborted) return;
+    log.warn({ removed }, "etcd has forgotten the removal of the other voter: this node continues alone");
+    await this.#deps.continueAlone({ generation: generation() + 1, lost: null, agreed: 2 });
+    this.#gone = null;
+  }
+
+  async #agreeing(others: readonly PeerId[], lost: PeerId, stopped: AbortSignal): Promise<Set<PeerId>> {
+    const { ask, generation } = this.#deps;
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(requestTimeoutMs)]);
     // A member of an earlier version does not support the request, and counts as not agreeing.
     const replies = await Promise.allSettled(

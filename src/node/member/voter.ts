@@ -75,6 +75,12 @@ export class Voter {
     return this.#refused;
   }
 
+  get hasGivenUp(): boolean {
+    const { deps, journal, self } = this.#runtime;
+    const isLeaving = this.#runtime.voters().includes(self) && hasLostVoterRole(journal.entries(), self);
+    return isLeaving && !this.votes && deps.store.get(recordKey) === undefined;
+  }
+
   get etcdFacts(): EtcdFacts | undefined {
     return this.#parts?.audit.facts;
   }
@@ -319,14 +325,17 @@ export class Voter {
    * generation. This method serves both a recovery by an operator and the automatic recovery in `survivor.ts`. After a
    * crash, a second call completes the recovery.
    *
-   * The automatic recovery passes two callbacks. `isStill` must return true once etcd is isolated from the other voter.
+   * The automatic recovery passes two callbacks. `isStill`, if given, must return true once etcd is isolated from the other voter.
    * `remember` runs in the transaction that stores the new voter record.
    *
    * Throws NOT_READY, without changing anything, if this node is not a voter or if `isStill` returns false.
    */
   async recover(
     generation: number,
-    survivor?: { readonly isStill: (etcd: OwnEtcd) => boolean; readonly remember: () => void },
+    survivor?: {
+      readonly isStill?: ((etcd: OwnEtcd) => boolean) | undefined;
+      readonly remember: () => void;
+    },
   ): Promise<void> {
     const { handle, self, deps } = this.#runtime;
     const { store } = deps;
@@ -343,9 +352,9 @@ export class Voter {
     };
     const made = this.#beginning.then(async () => {
       const isStill = await this.#stopParts(async (client) => {
-        return survivor === undefined || survivor.isStill(await ownEtcd(this.#runtime, client));
+        return survivor?.isStill === undefined || survivor.isStill(await ownEtcd(this.#runtime, client));
       });
-      if (survivor !== undefined && !isStill) return false;
+      if (survivor?.isStill !== undefined && !isStill) return false;
       // Store the new generation with the voter record. From then on, this voter never makes a decision in an earlier
       // generation, even after a restart.
       store.transaction(() => {

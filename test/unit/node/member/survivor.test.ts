@@ -12,7 +12,8 @@ import type { OwnEtcd } from "../../../../src/node/member/survivor-plan.ts";
 import { Voter } from "../../../../src/node/member/voter.ts";
 import { clientSocketName } from "../../../../src/state/etcd/etcd-arguments.ts";
 import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
-import { addLearner, promoteLearner } from "../../../../src/state/etcd/voters.ts";
+import { EtcdDirectory } from "../../../../src/state/etcd/etcd-directory.ts";
+import { addLearner, promoteLearner, removeMember } from "../../../../src/state/etcd/voters.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 import {
@@ -32,7 +33,7 @@ let etcd: OwnEtcd;
 let gone: Set<PeerId>;
 let agreeing: Set<PeerId>;
 let quorum: boolean;
-let alone: { generation: number; lost: PeerId; agreed: number }[];
+let alone: { generation: number; lost: PeerId | null; agreed: number }[];
 
 function survivor(change: Partial<SurvivorDeps> = {}): Survivor {
   return new Survivor({
@@ -41,6 +42,7 @@ function survivor(change: Partial<SurvivorDeps> = {}): Survivor {
     hasQuorum: () => quorum,
     members: () => [self, other, third, fourth],
     isGone: (peer) => gone.has(peer),
+    leavingPartner: () => null,
     generation: () => 4,
     ask: async (peer) => {
       if (!agreeing.has(peer)) throw new MicrocephError("NOT_FOUND", "an earlier version");
@@ -115,11 +117,43 @@ describe("the one that is left of two voters", () => {
   });
 });
 
+describe("the voter whose etcd has forgotten the removal of the other voter", () => {
+  async function waits(): Promise<void> {
+    const one = survivor({ leavingPartner: () => other });
+    await one.pollNow();
+    expect(alone).toEqual([]);
+    now += goneMs;
+    await one.pollNow();
+  }
+
+  beforeEach(() => {
+    etcd = { ...etcd, leads: false };
+    quorum = false;
+    agreeing = new Set([other]);
+  });
+
+  it("continues alone if the other voter has given up its etcd, and does not declare it lost", async () => {
+    await waits();
+    expect(alone).toEqual([{ generation: 5, lost: null, agreed: 2 }]);
+  });
+
+  it.each<[string, () => unknown]>([
+    ["only other members agree", () => (agreeing = new Set([third, fourth]))],
+    ["the other voter is offline", () => gone.add(other)],
+    ["there is a quorum", () => (quorum = true)],
+  ])("does not if %s", async (_why, change) => {
+    change();
+    await waits();
+    expect(alone).toEqual([]);
+  });
+});
+
 describe("with real etcd", () => {
-  const cluster = new EtcdCluster();
   const offered = new Map<string, TunnelOpener>();
-  const folder = mkdtempSync(join(tmpdir(), "microceph-survivor-"));
-  const store = LocalStore.open(join(folder, "state.db"));
+  const change = { deadlineMs: 20_000 };
+  let cluster: EtcdCluster;
+  let folder: string;
+  let store: LocalStore;
   let seat: Voter;
   let n2: EtcdHost;
   afterEach(async () => {
@@ -129,7 +163,11 @@ describe("with real etcd", () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("the lost voter is no member any more, and decisions can be made", { timeout: 60_000 }, async () => {
+  /** Starts n1 as a `Voter`, and adds n2 to its etcd. */
+  async function twoVoters(): Promise<EtcdClient> {
+    cluster = new EtcdCluster();
+    folder = mkdtempSync(join(tmpdir(), "microceph-survivor-"));
+    store = LocalStore.open(join(folder, "state.db"));
     const names = [self, other].map((peer, index) => ({ peer, handle: handle(`n${index + 1}`) }));
     const number = { generation: 1, revision: 1 };
     const entry = {
@@ -195,11 +233,36 @@ describe("with real etcd", () => {
     store.put("voter-seat", { mode: "new", members: [{ handle: "n1", peer: self }] });
     await seat.start();
     const client = new EtcdClient({ socketPath: join(cluster.root, "etcd", clientSocketName) });
-    const change = { deadlineMs: 20_000 };
     await addLearner(client, n2.handle, change);
     await n2.start("existing", names);
     await promoteLearner(client, n2.handle, change);
+    return client;
+  }
 
+  it("decisions can be made after a kill right after the removal", { timeout: 90_000 }, async () => {
+    const client = await twoVoters();
+    await removeMember(client, n2.handle, change);
+    expect(await new EtcdDirectory(join(cluster.root, "etcd")).killProcess()).toBe(true);
+    await n2.kill();
+    quorum = false;
+    agreeing = new Set([other]);
+    const one = survivor({
+      etcd: () => seat.etcd(),
+      leavingPartner: () => other,
+      continueAlone: ({ generation, isStill }) =>
+        seat.recover(generation, { isStill, remember: () => undefined }),
+    });
+    await one.pollNow();
+    now += goneMs;
+    await one.pollNow();
+    expect(seat.generation).toBe(5);
+    await client.txn({ compare: [], success: [{ do: "put", key: "/x", value: "1" }], failure: [] });
+    expect((await client.range("/x")).kvs).toHaveLength(1);
+    expect((await client.memberList(change)).map(({ name }) => name)).toEqual(["n1"]);
+  });
+
+  it("the lost voter is no member any more, and decisions can be made", { timeout: 60_000 }, async () => {
+    const client = await twoVoters();
     const remembered: string[] = [];
     const one = survivor({
       etcd: () => seat.etcd(),
