@@ -6,7 +6,11 @@ import { checkout } from "../../scripts/lab/layout.ts";
 import type { Connection } from "../../src/features/access/connect/contract.ts";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { AlertStatus } from "../../src/features/monitoring/alerts/contract.ts";
-import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
+import type {
+  BackupResult,
+  BackupRow,
+  RestoreResult,
+} from "../../src/features/protection/backup/contract.ts";
 import { hash32 } from "../../src/mesh/overlay/hash32.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
@@ -309,5 +313,24 @@ END
     expect(await host.json("snapshot policy list")).toMatchObject([{ keep: "24h,7d,4w,6mo" }]);
     expect(await host.target("usb")).toMatchObject({ url: repository, plan });
     expect(await host.inFiles("photos", "cat beach")).toContain("sand");
+  });
+
+  it("send alerts but no heartbeat, and keep what the owner has changed since", async () => {
+    await host.sh(`microceph account remove anna; microceph snapshot policy set photos --keep 48h,7d,4w,6mo
+      microceph backup target set usb --keep 1h`);
+    const { restored, access } = await restore("cluster --yes");
+    expect(restored.map(({ source }) => source).sort()).toEqual(["account:bert", "alert:hook"]);
+    expect(access).toMatchObject([{ source: "account:bert" }]);
+    expect([await names("account list"), await channels()]).toEqual([["bert"], ["hook"]]);
+    expect(await host.json("snapshot policy list")).toMatchObject([{ keep: "48h,7d,4w,6mo" }]);
+    expect(await host.target("usb")).toMatchObject({ plan: { keep: "1h" } });
+    expect(await host.sh("microceph alert test; cat /run/requests")).toContain("POST /secret-path");
+    expect(await restore("cluster --yes")).toMatchObject({ restored: [], access: [] });
+  });
+
+  it("let the new cluster back up beside the former cluster's backups", async () => {
+    await host.sh("microceph backup run");
+    const backups = await host.json<BackupRow[]>("backup list");
+    expect(backups.map(({ id, own }) => (own ? "own" : id))).toEqual(["own", currentBackup, releasedBackup]);
   });
 });
