@@ -190,6 +190,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
   it("backs up to S3 on a schedule, and refuses a wrong key and the cluster's own gateway", async () => {
     await host.sh("microceph enable rgw");
     const { keys, endpoints } = await host.json<S3User>("s3 user create nas");
+    await host.sh("microceph s3 bucket create nas --owner nas");
     const add = (secret: string | undefined, url: string | undefined): string =>
       `echo '${secret}' | microceph backup target add cloud s3:${url}/nas/repository --access-key ${keys[0]?.access_key}`;
     expect(await host.refusal(add(keys[0]?.secret_key, endpoints[0]))).toContain("own S3 gateway");
