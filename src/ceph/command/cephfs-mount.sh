@@ -20,6 +20,18 @@ fail() {
   exit 125
 }
 is_running() { kill -0 "$1" 2>/dev/null; }
+# Enters a directory below the current one. A client can replace any component of the path with a symbolic link, which
+# would lead to this host's files. Each step is checked afterwards, because a check before it could be outdated.
+enter() {
+  rest=$1/
+  while [ -n "$rest" ]; do
+    name=${rest%%/*} rest=${rest#*/} parent=$PWD
+    case $name in '' | .) continue ;; esac
+    if cd -P "./$name" 2>/dev/null && [ "$PWD" = "$parent/$name" ]; then continue; fi
+    [ -L "$parent/$name" ] || fail "the directory $1 does not exist in $root"
+    fail "$name in $root is a symbolic link instead of a directory; remove the link, and move the directory back"
+  done
+}
 last_log_line() { grep -v '^$' "$base/log" | tail -n 1; }
 
 command -v ceph-fuse >/dev/null || fail "ceph-fuse is not installed"
@@ -47,7 +59,11 @@ done
 
 # The program uses a bind mount of the FUSE mount. If ceph-fuse exits early, every access through the bind mount fails.
 # The FUSE mount point itself would instead look like an empty directory to the program.
-mount -n --bind "$base/root/$directory" "$base/files" 2>/dev/null || fail "the directory $directory does not exist in $root"
+(
+  cd -P "$base/root" || fail "$root is not a directory"
+  enter "$directory"
+  mount -n --no-canonicalize --bind . "$base/files" || fail "could not bind the directory $directory in $root"
+) || exit 125
 status=143
 if [ -z "$stopping" ]; then
   exec 3<&0

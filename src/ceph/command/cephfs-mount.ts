@@ -9,7 +9,7 @@ export interface CephFsDirectory {
   readonly fs: string;
   /** The absolute path that is mounted. */
   readonly root: string;
-  /** The directory, relative to `root`. It may lie in a snapshot, and must not lead through a symbolic link. */
+  /** The directory, relative to `root`. It may lie in a snapshot. A symbolic link in it fails the mount. */
   readonly directory: string;
 }
 
