@@ -137,11 +137,11 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     expect(await restoredAfterRestart()).toEqual(["bucket:copy"]);
   });
 
-  it("restores a snapshot whose ID restic has changed, and warns that it may be incomplete", async () => {
+  it("restores a snapshot whose ID restic has changed, after verifying that it is complete", async () => {
     await host.sh(`restic -r ${repository} tag --tag image:vms/disk --add changed`);
     expect(await host.json<RestoreResult>("backup restore image:vms/disk --as changed")).toMatchObject({
       restored: [{ to: "image:vms/changed" }],
-      skipped: [{ reason: expect.stringContaining("copied or repaired") }],
+      skipped: [],
     });
   });
 

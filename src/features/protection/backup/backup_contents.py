@@ -4,8 +4,8 @@ import hashlib
 import json
 import posixpath
 from collections.abc import Iterator
-from typing import Any
 
+from backup_stored import Node, nodes
 from backup_streams import Request, report, whole_output
 from snapshot_names import Naming
 from snapshot_space import pool_shortage, quota_shortage
@@ -15,8 +15,6 @@ HOLE_BYTES = 512 * 1024
 HOLE_ID = hashlib.sha256(bytes(HOLE_BYTES)).hexdigest()
 # Looking for holes costs one run of restic for each directory, so the holes of smaller files count as data.
 LARGE_FILE_BYTES = 16 * 1024 * 1024
-
-Node = dict[str, Any]
 
 
 class Contents:
@@ -76,8 +74,8 @@ class Contents:
     def _holes(self, directory: str, files: set[tuple[int, int]]) -> int:
         tree = f"{self._request['snapshot']}:{directory}"
         with whole_output([*self._request["restic"], "cat", "tree", tree]) as output:
-            nodes = json.loads(output.read() or "{}").get("nodes", [])
-        holes = {identity_of(node): (node.get("content") or []).count(HOLE_ID) for node in nodes}
+            entries = json.loads(output.read() or "{}").get("nodes", [])
+        holes = {identity_of(node): (node.get("content") or []).count(HOLE_ID) for node in entries}
         return HOLE_BYTES * sum(holes.get(file, 0) for file in files)
 
     def _entries(self, directory: str) -> dict[str, Node]:
@@ -92,8 +90,7 @@ class Contents:
         self._directories.update(listed)
 
     def _nodes(self, *arguments: str) -> Iterator[Node]:
-        with whole_output([*self._request["restic"], "ls", self._request["snapshot"], *arguments]) as output:
-            yield from (node for node in map(json.loads, output) if "path" in node)
+        return nodes(self._request, self._request["snapshot"], *arguments)
 
 
 def identity_of(node: Node) -> tuple[int, int]:

@@ -1,5 +1,6 @@
 """Saves and restores the files of a share or file system, which is mounted at the current directory."""
 
+import contextlib
 import fcntl
 import hashlib
 import itertools
@@ -9,16 +10,20 @@ import re
 import shutil
 
 from backup_contents import Contents
+from backup_file_sizes import mark_damaged, original_sizes
 from backup_placement import DIRECTORY, VOLUMES, changed_permissions, is_directory, is_vacant, lacks_anything, merge
 from backup_stages import stage_arguments
+from backup_stored import report_loss, stored_bytes
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
 from snapshot_names import Naming
-from snapshot_space import pool_of
+from snapshot_space import pool_of, quota_shortage
 
 SAMPLE_COUNT = 3
 # A sample is chosen among this many entries of a directory, so that a huge directory costs no time.
 LISTED_ENTRIES = 1000
+# A copy has failed for lack of space if less than this is free.
+LOW_SPACE_BYTES = 64 * 1024 * 1024
 IN_PLACE_STAGING = re.compile(re.escape(STAGING_PREFIX) + "[0-9a-f]{8}")
 
 
@@ -129,7 +134,26 @@ def move_in_place(tree: str, request: Request, naming: Naming) -> str:
 
 def staging_name(request: Request, in_place: bool) -> str:
     suffix = "" if in_place else "-" + hashlib.sha256(repr(request["path"]).encode()).hexdigest()[:8]
-    return STAGING_PREFIX + request["snapshot"] + suffix
+    return STAGING_PREFIX + request["recorded"] + suffix
+
+
+def discard_staging(name: str, descriptor: int, lock: int) -> None:
+    for tree in {"partial", "ready"}.intersection(os.listdir(descriptor)):
+        shutil.rmtree(tree, dir_fd=descriptor)
+    remove_staging(name, descriptor, lock)
+
+
+def discard_other_copies(staging: str) -> None:
+    """Removes the unfinished copies of the same path from other backups, unless a restore is using them."""
+    pattern = re.compile(IN_PLACE_STAGING.pattern + staging[staging.rindex("-") :])
+    for name in filter(pattern.fullmatch, os.listdir(".")):
+        if name != staging:
+            with contextlib.suppress(OSError):
+                discard_staging(name, *open_staging(name))
+
+
+def is_out_of_space(directory: int) -> bool:
+    return shutil.disk_usage(".").free < LOW_SPACE_BYTES or quota_shortage(directory, LOW_SPACE_BYTES) is not None
 
 
 def belongs_in_place(request: Request, contents: Contents) -> bool:
@@ -173,7 +197,18 @@ def fill(request: Request) -> None:
     if not in_place and not request["beside"]:
         report("result", directory=None)
         return
+    is_damaged = request["snapshot"] != request["recorded"] and stored_bytes(request) != request["bytes"]
+    expected = original_sizes(request) if is_damaged else None
+    name = request["name"]
+    if is_damaged and expected is None:
+        # Any file could have displaced contents, so none may appear under its original path.
+        if in_place and os.path.lexists(staging_name(request, True)):
+            discard_staging(staging_name(request, True), *open_staging(staging_name(request, True)))
+        in_place, name = False, f"{name}-unverified"
+        report_loss(request, [], is_exact=False)
     staging = staging_name(request, in_place)
+    if not in_place:
+        discard_other_copies(staging)
     paths = [] if request["path"] is None else contents.find(naming, request["path"])
     here = os.open(".", DIRECTORY)
     pool = pool_of([here])
@@ -197,16 +232,17 @@ def fill(request: Request) -> None:
             finish(start([*restore, "--target", f"{base}/partial"], pass_fds=[descriptor]))
             if not all(os.path.lexists(f"{base}/partial{path}") for path in paths):
                 raise FileNotFoundError(f"restic has not restored {request['path']}")
-        except (ProgramFailed, FileNotFoundError):
+        except (ProgramFailed, FileNotFoundError) as error:
             # The share's users could not delete a copy that has used up their space.
-            if not in_place:
-                shutil.rmtree("partial", dir_fd=descriptor)
-                remove_staging(staging, descriptor, lock)
+            if not in_place and (isinstance(error, FileNotFoundError) or is_out_of_space(here)):
+                discard_staging(staging, descriptor, lock)
             raise
+        if expected is not None:
+            report_loss(request, mark_damaged(f"{base}/partial", paths or [request["root"]], request["root"], expected))
         if in_place and request["shares"] is not None and pool is not None:
             set_subvolume_layouts(tree, pool)
     changed = changed_permissions(tree, request["shares"]) if in_place and os.path.lexists(tree) else []
-    report("result", directory="" if in_place else free_name(request["name"], naming), changed=changed)
+    report("result", directory="" if in_place else free_name(name, naming), changed=changed)
 
 
 def place(request: Request) -> None:

@@ -13,17 +13,23 @@ from typing import NoReturn
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "storage", "snapshots"))
 
 import backup_bucket
+import backup_bucket_rules
 import backup_contents
+import backup_file_sizes
 import backup_files
+import backup_image
 import backup_streams
 
 TASKS = {
     "digest": backup_streams.digest,
-    "pipe": backup_streams.pipe,
     "measure-stream": backup_contents.measure_stream,
     "save-files": backup_files.save,
     "fill-files": backup_files.fill,
     "place-files": backup_files.place,
+    "list-sizes": backup_file_sizes.list_sizes,
+    "export-image": backup_image.export_image,
+    "import-image": backup_image.import_image,
+    "restore-rules": backup_bucket_rules.restore_rules,
     "export-bucket": backup_bucket.export_bucket,
     "import-bucket": backup_bucket.import_bucket,
 }

@@ -72,16 +72,3 @@ def digest(request: Request) -> None:
         finish(process)
     process.kill()
     report("sample", **sample_of(data, request["path"]))
-
-
-def pipe(request: Request) -> None:
-    """Feeds the output of one program to another. The second one never sees the end of incomplete data."""
-    consumer = start(request["to"], stdin=subprocess.PIPE)
-    assert consumer.stdin is not None
-    progress = Progress()
-    with whole_output(request["from"]) as source:
-        while block := source.read(BLOCK_BYTES):
-            consumer.stdin.write(block)
-            progress.add(len(block))
-    consumer.stdin.close()
-    finish(consumer)

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
@@ -18,10 +18,13 @@ import { s3Kind } from "../../access/s3/kind.ts";
 import { adminTimeoutMs, isAdminBlocked, radosgwAdminOf } from "../../access/s3/radosgw-admin.ts";
 import { endpoints, s3UsersOf } from "../../access/s3/s3-users.ts";
 import { keyOf } from "../../access/s3/signed-put.ts";
-import { type DefinitionOf, type S3UserRecord, sample } from "./catalog.ts";
+import { bucketRules, type DefinitionOf, type S3UserRecord, sample } from "./catalog.ts";
+import { checksumFile, saveChecksums } from "./checksums.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
+import { recordedId, recordingLoss, storedRequest } from "./restore-damage.ts";
 import { createOwner, hasS3User, restoreS3User } from "./restore-users.ts";
+import { bucketPolicyText } from "./restored-access.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
 
 type Bucket = DefinitionOf<"bucket">;
@@ -32,6 +35,13 @@ const gatewayTimeoutMs = 180_000;
 /** Ceph creates its system users, such as the dashboard's, by itself. */
 const systemUser = z.object({ data: z.object({ system: z.union([z.literal(true), z.literal("true")]) }) });
 
+/**
+ * A bucket's owner cannot read an object that another user has uploaded, but a system user can. The first backup that is
+ * denied an object creates this user.
+ */
+const readerName = "microceph-backup";
+const exported = z.object({ sample, rules: bucketRules });
+
 const qualified = (tenant: string, name: string): string => (tenant === "" ? name : `${tenant}/${name}`);
 
 /**
@@ -41,6 +51,9 @@ const qualified = (tenant: string, name: string): string => (tenant === "" ? nam
 function restoreKey({ marker }: Pick<BucketStats, "marker">): string {
   return `microceph/backup/restoring/${marker}`;
 }
+
+/** The offset in the archive from which an unfinished restore continues. */
+const offsetKey = (key: string): string => `${key}/offset`;
 
 /** The prefix keeps the monitors' client from reading an ID of digits as a number. */
 const restoreMark = (snapshot: string): string => `snapshot ${snapshot}`;
@@ -78,32 +91,67 @@ export async function s3Inventory(work: S3Work): Promise<{ users: S3UserRecord[]
         quotaBytes: details.quota_bytes,
         quotaObjects: details.quota_objects,
       };
-      return bucketBackup(work, definition, stats);
+      return bucketBackup(
+        work,
+        definition,
+        stats,
+        users.some(({ name }) => name === readerName),
+      );
     });
   return { users: users.filter(({ metadata }) => !systemUser.safeParse(metadata).success), sources };
 }
 
 /** Ceph has no snapshots of buckets, so each object is stored as it is when its turn comes. */
-function bucketBackup(work: S3Work, definition: Bucket, stats: BucketStats): BackupSource {
+function bucketBackup(
+  work: S3Work,
+  definition: Bucket,
+  stats: BucketStats,
+  hasReader: boolean,
+): BackupSource {
   const path = `/${archiveFile}`;
   return {
     source: `bucket:${qualified(definition.tenant, definition.name)}`,
     definition,
     bytes: bucketDetails(stats).bytes,
-    save: async ({ repository, restic, onMessage }) => {
+    save: async (saving) => {
+      const { repository, restic, onMessage } = saving;
       if ((await work.ceph.secret(restoreKey(stats), { signal: work.signal })) !== undefined)
         throw new MicrocephError(
           "BACKUP_INCOMPLETE",
           "a restore of the bucket is unfinished; repeat the restore, or remove the bucket",
         );
-      const sampleFile = join(repository.workDirectory, "sample.json");
+      const resultFile = join(repository.workDirectory, "bucket.json");
+      const files = { path, result_file: resultFile, checksum_file: checksumFile(saving) };
       const access = await accessTo(work, definition.name, definition.owner.name);
-      const read = helperCommand("export-bucket", { ...access, path, sample_file: sampleFile });
-      const argv = [...restic, `--stdin-filename=${archiveFile}`, "--stdin-from-command", "--", ...read.argv];
-      await repository.run({ argv, env: read.env }, { onMessage });
-      return { path, samples: [sample.parse(JSON.parse(await readFile(sampleFile, "utf8")))] };
+      const store = async (withReader: boolean): Promise<void> => {
+        const reader = withReader && { reader: await readerAccess(work, definition) };
+        const read = helperCommand("export-bucket", { ...access, ...reader, ...files });
+        const argv = [
+          ...restic,
+          `--stdin-filename=${archiveFile}`,
+          "--stdin-from-command",
+          "--",
+          ...read.argv,
+        ];
+        await repository.run({ argv, env: read.env }, { onMessage });
+      };
+      await store(hasReader).catch((error: unknown) => {
+        if (hasReader || !messageOf(error).includes("the S3 gateway answered HTTP 403")) throw error;
+        return store(true);
+      });
+      await saveChecksums(saving);
+      const result = exported.parse(JSON.parse(await readFile(resultFile, "utf8")));
+      return { path, samples: [result.sample], bucketRules: result.rules };
     },
   };
+}
+
+async function readerAccess(work: S3Work, { tenant, name }: Bucket): Promise<Record<string, Json>> {
+  if (!(await s3UsersOf(work).list()).some((one) => one.name === readerName)) {
+    const user = [`--uid=${readerName}`, "--display-name=Reads objects for backups", "--system"];
+    await radosgwAdminOf(work)(["user", "create", ...user], adminTimeoutMs);
+  }
+  return accessTo(work, tenant === "" ? name : `${tenant}:${name}`, readerName);
 }
 
 /** A gateway is placed only once its pools can be written. Throws DEADLINE_EXCEEDED. */
@@ -136,7 +184,7 @@ export async function restoreBucket(
   restoring: Restoring,
   lostUsers: readonly S3UserRecord[],
 ): Promise<Outcome> {
-  const { work, repository, entry, resumed, remember, announce, onMessage } = restoring;
+  const { work, entry, resumed, remember } = restoring;
   const { ceph, signal } = work;
   const call = { deadlineMs: 30_000, signal };
   const tools = { run: radosgwAdminOf(work), users: s3UsersOf(work), signal };
@@ -151,7 +199,7 @@ export async function restoreBucket(
     const fullName = qualified(bucket.tenant, name);
     const existing = await findBucket(tools.run, fullName);
     const mark = existing && (await ceph.secret(restoreKey(existing), call));
-    if (mark !== undefined && mark !== restoreMark(entry.snapshot))
+    if (mark !== undefined && ![entry.snapshot, recordedId(restoring)].map(restoreMark).includes(mark))
       throw new MicrocephError(
         "NAME_TAKEN",
         `the bucket ${name} holds an unfinished restore of another backup; remove that bucket first`,
@@ -159,26 +207,113 @@ export async function restoreBucket(
     // A crash may have come between the creation of the bucket and its mark.
     const isUnused = existing?.owner === bucket.owner.name && bucketDetails(existing).objects === 0;
     if (existing !== undefined && mark === undefined && !isUnused) continue;
-    if (!(await hasS3User(bucket.owner.name, work))) {
-      const lost = lostUsers.find((one) => one.name === bucket.owner.name);
-      await (lost ? restoreS3User(lost, work, announce) : createOwner(bucket.owner.name, work, announce));
-    }
-    await createBucket(tools.users, { name, owner: bucket.owner.name }, signal);
+    await createWithOwner(bucket, name, restoring, lostUsers);
     const key = restoreKey(existing ?? (await existingBucket(tools.run, fullName)));
-    await ceph.setSecret(key, restoreMark(entry.snapshot), call);
-    const from = repository.restic("--no-lock", "dump", entry.snapshot, entry.path);
+    // The user may have emptied the bucket since the restore was interrupted.
+    if (isUnused || mark !== restoreMark(recordedId(restoring)))
+      await ceph.removeSecret(offsetKey(key), call);
+    await ceph.setSecret(key, restoreMark(recordedId(restoring)), call);
     const access = await accessTo(work, name, bucket.owner.name);
-    await repository.run(helperCommand("import-bucket", { ...access, from }), { onMessage });
+    await importObjects(access, offsetKey(key), restoring);
     // An empty bucket that the user created keeps its own settings.
-    if (existing === undefined || mark !== undefined)
+    const isNew = existing === undefined || mark !== undefined;
+    if (isNew)
       await configureBucket(tools, fullName, {
         quota_bytes: bucket.quotaBytes,
         quota_objects: bucket.quotaObjects,
         ...(bucket.versioning && { versioning: true }),
       });
+    await restoreRules(bucket, access, { name, isNew }, restoring);
+    await ceph.removeSecret(offsetKey(key), call);
     remember({ name: fullName });
     await ceph.removeSecret(key, call);
     return { to: `bucket:${fullName}` };
   }
   return { skipped: `the bucket ${names.at(-1)} already exists`, exists: true };
+}
+
+async function createWithOwner(
+  { owner }: Bucket,
+  name: string,
+  { work, announce }: Restoring,
+  lostUsers: readonly S3UserRecord[],
+): Promise<void> {
+  if (!(await hasS3User(owner.name, work))) {
+    const lost = lostUsers.find((one) => one.name === owner.name);
+    await (lost ? restoreS3User(lost, work, announce) : createOwner(owner.name, work, announce));
+  }
+  await createBucket(s3UsersOf(work), { name, owner: owner.name }, work.signal);
+}
+
+/** The offset is stored in the monitors' key store under `key`, so that a later job on any member can continue. */
+async function importObjects(access: Record<string, Json>, key: string, restoring: Restoring): Promise<void> {
+  const { ceph, signal } = restoring.work;
+  const call = { deadlineMs: 30_000, signal };
+  const offset = Number(/\d+$/.exec((await ceph.secret(key, call)) ?? "")?.[0] ?? 0);
+  const onMessage = recordingLoss(restoring);
+  let storing: Promise<unknown> = Promise.resolve();
+  await restoring.repository
+    .run(helperCommand("import-bucket", { ...storedRequest(restoring), ...access, offset, key: null }), {
+      onMessage: (message) => {
+        if (message.message_type !== "checkpoint") return onMessage(message);
+        // A lost checkpoint only makes the next run repeat some objects.
+        storing = storing.then(() => ceph.setSecret(key, `offset ${message.offset}`, call)).catch(() => {});
+      },
+    })
+    .finally(() => storing);
+}
+
+/** A policy names its bucket, so the policy of a copy has to name the copy. */
+function policyFor(name: string, original: string, policy: string): string {
+  const resource = /("arn:aws:s3:[^:"]*:[^:"]*:)([^"/\\]+)/g;
+  return policy.replace(resource, (all, prefix: string, bucket: string) =>
+    bucket === original ? prefix + name : all,
+  );
+}
+
+/** @param isNew false for an empty bucket that the user has created, which keeps its own settings */
+async function restoreRules(
+  bucket: Bucket,
+  access: Record<string, Json>,
+  { name, isNew }: { readonly name: string; readonly isNew: boolean },
+  { repository, entry, remember, announce }: Restoring,
+): Promise<void> {
+  const saved = entry.bucketRules;
+  const rules = { ...(isNew && saved) };
+  if (rules.policy !== undefined) {
+    rules.policy = policyFor(name, bucket.name, rules.policy);
+    announce(`bucket:${qualified(bucket.tenant, name)}`, bucketPolicyText(rules.policy));
+  }
+  const notes: string[] = [];
+  if (saved === undefined)
+    notes.push("this backup does not contain the bucket's policy, CORS and lifecycle rules");
+  else if (!isNew && Object.keys(saved).length > 0)
+    notes.push("the bucket existed, so its policy, CORS and lifecycle rules were not restored");
+  await repository.run(helperCommand("restore-rules", { ...access, rules }), {
+    onMessage: (message) => void notes.push(String(message.text)),
+  });
+  remember({ notes });
+}
+
+/**
+ * Restores one object beside its original, as `DIRECTORY/restored-DATE-TIME/NAME`, so that a policy for the directory
+ * still applies. A missing bucket gets a new name, because the object would keep a later restore from filling it.
+ */
+export async function restoreObject(
+  bucket: Bucket,
+  key: string,
+  restoring: Restoring,
+  lostUsers: readonly S3UserRecord[],
+): Promise<Outcome> {
+  const { work, repository, newName, copyName } = restoring;
+  await ensureGateway(work);
+  const original = await findBucket(radosgwAdminOf(work), qualified(bucket.tenant, bucket.name));
+  const isBeside = newName === undefined && original?.owner === bucket.owner.name;
+  const name = isBeside ? bucket.name : (candidateNames(bucket.name, restoring).at(-1) ?? bucket.name);
+  await createWithOwner(bucket, name, restoring, lostUsers);
+  const newKey = key.replace(/[^/]*$/, (last) => `${copyName}/${last}`);
+  const access = await accessTo(work, name, bucket.owner.name);
+  const request = { ...storedRequest(restoring), ...access, key, new_key: newKey };
+  await repository.run(helperCommand("import-bucket", request), { onMessage: recordingLoss(restoring) });
+  return { to: `bucket:${qualified(bucket.tenant, name)}/${newKey}` };
 }

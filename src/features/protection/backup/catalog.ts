@@ -47,6 +47,9 @@ export type DefinitionOf<Kind extends Definition["kind"]> = Extract<Definition, 
 export const sample = z.object({ path: z.string().startsWith("/"), bytes: z.int(), sha256: z.string() });
 export type Sample = z.output<typeof sample>;
 
+/** The documents that S3 returns for a bucket's policy, CORS rules and lifecycle rules, if the bucket has them. */
+export const bucketRules = z.partialRecord(z.enum(["policy", "cors", "lifecycle"]), z.string());
+
 export const entry = z.object({
   source: z.string(),
   definition,
@@ -58,6 +61,7 @@ export const entry = z.object({
   path: z.string().regex(/^\/\w[\w.-]*$/),
   bytes: z.number(),
   samples: z.array(sample),
+  bucketRules: bucketRules.exactOptional(),
   /** True once the source has been deleted or excluded. Its last copy is kept. */
   removed: z.boolean(),
   /** What the snapshot lacks. `keeps` is the tag by which retention finds the file's `backup`. */

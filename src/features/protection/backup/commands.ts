@@ -145,7 +145,10 @@ export const commands: CliCommand[] = [
         "name of a backup target, or the URL of a repository (default: the backup target, if there is exactly one)",
       )
       .option("--backup <id>", "backup to restore from (default: the newest)")
-      .option("--path <path>", "restore only this file or directory of a share or file system")
+      .option(
+        "--path <path>",
+        "restore only this file or directory of a share or file system, or this object of a bucket",
+      )
       .option("--as <name>", "restore the source under this new name")
       .option(
         "--yes",

@@ -101,7 +101,7 @@ export const restoreSelection = z.object({
   path: oneLine
     .max(4096)
     .optional()
-    .describe("restore only this file or directory of a share or file system"),
+    .describe("restore only this file or directory of a share or file system, or this object of a bucket"),
   as: oneLine
     .max(255)
     .optional()

@@ -18,6 +18,7 @@ import { writableBytes } from "../../storage/snapshots/restore-space.ts";
 import { type FileSource, filesIn, type SnapshotNode, shareSource } from "../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
+import { withFileSizes } from "./checksums.ts";
 import type { BackupSource } from "./make-backup.ts";
 import { restoreFiles, sharesIn } from "./restore-files.ts";
 import { refuseUnchosenKeys, shareAccessText } from "./restored-access.ts";
@@ -59,11 +60,11 @@ function saveFiles(
 }
 
 export function shareBackup(node: SnapshotNode, share: Share, owner: SnapshotOwner): BackupSource {
-  return {
+  return withFileSizes({
     source: `share:${share.name}`,
     definition: { kind: "share", settings: shareSettings.parse(share) },
     save: saveFiles(node, shareSource(share), [], owner),
-  };
+  });
 }
 
 function confinedFoldersOf(fs: string, clients: readonly ClientRecord[]): string[] {
@@ -80,12 +81,12 @@ export function fileSystemBackup(
 ): BackupSource {
   const excluded = shares.filter(({ fs }) => fs === name).map(({ path }) => dirname(path).slice(1));
   const confinedFolders = confinedFoldersOf(name, clients);
-  return {
+  return withFileSizes({
     source: `fs:${name}`,
     definition: { kind: "fs", name, ...(confinedFolders.length > 0 && { confinedFolders }) },
     // The manager is deleting what is in `_deleting`.
     save: saveFiles(node, fileSystemSource(name), [...excluded, "volumes/_deleting"], owner),
-  };
+  });
 }
 
 /** @param isServed whether the directory is in use, as opposed to one that an interrupted restore may have filled */

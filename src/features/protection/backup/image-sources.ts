@@ -2,7 +2,6 @@ import { z } from "zod";
 import { tolerate } from "../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
@@ -12,9 +11,11 @@ import { shortage, writableBytes } from "../../storage/snapshots/restore-space.t
 import { hasImage, type ReachesSources } from "../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
+import { checksumFile, saveChecksums } from "./checksums.ts";
 import { confirmFrozen, frozenState } from "./frozen-image.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource, Saving } from "./make-backup.ts";
+import { recordedId, recordingLoss, storedRequest } from "./restore-damage.ts";
 import { shortageError } from "./restore-files.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
@@ -25,10 +26,9 @@ type Image = DefinitionOf<"image">;
 const imageFile = "disk.img";
 /** A restored image has this name until it is complete. A restore from a snapshot uses the same prefix. */
 const partialPrefix = "microceph-restore-";
-/** Ceph takes 30 seconds to notice that a killed client no longer uses an image. */
-const staleWatchMs = 90_000;
+/** The key in an unfinished image's metadata that holds the offset from which its restore continues. */
+const progressKey = "microceph-restored-bytes";
 const listTimeoutMs = 120_000;
-const removalTimeoutMs = 3_600_000;
 
 const namespaces = z.array(z.object({ name: z.string() }));
 const poolSettings = z.array(z.object({ name: z.string(), value: z.string() }));
@@ -82,16 +82,19 @@ function imageBackup(
   const spec = `${target.pool}/${target.name}`;
   const path = `/${imageFile}`;
   const image = { ...target, target };
-  const saveFrom = async (from: string, { repository, restic, onMessage }: Saving) => {
+  const saveFrom = async (from: string, saving: Saving) => {
+    const { repository, restic, onMessage } = saving;
     if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
       throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
     // Recording the time of the access is a write, which would wait in a full pool.
     const options = [...adminConnection(node.deps.paths), "--rbd_atime_update_interval=0"];
     const read = ["rbd", ...options, "export", "--no-progress", from, "-"];
     const sample = await sampleOf(repository, read, path);
+    const copy = helperCommand("export-image", { from: read, checksum_file: checksumFile(saving) });
     // Unlike a pipe, this makes restic store nothing if the export fails.
-    const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...read];
-    await repository.run({ argv }, { onMessage });
+    const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...copy.argv];
+    await repository.run({ argv, env: copy.env }, { onMessage });
+    await saveChecksums(saving);
     return { path, samples: [sample] };
   };
   return {
@@ -118,7 +121,8 @@ function imageBackup(
 }
 
 /** Throws RESTORE_REFUSED if the image, without its holes, does not fit into the pool that would store its data. */
-async function requireSpace({ pool, name }: Image, { work, repository, entry }: Restoring): Promise<void> {
+async function requireSpace({ pool, name }: Image, restoring: Restoring): Promise<void> {
+  const { work, repository } = restoring;
   const { daemon, cluster, signal } = work;
   const settings = await CephProgram.own(cluster.deps.cephNode.deps.paths).json(
     "rbd",
@@ -129,10 +133,7 @@ async function requireSpace({ pool, name }: Image, { work, repository, entry }: 
     (one) => one.name === "rbd_default_data_pool",
   )?.value;
   const request = {
-    restic: repository.restic("--no-lock"),
-    snapshot: entry.snapshot,
-    root: entry.path,
-    bytes: entry.bytes,
+    ...storedRequest(restoring),
     pool: dataPool || pool,
     writable: await writableBytes(daemon, signal),
   };
@@ -148,7 +149,7 @@ async function requireSpace({ pool, name }: Image, { work, repository, entry }: 
 
 /** The image gets its name only when it is complete, and Ceph refuses a name that is in use. */
 export async function restoreImage(image: Image, restoring: Restoring): Promise<Outcome> {
-  const { work, repository, entry, resumed, remember, onMessage } = restoring;
+  const { work, repository, resumed, remember } = restoring;
   const { cluster, ceph, signal } = work;
   const node = cluster.deps.cephNode;
   const rbd = CephProgram.own(node.deps.paths);
@@ -159,28 +160,35 @@ export async function restoreImage(image: Image, restoring: Restoring): Promise<
   if (image.namespace !== "")
     await rbd.text("rbd", ["namespace", "create", container], call).catch(tolerate("EEXIST"));
 
-  const partial = `${container}/${partialPrefix}${entry.snapshot}`;
+  const partialName = `${partialPrefix}${recordedId(restoring)}`;
+  const partial = `${container}/${partialName}`;
+  const finish = async (spec: string): Promise<Outcome> => {
+    await rbd.text("rbd", ["image-meta", "remove", spec, progressKey], call).catch(tolerate("ENOENT"));
+    return { to: `image:${spec}` };
+  };
   if (resumed.name !== undefined) {
     const isRenamed =
       !(await hasImage(node, partial, signal)) && (await hasImage(node, resumed.name, signal));
-    if (isRenamed) return { to: `image:${resumed.name}` };
+    if (isRenamed) return finish(resumed.name);
     remember({ name: undefined });
   }
   const specs = candidateNames(image.name, restoring).map((name) => `${container}/${name}`);
   for (const spec of specs) {
     if (await hasImage(node, spec, signal)) continue;
-    const remove = () =>
-      rbd.text("rbd", ["rm", "--no-progress", partial], { deadlineMs: removalTimeoutMs, signal });
-    const wait = { deadlineMs: staleWatchMs, intervalMs: 2_000, signal };
-    const removal = await whileRefused(["EBUSY"], remove, wait).catch(tolerate("ENOENT"));
-    // Ceph reports the space of an unfinished image as free only some time after its removal.
-    if (removal === undefined) await requireSpace(image, restoring);
-    const from = repository.restic("--no-lock", "dump", entry.snapshot, entry.path);
-    const to = ["rbd", ...adminConnection(node.deps.paths), "import", "--no-progress", "-", partial];
-    await repository.run(helperCommand("pipe", { from, to }), { onMessage });
+    if (!(await hasImage(node, partial, signal))) await requireSpace(image, restoring);
+    const { cephConf: conf, adminKeyring: keyring } = node.deps.paths;
+    const destination = { conf, keyring, pool: image.pool, namespace: image.namespace, name: partialName };
+    await repository.run(
+      helperCommand("import-image", {
+        ...storedRequest(restoring),
+        ...destination,
+        progress_key: progressKey,
+      }),
+      { onMessage: recordingLoss(restoring) },
+    );
     remember({ name: spec });
     await rbd.text("rbd", ["rename", partial, spec], call);
-    return { to: `image:${spec}` };
+    return finish(spec);
   }
   return { skipped: `the image ${specs.at(-1)} already exists`, exists: true };
 }

@@ -33,7 +33,7 @@ export interface Saving {
   readonly onMessage: (message: Message) => void;
 }
 
-export interface Saved extends Pick<Entry, "path" | "samples" | "unreadable"> {
+export interface Saved extends Pick<Entry, "path" | "samples" | "unreadable" | "bucketRules"> {
   /** The last path in the snapshot, if the snapshot is only a stage. */
   readonly stageEnd?: string;
 }

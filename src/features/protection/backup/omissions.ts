@@ -6,7 +6,7 @@ const omissions = {
   image:
     "A backup of an image omits its snapshots, features, striping, metadata, data pool, mirroring and link to a template. Its snapshot policy is restored only on a rebuilt cluster.",
   bucket:
-    "A backup of a bucket omits earlier versions, object lock, bucket policies, ACLs, tags, lifecycle and CORS rules, and the objects' times and ETags.",
+    "A backup of a bucket omits earlier versions, object lock, ACLs, tags, and the objects' owners, times and ETags.",
 };
 
 /** One sentence for each kind of source in the list. */

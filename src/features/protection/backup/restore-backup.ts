@@ -3,7 +3,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/mic
 import { formatBytes } from "../../../ids/byte-size.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { ensureGateway, restoreBucket } from "./bucket-sources.ts";
+import { ensureGateway, restoreBucket, restoreObject } from "./bucket-sources.ts";
 import {
   type Catalog,
   chooseBackup,
@@ -19,9 +19,11 @@ import { omissionsOf } from "./omissions.ts";
 import { recordRestoredShare } from "./protection.ts";
 import type { Repository, Secrets } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
+import { locateEntry } from "./restore-damage.ts";
 import { isUserSelected, relativePath, selectEntries } from "./restore-selection.ts";
 import { restoreS3User, restoreUser } from "./restore-users.ts";
 import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
+import type { Snapshot } from "./retention.ts";
 import { inOrder, planSettings } from "./setting-steps.ts";
 import { incompleteCopies } from "./unreadable-files.ts";
 
@@ -31,6 +33,7 @@ const restoreProgress = z.object({
   restored: z.array(z.object({ source: z.string(), to: z.string() })),
   skipped: z.array(z.object({ source: z.string(), reason: z.string(), exists: z.boolean().optional() })),
   access: z.array(z.object({ source: z.string(), text: z.string() })).default([]),
+  losses: z.array(z.string()).default([]),
   checkpoints: z.record(z.string(), checkpoint).default({}),
 });
 
@@ -47,7 +50,7 @@ interface Step {
 
 /**
  * Restores the selected sources, and never changes data that exists. A source that fails does not stop the others.
- * Throws BACKUP_INCOMPLETE at the end if any has failed.
+ * Throws BACKUP_INCOMPLETE at the end if any has failed, or has lost data in a repair of the repository.
  */
 export async function restoreBackup(
   repository: Repository,
@@ -62,9 +65,8 @@ export async function restoreBackup(
   const wanted = { id: resumed?.id ?? selection.id, ownHost, isEverything: selection.sources.length === 0 };
   const snapshots = await repository.snapshots();
   const { id, host } = chooseBackup(snapshots, wanted);
-  const stored = await readCatalog(repository, id);
-  const catalog = withCurrentIds(stored, snapshots);
-  const progress = resumed ?? { id, restored: [], skipped: [], access: [], checkpoints: {} };
+  const catalog = await readCatalog(repository, id);
+  const progress = resumed ?? { id, restored: [], skipped: [], access: [], losses: [], checkpoints: {} };
   // JSON leaves out the fields that are undefined.
   const store = (): void => work.remember(JSON.parse(JSON.stringify(progress)));
   store();
@@ -75,13 +77,19 @@ export async function restoreBackup(
   };
   const lostUsers = host === ownHost ? [] : catalog.s3Users;
   // The jobs of other features run as parts of this one, without its memory and its progress.
-  const data = stepsOf({ catalog, lostUsers }, selection, repository, {
+  const data = stepsOf({ catalog, lostUsers, snapshots }, selection, repository, {
     ...work,
     memory: null,
     remember() {},
     report() {},
   });
-  const backup = { id, catalog, isOwn: host === ownHost, repository, secrets };
+  const backup = {
+    id,
+    catalog: withCurrentIds(catalog, snapshots),
+    isOwn: host === ownHost,
+    repository,
+    secrets,
+  };
   const settings = await planSettings(backup, selection, work);
   const steps = inOrder(data, settings.steps);
   const failures: SourceFailure[] = [];
@@ -98,13 +106,21 @@ export async function restoreBackup(
       const outcome = await run(show, { resumed: progress.checkpoints[source] ?? {}, remember, announce });
       if ("to" in outcome) progress.restored.push({ source, to: outcome.to });
       else progress.skipped.push({ source, reason: outcome.skipped, exists: outcome.exists ?? false });
+      const { loss, notes = [] } = progress.checkpoints[source] ?? {};
+      if (loss !== undefined && "to" in outcome)
+        progress.losses.push(`${source} was restored to ${outcome.to}. ${loss}`);
+      progress.skipped.push(...notes.map((reason) => ({ source, reason })));
       delete progress.checkpoints[source];
       store();
     } catch (error) {
       signal.throwIfAborted();
       if (isMicrocephError(error) && concernsTarget(error)) {
         const details = { cause: error, data: error.data, hint: error.hint };
-        throw new MicrocephError(error.code, error.message + grantedText(progress), details);
+        throw new MicrocephError(
+          error.code,
+          [error.message + grantedText(progress), ...progress.losses].join(". "),
+          details,
+        );
       }
       failures.push({ source, error: messageOf(error) });
     }
@@ -112,31 +128,32 @@ export async function restoreBackup(
   if (failures.length > 0) {
     const done =
       progress.restored.length > 0 ? ` (${progress.restored.length} other sources were restored)` : "";
+    const lost = progress.losses.map((text) => ` ${text}`).join("");
     throw new MicrocephError(
       "BACKUP_INCOMPLETE",
       `could not restore ${failureText(failures)}${done}${grantedText(progress)}`,
       {
-        hint: "Correct the cause, and run the command again. If you gave --path, check its spelling; the path is relative to the share.",
+        hint: `Correct the cause, and run the command again for the failed sources with --backup ${id}, so that it continues. If you gave --path, check its spelling; the path is relative to the share.${lost}`,
       },
     );
   }
-  const rewritten = stored.entries
-    .filter(({ source }) => progress.restored.some((one) => one.source === source))
-    .filter(({ snapshot }) => !snapshots.some((one) => one.id === snapshot))
-    .map(({ source }) => ({
-      source,
-      reason:
-        "restic has copied or repaired this backup. If it was repaired, the damaged data is missing from what was restored",
-    }));
   const lacking = incompleteCopies(
     catalog.entries.filter(({ source }) => progress.restored.some((one) => one.source === source)),
   ).map(({ source, error }) => ({ source, reason: error }));
-  const skipped = [
-    ...progress.skipped,
-    ...rewritten,
-    ...lacking,
-    ...(wanted.isEverything ? gapsOf(catalog) : []),
-  ];
+  if (progress.losses.length > 0) {
+    const notes = [...progress.skipped.filter(({ exists }) => !exists), ...lacking].map(
+      ({ source, reason }) => `Note on ${source}: ${reason}.`,
+    );
+    const access = progress.access.map(({ source, text }) => `Access to ${source}: ${text}`);
+    const next =
+      "Everything else was restored. Another backup may still have the lost data; restore it with --backup ID.";
+    throw new MicrocephError(
+      "BACKUP_INCOMPLETE",
+      `a repair of the repository has removed data from the backup ${id}. ${progress.losses.join(" ")}`,
+      { hint: [next, ...notes, ...settings.omissions, ...access].join("\n") },
+    );
+  }
+  const skipped = [...progress.skipped, ...lacking, ...(wanted.isEverything ? gapsOf(catalog) : [])];
   const omissions =
     selection.path === undefined ? [...omissionsOf(progress.restored), ...settings.omissions] : [];
   return { id, at: catalog.at, omissions, restored: progress.restored, skipped, access: progress.access };
@@ -172,27 +189,35 @@ export function failureText(failures: readonly SourceFailure[]): string {
 }
 
 function stepsOf(
-  { catalog, lostUsers }: { readonly catalog: Catalog; readonly lostUsers: readonly S3UserRecord[] },
+  {
+    catalog,
+    lostUsers,
+    snapshots,
+  }: {
+    readonly catalog: Catalog;
+    readonly snapshots: readonly Snapshot[];
+    readonly lostUsers: readonly S3UserRecord[];
+  },
   selection: RestoreSelection,
   repository: Repository,
   work: CephWork,
 ): Step[] {
   const isNamed = selection.sources.length > 0;
   const entries = selectEntries(catalog, selection);
-  const path = selection.path === undefined ? undefined : relativePath(selection.path);
+  const { path } = selection;
   const restoreEntry = (entry: Entry): Step => ({
     source: entry.source,
-    run: (show, memory) =>
+    run: async (show, memory) =>
       restoreSource(
         {
           ...memory,
           work,
           repository,
-          entry,
+          ...(await locateEntry(repository, entry, snapshots)),
           isNamed,
           newName: selection.as,
           copyName: copyNameOf(entry, catalog),
-          path,
+          path: path === undefined || entry.definition.kind === "bucket" ? path : relativePath(path),
           onMessage: (message) => {
             const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
             if (counts === undefined) return;
@@ -261,7 +286,9 @@ async function restoreSource(
     case "image":
       return restoreImage(definition, restoring);
     case "bucket":
-      return restoreBucket(definition, restoring, lostUsers);
+      return restoring.path === undefined
+        ? restoreBucket(definition, restoring, lostUsers)
+        : restoreObject(definition, restoring.path, restoring, lostUsers);
     case "cluster":
       return {
         skipped: "the cluster's keys can be restored only with `microceph cluster restore`",

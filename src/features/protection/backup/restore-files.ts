@@ -13,6 +13,7 @@ import {
 import type { Target } from "../../storage/snapshots/target.ts";
 import { helperCommand } from "./helper.ts";
 import type { RunOptions } from "./repository.ts";
+import { recordingLoss, storedRequest } from "./restore-damage.ts";
 import { permissionsText } from "./restored-access.ts";
 import type { Restoring } from "./restoring.ts";
 
@@ -56,21 +57,14 @@ export function shortageError(lack: Shortage, target: Target): MicrocephError {
  * itself, or null if nothing was restored. Throws RESTORE_REFUSED if the files do not fit.
  */
 export async function restoreFiles(
-  {
-    repository,
-    entry,
-    path,
-    copyName,
-    resumed,
-    remember,
-    announce,
-    onMessage,
-  }: Omit<Restoring, "work" | "isNamed" | "newName">,
+  restoring: Omit<Restoring, "work" | "isNamed" | "newName">,
   { mayCopy, target, naming, writable, namespaces = {}, ...directory }: Destination,
 ): Promise<string | null> {
+  const { repository, path, copyName, resumed, remember, announce } = restoring;
+  const onMessage = recordingLoss(restoring);
   const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
     let result: unknown;
-    const shared = { snapshot: entry.snapshot, root: entry.path, path: path ?? null, name: copyName, naming };
+    const shared = { ...storedRequest(restoring), path: path ?? null, name: copyName, naming };
     await repository.run(helperCommand(task, { ...shared, shares: sharesIn(target), ...request }), {
       ...directory,
       onMessage: (message) => {
@@ -88,14 +82,7 @@ export async function restoreFiles(
     if (placed !== null) return placed;
     remember({ directory: undefined });
   }
-  const restic = repository.restic("--no-lock");
-  const chosen = await run("fill-files", {
-    restic,
-    bytes: entry.bytes,
-    writable,
-    namespaces,
-    beside: mayCopy,
-  });
+  const chosen = await run("fill-files", { writable, namespaces, beside: mayCopy });
   if (chosen === null) return null;
   remember({ directory: chosen });
   const placed = await run("place-files", { directory: chosen });

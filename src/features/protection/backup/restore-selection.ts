@@ -31,10 +31,10 @@ export function checkSelection({ sources, path, as }: RestoreSelection): void {
   if (source === undefined || others.length > 0 || source.endsWith("*"))
     throw usage("--path and --as need exactly one source, such as share:photos");
   const kind = source.split(":")[0] ?? "";
-  if (path !== undefined && kind !== "share" && kind !== "fs")
-    throw usage("--path applies only to a share or a file system");
+  if (path !== undefined && kind !== "share" && kind !== "fs" && kind !== "bucket")
+    throw usage("--path applies only to a share, a file system or a bucket");
   if (kind.endsWith("user")) throw usage("a user cannot be restored under another name; omit --as");
-  if (path !== undefined) relativePath(path);
+  if (path !== undefined && kind !== "bucket") relativePath(path);
   const problem = as === undefined ? undefined : nameRules[kind]?.safeParse(as).error?.issues[0]?.message;
   if (problem !== undefined) throw usage(`the name after --as is not valid: ${problem}`);
 }

@@ -1,5 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
+import { jsonIn } from "../../../ids/json.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { ClientRecord } from "../../access/connect/records.ts";
 import { narrowCommand } from "../../access/connect/share-access.ts";
@@ -104,6 +105,10 @@ export function s3KeysText(
   return keys.length === 0
     ? `The backup has no keys of the S3 user ${user}.${notes[rights]}`
     : `These keys of the S3 user ${user} work again: ${keys.join(", ")}.${notes[rights]}`;
+}
+
+export function bucketPolicyText(policy: string): string {
+  return `The bucket has the policy from the backup, which can admit other users or anyone: ${JSON.stringify(jsonIn(policy) ?? policy)}`;
 }
 
 export function newOwnerText(user: string): string {

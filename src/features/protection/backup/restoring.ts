@@ -14,6 +14,10 @@ export const checkpoint = z.object({
   directory: z.string().optional(),
   /** True once the restore has begun to create the share. */
   createsShare: z.boolean().optional(),
+  /** Sentences that name what a repair of the repository has removed from the source. */
+  loss: z.string().optional(),
+  /** What the user has to know about the restored source. */
+  notes: z.array(z.string()).optional(),
 });
 export type Checkpoint = z.output<typeof checkpoint>;
 
@@ -24,14 +28,24 @@ export type Announce = (source: string, text: string) => void;
 export interface Restoring {
   readonly work: CephWork;
   readonly repository: Repository;
+  /** The catalog's entry, with the ID of the snapshot to read. */
   readonly entry: Entry;
+  /** Present if restic has copied or repaired the snapshot. */
+  readonly rewritten?: {
+    /** The ID in the catalog. */
+    readonly recorded: string;
+    /** The same ID if that snapshot still exists. */
+    readonly original: string | null;
+    /** The snapshots with the source's checksums. */
+    readonly checksums: readonly string[];
+  };
   /** Whether the user named the source. Only then is a source that exists restored as a copy beside it. */
   readonly isNamed: boolean;
   /** The name that the user chose. It must be unused. */
   readonly newName: string | undefined;
   /** The name of a copy's directory, or the suffix of a copy's name, such as `restored-20261227-0200`. */
   readonly copyName: string;
-  /** The one file or directory to restore, relative to the source. */
+  /** The one file or directory to restore, relative to the source, or the key of one object. */
   readonly path: string | undefined;
   /** The checkpoint that an interrupted run of this job has stored for this source. */
   readonly resumed: Checkpoint;

@@ -32,6 +32,8 @@ export const tags = {
   identity: (random: string): string => `identity:${random}`,
   /** Takes a snapshot's identity tag, a catalog's number tag, or the ID of a snapshot that has no such tag. */
   uses: (snapshot: string): string => `uses:${snapshot}`,
+  /** Marks the snapshot with the checksums of the snapshot that has this identity tag. */
+  checksums: (identity: string): string => `checksums:${identity}`,
   /** restic separates tags with commas. */
   source: (source: string): string => source.replaceAll(",", "%2C"),
 } as const;
@@ -81,7 +83,7 @@ export function catalogsOf(snapshots: readonly Snapshot[]): Snapshot[] {
 }
 
 function isUsedBy(usersTags: ReadonlySet<string>, one: Snapshot): boolean {
-  return [one.id, ...one.tags].some((name) => usersTags.has(tags.uses(name)));
+  return [one.id, ...one.tags].some((name) => usersTags.has(tags.uses(name.replace(tags.checksums(""), ""))));
 }
 
 /** The catalogs in the order of `catalogsOf`, without the interim catalogs that have been replaced and are not used. */

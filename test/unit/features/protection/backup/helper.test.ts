@@ -4,8 +4,8 @@ import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { runProgram } from "../../../../../src/process/run-program.ts";
 
 describe.skipIf(!isInstalled("ceph"))("the backup helper", () => {
-  function pipe(from: string[], changed: Record<string, string> = {}): ReturnType<typeof runProgram> {
-    const { argv, env } = helperCommand("pipe", { from, to: ["cat"] });
+  function digest(command: string[], changed: Record<string, string> = {}): ReturnType<typeof runProgram> {
+    const { argv, env } = helperCommand("digest", { command, path: "/data" });
     return runProgram("setpriv", ["--pdeathsig", "KILL", ...argv], {
       deadlineMs: 60_000,
       env: { ...env, ...changed },
@@ -13,18 +13,18 @@ describe.skipIf(!isInstalled("ceph"))("the backup helper", () => {
   }
 
   it("prints only the task's output", async () => {
-    const { stdout, stderr } = await pipe(["echo", "data"]);
-    expect([stdout.split("\n").filter((line) => !line.startsWith("{")), stderr]).toEqual([["data"], ""]);
+    const { stdout, stderr } = await digest(["echo", "data"]);
+    expect([JSON.parse(stdout), stderr]).toMatchObject([{ message_type: "sample", bytes: 5 }, ""]);
   });
 
   it("ends with the exit code of a program that has failed", async () => {
-    await expect(pipe(["sh", "-c", "exit 11"])).rejects.toMatchObject({ data: { exitCode: 11 } });
+    await expect(digest(["sh", "-c", "exit 11"])).rejects.toMatchObject({ data: { exitCode: 11 } });
   });
 
   it.each([{ MICROCEPH_PYTHON_MODULE: "missing" }, { PYTHONPATH: "" }])(
     "fails if Python does not load it: %j",
     async (changed) => {
-      await expect(pipe(["true"], changed)).rejects.toMatchObject({ data: { exitCode: 2 } });
+      await expect(digest(["true"], changed)).rejects.toMatchObject({ data: { exitCode: 2 } });
     },
   );
 });
