@@ -1,10 +1,12 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import type { JobRecord } from "../../../node/jobs.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
 import { hostOf, readSecrets, removeSecrets, useRepository } from "./access.ts";
 import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./active-restores.ts";
 import type { Catalog } from "./catalog.ts";
+import { type Slicing, yieldingToBackups } from "./check-slices.ts";
 import { type BackupResult, type RestoreResult, restoreSelection, type VerifyResult } from "./contract.ts";
 import { deleteExpired } from "./delete-expired.ts";
 import { untilDeletionEnds } from "./deletion-lock.ts";
@@ -16,6 +18,7 @@ import { shareStates } from "./protection.ts";
 import { failureText, restoreBackup } from "./restore-backup.ts";
 import type { Snapshot } from "./retention.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
+import { type Target, targetNamed, type UnfinishedCheck } from "./stored-targets.ts";
 import { incompleteCopiesFormat } from "./unreadable-files.ts";
 import { checkBudget, verifyBackup } from "./verify-backup.ts";
 import { watched } from "./watched.ts";
@@ -124,33 +127,77 @@ export const verifyJob = defineJob({
   request: targetReference.extend({ all: z.boolean() }),
   needs: "ceph",
   cancellable: true,
-  run: (request, work) =>
-    operate("verify", request, work, async ({ target, repository, record }): Promise<VerifyResult> => {
-      const { damage, passedChecks, interruptedChecks = 0 } = target.state;
-      try {
-        const result = await verifyBackup({
-          repository,
-          host: hostOf(work.cluster),
-          part: request.all ? "all" : passedChecks,
-          budgetBytes: checkBudget(target),
-          report: work.report,
-        });
-        // One part could miss the damage, and must not end the incident.
-        record(() => ({
-          damage: request.all ? null : damage,
-          passedChecks: passedChecks + 1,
-          interruptedChecks: 0,
-        }));
-        return result;
-      } catch (error) {
-        if (isMicrocephError(error, "BACKUP_DAMAGED"))
-          record(() => ({ damage: error.message, interruptedChecks: 0 }));
-        else if (isMicrocephError(error) && error.data.wasDownloading === true)
-          record(() => ({ interruptedChecks: interruptedChecks + 1 }));
-        throw error;
-      }
-    }),
+  run: ({ all, ...reference }, work) =>
+    yieldingToBackups(
+      () => operate("verify", reference, work, (on) => check(on, work, all)),
+      async () => {
+        work.report(0, "paused for a backup");
+        const { jobs, events } = work.daemon;
+        const { id } = waitingBackup(work, reference) ?? jobs.join(backupJob.kind, reference);
+        while (jobs.get(id)?.state === "running") {
+          if (work.isCancelled?.()) throw new MicrocephError("CANCELLED", "the job was cancelled");
+          await events.next(work.signal, 1_000);
+        }
+      },
+    ),
 });
+
+/** A job on this member that backs up to the target, or waits for its turn to do so. */
+function waitingBackup({ daemon }: CephWork, { id }: Pick<Target, "id">): JobRecord | undefined {
+  return daemon.jobs
+    .list()
+    .find(
+      ({ kind, state, request }) =>
+        kind === backupJob.kind && state === "running" && targetReference.safeParse(request).data?.id === id,
+    );
+}
+
+async function check(
+  { target, repository, record, report }: OnTarget,
+  work: CephWork,
+  all: boolean,
+): Promise<VerifyResult> {
+  const now = (): number => work.daemon.now();
+  const extent = all ? "all" : "part";
+  const rememberSlices = (progress: UnfinishedCheck | undefined): void =>
+    record(({ unfinishedChecks: { [extent]: _, ...others } }) => ({
+      unfinishedChecks: { ...others, ...(progress && { [extent]: progress }) },
+    }));
+  const slicing: Slicing = {
+    resumed: target.state.unfinishedChecks[extent],
+    remember: rememberSlices,
+    shouldYield: () =>
+      waitingBackup(work, target) !== undefined ||
+      isRegularBackupDue(targetNamed(work.cluster, target.name, target.id), now()),
+    now,
+  };
+  const { damage, passedChecks, interruptedChecks = 0 } = target.state;
+  try {
+    const result = await verifyBackup({
+      repository,
+      host: hostOf(work.cluster),
+      part: all ? "all" : passedChecks,
+      budgetBytes: checkBudget(target),
+      slicing,
+      report,
+    });
+    // One part could miss the damage, and must not end the incident.
+    record(() => ({
+      damage: all ? null : damage,
+      passedChecks: passedChecks + 1,
+      interruptedChecks: 0,
+    }));
+    rememberSlices(undefined);
+    return result;
+  } catch (error) {
+    // The slices that were read before a repair say nothing about the repaired repository.
+    if (isMicrocephError(error, "BACKUP_DAMAGED"))
+      record(() => ({ damage: error.message, interruptedChecks: 0, unfinishedChecks: {} }));
+    else if (isMicrocephError(error) && error.data.wasDownloading === true)
+      record(() => ({ interruptedChecks: interruptedChecks + 1 }));
+    throw error;
+  }
+}
 
 export const restoreJob = defineJob({
   kind: "backup.restore",

@@ -171,6 +171,8 @@ export function backupConditions(
   } else if (
     firstStoredAt !== null &&
     advancing !== "verify" &&
+    // A check that has paused for a backup continues afterwards.
+    !Object.values(state.unfinishedChecks).some(({ at }) => now - pastTime(at, now) <= longestGraceMs) &&
     isOverdue(lastVerify?.at ?? firstStoredAt, plan.verify_every_seconds, now)
   ) {
     conditions.push(checkOverdue.raise(name));

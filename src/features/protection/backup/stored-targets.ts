@@ -34,6 +34,10 @@ const targetSettings = z.object({
 });
 export type TargetSettings = Omit<z.output<typeof targetSettings>, "plan"> & { readonly plan: BackupPlan };
 
+/** How many slices of a part of the data a check has read, and when it finished the last one. */
+const unfinishedCheck = z.object({ part: z.string(), slices: z.int(), done: z.int(), at: time });
+export type UnfinishedCheck = z.output<typeof unfinishedCheck>;
+
 const targetState = z.object({
   /** It stays set after a crash, so that the next runner continues the operation. */
   running: z
@@ -63,6 +67,8 @@ const targetState = z.object({
   /** When the last check began, even if it failed or was cancelled. */
   verifyAttemptedAt: time.nullable().default(null),
   lastVerify: outcome.nullable().default(null),
+  /** The progress of a check of `all` data, and of a check of one `part`. */
+  unfinishedChecks: z.record(z.string(), unfinishedCheck).default({}),
   /** The number of passed checks. It selects the part of the data that the next check reads. */
   passedChecks: z.int().default(0),
   /** The number of checks that were interrupted since a check last came to a result. */

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { chooseBackup, type Entry, readCatalog, type Sample, sample } from "./catalog.ts";
+import { readInSlices, type Slicing, storedBytes } from "./check-slices.ts";
 import type { VerifyResult } from "./contract.ts";
 import { helperCommand } from "./helper.ts";
 import type { Repository } from "./repository.ts";
@@ -8,8 +9,6 @@ import type { Target } from "./stored-targets.ts";
 
 /** A check reads one part of the stored data, and the next check reads the next part. restic allows at most 256 parts. */
 const partCounts = [10, 16, 32, 64, 128, 256] as const;
-/** restic's default size of the files in which it stores data. */
-const packBytes = 16 * 2 ** 20;
 const largestDownloadBytes = 10 * 2 ** 30;
 const longestDownloadSeconds = 4 * 3600;
 const mostSamples = 20;
@@ -22,6 +21,8 @@ export interface VerifyWork {
   readonly part: number | "all";
   /** How much stored data one part should hold; null or absent if reading costs nothing. */
   readonly budgetBytes?: number | null;
+  /** Absent if the check neither pauses nor resumes. */
+  readonly slicing?: Slicing;
   readonly report: (percent: number, step: string) => void;
 }
 
@@ -35,13 +36,8 @@ export function checkBudget({ kind, plan }: Pick<Target, "kind" | "plan">): numb
 }
 
 /** The number of parts changes only when the repository doubles, so that successive checks read different data. */
-async function countParts(repository: Repository, budgetBytes: number | null): Promise<number> {
+function countParts(bytes: number, budgetBytes: number | null): number {
   if (budgetBytes === null) return partCounts[0];
-  let bytes = 0;
-  const onOutput = (): void => {
-    bytes += packBytes;
-  };
-  await repository.run({ argv: repository.restic("--no-lock", "list", "packs") }, { onOutput });
   return partCounts.find((count) => bytes / count <= budgetBytes) ?? Math.max(...partCounts);
 }
 
@@ -51,21 +47,24 @@ export async function verifyBackup({
   host,
   part,
   budgetBytes = null,
+  slicing = { resumed: undefined, remember() {}, shouldYield: () => false, now: Date.now },
   report,
 }: VerifyWork): Promise<VerifyResult> {
   report(0, `opening ${repository.url}`);
   const snapshots = await repository.snapshots();
   const { id } = chooseBackup(snapshots, { id: undefined, ownHost: host, isEverything: false });
-  const parts = await countParts(repository, part === "all" ? null : budgetBytes);
+  const totalBytes = await storedBytes(repository);
+  const parts = part === "all" ? 1 : countParts(totalBytes, budgetBytes);
   try {
-    report(5, part === "all" ? "reading all stored data" : `reading 1/${parts} of the stored data`);
-    const subset = part === "all" ? "--read-data" : `--read-data-subset=${(part % parts) + 1}/${parts}`;
     // Only the runner deletes data, and never during its own check. A lost member's stale lock could block a new lock.
     // The check fills a cache of its own, which is deleted with the work directory even if restic is killed.
     const cache = `--cache-dir=${join(repository.workDirectory, "cache")}`;
-    await repository.run(
-      { argv: repository.restic("--no-lock", cache, "check", subset) },
-      { stopsWhenInterrupted: true },
+    const index = part === "all" ? 0 : part % parts;
+    await readInSlices({ index, parts, totalBytes }, slicing, report, (subset) =>
+      repository.run(
+        { argv: repository.restic("--no-lock", cache, "check", subset) },
+        { stopsWhenInterrupted: true },
+      ),
     );
     const { entries } = await readCatalog(repository, id);
     const missing = entries.find(

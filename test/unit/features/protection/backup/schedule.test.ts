@@ -141,6 +141,8 @@ describe("the conditions of a target", () => {
 
   it("does not call a check overdue while it advances", () => {
     const unchecked = { ...succeeded("20T02:00"), firstStoredAt: iso("02T02:00") };
+    const unfinishedChecks = { all: { part: "1/1", slices: 9, done: 1, at: iso("20T02:00") } };
+    expect(codes({ ...unchecked, unfinishedChecks }, "20T03:00")).toEqual([]);
     expect(codes({ ...unchecked, ...running("verify", "20T02:00") }, "20T03:00")).toEqual([]);
     expect(codes({ ...unchecked, ...running("verify", "18T02:00") }, "20T03:00")).toEqual([
       "BACKUP_CHECK_OVERDUE warning",
