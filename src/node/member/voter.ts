@@ -78,7 +78,8 @@ export class Voter {
   get hasGivenUp(): boolean {
     const { deps, journal, self } = this.#runtime;
     const isLeaving = this.#runtime.voters().includes(self) && hasLostVoterRole(journal.entries(), self);
-    return isLeaving && !this.votes && deps.store.get(recordKey) === undefined;
+    // If etcd exited before the removal reached this node's journal, the record remains and the data counts as lost.
+    return isLeaving && !this.votes && (this.lost !== null || deps.store.get(recordKey) === undefined);
   }
 
   get etcdFacts(): EtcdFacts | undefined {

@@ -148,6 +148,35 @@ describe("the voter whose etcd has forgotten the removal of the other voter", ()
   });
 });
 
+describe("the voter whose removal is still open", () => {
+  const record = { mode: "existing", members: [] };
+
+  it.each<[string, Record<string, unknown>, boolean]>([
+    ["has deleted its etcd", {}, true],
+    [
+      "set its etcd aside before it learned of the decision",
+      { "voter-seat": record, "voter-seat-lost": "removed" },
+      true,
+    ],
+    ["has not started its etcd yet", { "voter-seat": record }, false],
+  ])("knows whether it has given up if it %s", (_what, stored, hasGivenUp) => {
+    const number = { generation: 1, revision: 1 };
+    const removal = {
+      kind: kinds.voterOut,
+      body: { peer: other },
+      state: "open",
+      number,
+    } as unknown as Entry;
+    const runtime = partialMember({
+      self: other,
+      voters: () => [self, other],
+      journal: { entries: () => [removal] },
+      deps: { store: { get: (key: string) => stored[key] } as unknown as LocalStore },
+    });
+    expect(new Voter(runtime).hasGivenUp).toBe(hasGivenUp);
+  });
+});
+
 describe("with real etcd", () => {
   const offered = new Map<string, TunnelOpener>();
   const change = { deadlineMs: 20_000 };
