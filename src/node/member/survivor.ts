@@ -120,7 +120,8 @@ export class Survivor extends Poller {
    *
    * etcd writes its commit index to disk only with the next entry. If it is killed right after it has removed the other
    * of two voters, it forgets that the removal was committed, and waits for that voter forever. It does not answer
-   * clients meanwhile. This voter has every decision, because each one needed both voters.
+   * clients meanwhile. Each decision needed both voters, so this voter's log has them all. A decision that was committed
+   * together with the removal may be dropped, and is superseded by the new generation.
    */
   async #completeRemoval(removed: PeerId, stopped: AbortSignal): Promise<void> {
     const { generation, log } = this.#deps;
