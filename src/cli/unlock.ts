@@ -13,15 +13,17 @@ export function unlocked(bytes: Buffer, part: "certificate" | "key"): Buffer {
   const isBundle = isPkcs12(bytes);
   if (!isBundle && !(part === "key" && bytes.includes("ENCRYPTED"))) return bytes;
   const command = isBundle ? ["pkcs12", "-nodes"] : ["pkey"];
-  const given = firstLine(process.env[variable] ?? "");
-  const withoutPrompt = ["-passin", given === "" ? "pass:" : `env:${variable}`];
+  const whole = process.env[variable] ?? "";
+  const given = firstLine(whole);
   const { spawnSync } = process.getBuiltinModule("node:child_process");
-  for (const passphrase of process.getBuiltinModule("node:tty").isatty(0)
-    ? [withoutPrompt, []]
-    : [withoutPrompt]) {
-    const { status, stdout } = spawnSync("openssl", [...command, ...passphrase], {
+  // The script that sets the variable may have encrypted the key with all of it. Null stands for the prompt.
+  const attempts: (string | null)[] = [...new Set([given, whole])];
+  if (process.getBuiltinModule("node:tty").isatty(0)) attempts.push(null);
+  for (const passphrase of attempts) {
+    const source = passphrase === null ? [] : ["-passin", passphrase === "" ? "pass:" : `env:${variable}`];
+    const { status, stdout } = spawnSync("openssl", [...command, ...source], {
       input: bytes,
-      env: { ...process.env, [variable]: given },
+      env: { ...process.env, [variable]: passphrase ?? "" },
       timeout: promptTimeoutMs,
     });
     if (status === 0) return stdout;

@@ -1,6 +1,8 @@
+import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { unlocked } from "../../../src/cli/unlock.ts";
 import { hashPassword, verifyPassword } from "../../../src/features/admin/accounts/password-hash.ts";
 import { typedAndMisread } from "../../../src/ids/misread-text.ts";
 import { runServer } from "../api/running-server.ts";
@@ -37,6 +39,14 @@ it("takes neither a byte-order mark nor a carriage return from the environment",
   const io = new TestIo({ env: { MICROCEPH_PASSPHRASE: `\ufeff${typed}\r` } });
   await microceph(api.stateDir, "cluster backup /srv/one", io);
   expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase: typed });
+});
+
+it.for(["one line\r", "two\nlines"])("unlocks a key that the whole variable encrypts: %j", (passphrase) => {
+  vi.stubEnv("MICROCEPH_PASSPHRASE", passphrase);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { privateKey } = generateKeyPairSync("ed25519");
+  const key = privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase });
+  expect(unlocked(Buffer.from(key), "key").toString()).toContain("BEGIN PRIVATE KEY");
 });
 
 it("derives what an earlier version read, also where two bytes became one character", () => {
