@@ -49,7 +49,7 @@ const refusals: readonly Refusal[] = [
     url: /^sftp:/,
     text: /^Save\(.*SSH_FX_FAILURE/,
     isRetried: true,
-    longestPauseSeconds: 4,
+    longestPauseSeconds: 30,
     remedy:
       "The server refuses to store a file, and SFTP does not say why. Check whether the user's quota is exceeded, or the server's disk is read-only",
   },
@@ -116,6 +116,8 @@ const findings: readonly (readonly [Finding, RegExp])[] = [
     "missing",
     /(?:file|key|\w{8}:) does not exist|no such file or directory|input\/output error|file is too short|not found in (?:index|repository)/i,
   ],
+  // ext4 and XFS report their own corruption with the first two texts. SFTP has only "Failure" for a bad sector.
+  ["missing", /structure needs cleaning|: bad message|SSH_FX_FAILURE/],
   ["interrupted", /^(?:Load|List|Stat)\(|download error|circuit breaker open/],
   ["unexplained", /repository contains errors|cannot dump file|loading (?:tree|snapshot)/],
 ];

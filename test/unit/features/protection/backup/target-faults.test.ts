@@ -11,7 +11,11 @@ import * as helper from "../../../../../src/features/protection/backup/helper.ts
 import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
 import { type BackupSource, makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
-import { asFullTarget, isFinalRefusal } from "../../../../../src/features/protection/backup/restic-errors.ts";
+import {
+  asFullTarget,
+  findingOf,
+  isFinalRefusal,
+} from "../../../../../src/features/protection/backup/restic-errors.ts";
 import { defaultPlan, targetsIn } from "../../../../../src/features/protection/backup/stored-targets.ts";
 import { addTarget, changePlan } from "../../../../../src/features/protection/backup/targets.ts";
 import { checkBudget, verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
@@ -251,11 +255,21 @@ it("budgets only the checks of a server, and less under a bandwidth limit", () =
 
 it.each([
   ["812.5ms", 'sftp: "Failure" (SSH_FX_FAILURE)', false],
-  ["4.31s", 'sftp: "Failure" (SSH_FX_FAILURE)', true],
+  ["16.31s", 'sftp: "Failure" (SSH_FX_FAILURE)', false],
+  ["34.31s", 'sftp: "Failure" (SSH_FX_FAILURE)', true],
   ["1m2.5s", 'sftp: "Failure" (SSH_FX_FAILURE)', true],
   ["812.5ms", "write /mnt/nas/data/00/tmp: disk quota exceeded", true],
   ["1m2.5s", "connection lost", false],
 ])("stops restic's retries after a pause of %s for %s: %s", (pause, error, isFinal) => {
   const complaint = `Save(<data/1>) returned error, retrying after ${pause}: ${error}`;
   expect(isFinalRefusal("sftp:backup@nas:/srv", complaint)).toBe(isFinal);
+});
+
+it.each([
+  ['readFull: sftp: "Failure" (SSH_FX_FAILURE)', "missing"],
+  ["open /mnt/usb/data/00/00ab: structure needs cleaning", "missing"],
+  ["open /mnt/usb/data/00/00ab: bad message", "missing"],
+  ["connection lost", "interrupted"],
+])("tells an unreadable file from an interrupted download: %s", (error, finding) => {
+  expect(findingOf(`Load(<data/00ab>, 100, 0) failed: ${error}`, "/state/backup/")).toBe(finding);
 });
