@@ -167,9 +167,10 @@ function reusableEntries(
 ): Entry[] {
   const isFirst = catalogsOf(snapshots).every((one) => one.host !== host || isInterim(one));
   if (previous === undefined || !(isFirst || previous.at === retried)) return [];
-  return previous.entries.filter(
-    (one) => !one.removed && !previous.failures.some(({ source }) => matches(one.source, source)),
-  );
+  // The keys are small, and they or the passphrase that seals them may have changed since.
+  return previous.entries
+    .filter(({ definition }) => definition.kind !== "cluster")
+    .filter((one) => !one.removed && !previous.failures.some(({ source }) => matches(one.source, source)));
 }
 
 type Show = (fraction: number, detail: string) => void;

@@ -134,7 +134,7 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
   }, 120_000);
   afterAll(() => rm(base, { recursive: true, force: true }));
 
-  it("stores the keys first, and neither loses nor reads again what an interrupted first backup has finished", async () => {
+  it("stores the keys first in each attempt, and neither loses nor reads again the other finished sources", async () => {
     const host = "interrupted";
     await expect(backUp(host, [directory("a"), failing("b", outage), directory("cluster")])).rejects.toBe(
       outage,
@@ -144,12 +144,15 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
     expect(interim.failures).toMatchObject([{ source: "fs:b" }]);
     expect(await contents(interim, "/cluster/keys")).toBe("secret");
 
+    await write({ "cluster/keys": "sealed with a new passphrase" });
     const { id, catalog, snapshots } = await backUp(host, ["a", "b", "cluster"].map(directory));
-    expect(reads).toEqual(["b 1"]);
+    expect(await contents(catalog, "/cluster/keys")).toBe("sealed with a new passphrase");
+    expect(reads).toEqual(["cluster 1", "b 1"]);
     expect(catalog).toMatchObject({ at: interim.at, failures: [] });
     expect(backupsOf(snapshots).filter((one) => one.host === host)).toMatchObject([{ id }]);
     const expired = expiredSnapshots(snapshots, { host, keep: "1d", now: Date.now() });
-    expect(expired.map(({ tags }) => tags.includes("interim"))).toEqual([true, true]);
+    const kinds = expired.map(({ tags }) => tags.find((tag) => ["interim", "cluster"].includes(tag)));
+    expect(kinds).toEqual(["interim", "interim", "interim", "cluster"]);
   });
 
   it("retries only the source that failed, and reads every source in the next regular backup", async () => {
