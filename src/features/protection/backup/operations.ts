@@ -6,6 +6,7 @@ import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
 import type { Operation } from "./contract.ts";
 import type { Repository } from "./repository.ts";
 import { confirmRunner, isolationMs } from "./runner.ts";
+import { withEarlierProgress } from "./schedule.ts";
 import { changeState, type Target, type TargetState, targetNamed } from "./stored-targets.ts";
 import { watched } from "./watched.ts";
 
@@ -83,7 +84,8 @@ export function operate<T>(
     work.signal.throwIfAborted();
     const target = targetNamed(cluster, name, id);
     confirmRunner(cluster, target);
-    const running = { operation, node: cluster.self, job: work.id, since: time() };
+    const started = { operation, node: cluster.self, job: work.id, since: time() };
+    const running = withEarlierProgress(started, target.state);
     record(() => ({ ...atStart?.(target), running, [fields[operation].attempt]: running.since }));
     let publishedAt = daemon.steadyNow();
     const report: OnTarget["report"] = (percent, step) => {

@@ -115,6 +115,15 @@ function isOverdue(since: string, everySeconds: number | null, now: number): boo
   return now - pastTime(since, now) > everyMs + Math.min(everyMs, longestGraceMs);
 }
 
+/** A restart is no progress, or an operation that crashes again and again would never become overdue. */
+export function withEarlierProgress(
+  started: NonNullable<TargetState["running"]>,
+  { running }: Pick<TargetState, "running">,
+): NonNullable<TargetState["running"]> {
+  if (running === null || running.operation !== started.operation) return started;
+  return { ...started, progress: { at: running.progress?.at ?? running.since, step: "starting again" } };
+}
+
 /** The operation that is running, unless it has stalled for a day. */
 function advancingOperation({ running }: TargetState, now: number): Operation | null {
   if (running === null) return null;

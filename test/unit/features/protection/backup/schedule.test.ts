@@ -6,6 +6,7 @@ import {
   dueOperation,
   failedSourcesAfter,
   nextBackupAt,
+  withEarlierProgress,
 } from "../../../../../src/features/protection/backup/schedule.ts";
 import {
   defaultPlan,
@@ -137,6 +138,15 @@ describe("the conditions of a target", () => {
     expect(codes({ ...succeeded("02T02:00"), ...running("backup", "06T02:00") }, "06T03:00")).toEqual([
       "BACKUP_OVERDUE warning",
     ]);
+  });
+
+  it("calls a first backup overdue if it only starts again after each crash", () => {
+    let state = initialState;
+    for (const time of ["02T02:00", "03T02:00", "04T02:00"]) {
+      const started = { operation: "backup", node: "n1" as PeerId, job: "1", since: iso(time) } as const;
+      state = { ...state, running: withEarlierProgress(started, state) };
+    }
+    expect(codes(state, "04T03:00")).toEqual(["BACKUP_OVERDUE warning"]);
   });
 
   it("does not call a check overdue while it advances", () => {
