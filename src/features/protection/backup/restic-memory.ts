@@ -7,13 +7,17 @@ const defaultCopies = 3;
 const baseBytes = 256 * mib;
 /** restic holds an index of about a million chunks per TiB in memory, at 64 bytes each, and twice that while it prunes. */
 const bytesPerTib = 192 * mib;
+/** Each member's last reading of Ceph's usage. Without it, an outage would hand restic's memory to the OSDs. */
+const lastUsedBytes = new WeakMap<object, number>();
 
 /** The memory that this member sets aside for restic. Each of its targets counts, because they back up concurrently. */
 export function resticMemory(
   cluster: Pick<MemberContext, "self" | "document" | "cephView">,
 ): BudgetedDaemon[] {
+  const usedBytes = cluster.cephView.health?.usage.usedBytes ?? lastUsedBytes.get(cluster) ?? 0;
+  lastUsedBytes.set(cluster, usedBytes);
   // Whole TiB keep the published budget from changing with every write.
-  const storedTib = Math.round((cluster.cephView.health?.usage.usedBytes ?? 0) / defaultCopies / tib);
+  const storedTib = Math.round(usedBytes / defaultCopies / tib);
   return targetsIn(cluster)
     .filter(({ runner }) => runner === cluster.self)
     .map(() => ({ type: "backup", fixedBytes: baseBytes + storedTib * bytesPerTib }));
