@@ -79,6 +79,7 @@ const runtime = partialMember({
   document: { view: () => ({ labels: {}, nodes: {}, settings: {}, services: {}, removals: {} }) },
   quorum: { refresh: () => undefined, report: () => ({ ok: false }) },
   voters: () => votersOf(copy.entries()),
+  cephView: { health: null },
   reconcilers: { publishFacts: () => undefined },
   publishVoteLoss: () => undefined,
   wake: () => seat.wake(),
