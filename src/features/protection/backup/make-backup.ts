@@ -43,7 +43,7 @@ export interface BackupSource {
   readonly definition: Definition;
   /** The expected size, if restic cannot determine it. */
   readonly bytes?: number;
-  /** Runs restic, and throws if the snapshot lacks anything that the result does not declare. */
+  /** Runs restic. Throws if data is missing, unless the result lists it as unreadable or ends a stage. */
   save(saving: Saving): Promise<Saved>;
 }
 

@@ -29,7 +29,7 @@ export function recordRestoredShare(
     restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
 }
 
-/** Where the files of a share came from; undefined unless the present share of this name was filled from a backup. */
+/** The repository and the time of the backup from which this share was restored; undefined if it was not restored. */
 export function originOfShare(
   services: DesiredServices,
   name: string,
@@ -93,7 +93,7 @@ export async function stateFromRepository(
   };
 }
 
-/** When each share was last backed up to an undamaged target outside the cluster; nothing without a target. */
+/** The time of each share's last backup to an undamaged target outside the cluster. Empty if there is no target. */
 export function protectionOf(services: DesiredServices): { backups?: ShareProtection[] } {
   const targets = targetsOf(services);
   if (targets.length === 0) return {};

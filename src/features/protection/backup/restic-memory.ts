@@ -23,7 +23,7 @@ export function resticMemory(
     .map(() => ({ type: "backup", fixedBytes: baseBytes + storedTib * bytesPerTib }));
 }
 
-/** Makes a command and its children yield the processor and the disks, and be killed first when memory runs out. */
+/** Gives a command a low CPU and I/O priority. When memory runs out, the kernel kills that command first. */
 export function expendable(argv: readonly string[]): string[] {
   return ["nice", "-n", "10", "ionice", "-t", "-c", "2", "-n", "7", "choom", "-n", "1000", "--", ...argv];
 }
