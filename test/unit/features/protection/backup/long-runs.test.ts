@@ -26,7 +26,7 @@ import { Repository } from "../../../../../src/features/protection/backup/reposi
 import { backupsOf, expiredSnapshots } from "../../../../../src/features/protection/backup/retention.ts";
 import { saveDirectory } from "../../../../../src/features/protection/backup/save-directory.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 
 const { signal } = new AbortController();
 const outage = new MicrocephError("BACKUP_TARGET_UNREACHABLE", "the connection was lost");
@@ -129,8 +129,7 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
   beforeAll(async () => {
     base = await mkdtemp(join(tmpdir(), "long-backup-"));
     await write({ "cluster/keys": "secret", "a/note": "in a", "b/note": "in b" });
-    await use((repository) => repository.create());
-    await use((repository) => replaceWithCheapKey(repository, "runs"));
+    await use(({ url }) => createCheapRepository(url, "runs"));
   }, 120_000);
   afterAll(() => rm(base, { recursive: true, force: true }));
 

@@ -25,7 +25,7 @@ import type { Checkpoint } from "../../../../../src/features/protection/backup/r
 import { expiredSnapshots, type Snapshot } from "../../../../../src/features/protection/backup/retention.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { FakeS3 } from "../../../../support/fake-s3.ts";
 import { damageAndRepair } from "../../../../support/repaired-repository.ts";
 
@@ -182,8 +182,7 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
       }),
     ];
     await use(async (repository) => {
-      await repository.create();
-      await replaceWithCheapKey(repository, "secret");
+      await createCheapRepository(repository.url, "secret");
       const { catalog } = await makeBackup({
         repository,
         host: "ours",

@@ -10,7 +10,7 @@ import { Repository } from "../../../../../src/features/protection/backup/reposi
 import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
 import type { FileNaming } from "../../../../../src/features/storage/share-volumes/file-naming.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 
 const mib = 1024 ** 2;
 
@@ -48,8 +48,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
     shell(`mkdir -p 'files/Work [1]'; cd files; touch Note ._Note; cd Work*; touch Caf\u00e9 ._Caf\u00e9 Twin twin
       head -c 2M /dev/urandom >disk; truncate -s 40M disk; ln disk link`);
     const [snapshot] = await use(async (repository) => {
-      await repository.create();
-      await replaceWithCheapKey(repository, "p");
+      await createCheapRepository(repository.url, "p");
       await repository.run({ argv: repository.restic("backup", "files") }, { cwd: base });
       return repository.snapshots();
     });

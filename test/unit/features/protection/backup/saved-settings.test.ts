@@ -26,7 +26,7 @@ import type { CephWork } from "../../../../../src/node/define-job.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../../../src/node/saved-settings.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { Replica } from "../../../../../src/state/secret-store/replica.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { policyKey, shareKey } from "../../../../support/entry-keys.ts";
 import { MemoryStore } from "../../../../support/memory-store.ts";
 import { cluster, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
@@ -223,8 +223,7 @@ it.skipIf(!isInstalled("restic"))(
     await Repository.use(
       { location, secrets: { passphrase }, directory: base, signal },
       async (repository) => {
-        await repository.create();
-        await replaceWithCheapKey(repository, passphrase);
+        await createCheapRepository(repository.url, passphrase);
         await writeFile(
           join(base, "cluster.backup"),
           await seal(await pack(contents), passphrase, {}, 2 ** 14),

@@ -20,7 +20,7 @@ import { defaultPlan, targetsIn } from "../../../../../src/features/protection/b
 import { addTarget, changePlan } from "../../../../../src/features/protection/backup/targets.ts";
 import { checkBudget, verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { type Refusal, serveBucket } from "../../../../support/s3-mock.ts";
 
@@ -64,8 +64,7 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
   beforeAll(async () => {
     base = await mkdtemp(join(tmpdir(), "target-faults-"));
     original = join(base, "repository");
-    await use(original, (one) => one.create());
-    await use(original, (one) => replaceWithCheapKey(one, misread));
+    await createCheapRepository(original, misread);
     await writeFile(join(base, "file"), randomBytes(100_000));
     const source: BackupSource = {
       source: "fs:a",
@@ -233,8 +232,7 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
       await add(directory);
       changePlan(member, "usb", { at: "05:00", keep: "3y" });
       rmSync(directory, { recursive: true });
-      await use(directory, (one) => one.create());
-      await use(directory, (one) => replaceWithCheapKey(one, misread));
+      await createCheapRepository(directory, misread);
       ceph.setSecret.mockRejectedValueOnce(new MicrocephError("DEADLINE_EXCEEDED", "no answer"));
       await expect(add(directory)).rejects.toThrow("no answer");
       expect((await add(directory)).plan).toMatchObject({ at: "05:00", keep: "3y" });

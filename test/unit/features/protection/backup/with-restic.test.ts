@@ -21,7 +21,7 @@ import { backupsOf, beganAt, extendedRule } from "../../../../../src/features/pr
 import { saveDirectory } from "../../../../../src/features/protection/backup/save-directory.ts";
 import { verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository, replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
 import { damageFile, stateFiles } from "../../../../support/state-files.ts";
 
 const host = "ours";
@@ -146,8 +146,7 @@ describe.skipIf(!isInstalled("restic"))(
         await mkdir(join(base, name));
         await writeFile(join(base, name, "note"), `in ${name}`);
       }
-      await use((repository) => repository.create());
-      await use((repository) => replaceWithCheapKey(repository, "snapshot"));
+      await use(({ url }) => createCheapRepository(url, "snapshot"));
       first = await backUp(directory("a"), directory("b"));
     }, 120_000);
     afterAll(() => rm(base, { recursive: true, force: true }));
@@ -326,7 +325,12 @@ describe.skipIf(!isInstalled("restic"))(
             if (++writes === failingWrite) throw new Error("crashed");
             secrets = stored;
           },
-          open: (given, work) => use(work, given.passphrase),
+          open: async (given, work) => {
+            const result = await use(work, given.passphrase);
+            // If the work has added a key, the new passphrase must open that key before it is replaced.
+            await use((one) => replaceWithCheapKey(one, passphrase), passphrase);
+            return result;
+          },
         });
       };
       for (const [passphrase, write] of [
