@@ -85,7 +85,8 @@ export interface BackupWork {
   readonly stageBytes: number;
   /** Receives each catalog that is stored in the middle of the backup. */
   readonly onInterim: (catalog: Catalog) => void;
-  readonly report: (percent: number, step: string) => void;
+  /** `bytes` counts the finished sources, and what has been read of the current source. */
+  readonly report: (percent: number, step: string, bytes?: number) => void;
   /** Throws if this member may no longer write to the target. */
   readonly confirm: () => Promise<void>;
   readonly now: () => number;
@@ -173,7 +174,7 @@ function reusableEntries(
     .filter((one) => !one.removed && !previous.failures.some(({ source }) => matches(one.source, source)));
 }
 
-type Show = (fraction: number, detail: string) => void;
+type Show = (fraction: number, detail: string, bytes?: number) => void;
 
 /** One backup, from its first unfinished source to its last catalog. */
 class BackupRun {
@@ -221,8 +222,13 @@ class BackupRun {
     for (const one of [...this.#pending]) {
       const { source } = one;
       const index = count - this.#pending.length;
-      const show: Show = (fraction, detail) =>
-        report(Math.floor((95 * (index + fraction)) / count), `backing up ${source}${detail}`);
+      const finished = this.#entries.reduce((sum, { bytes }) => sum + bytes, 0);
+      const show: Show = (fraction, detail, done = 0) =>
+        report(
+          Math.floor((95 * (index + fraction)) / count),
+          `backing up ${source}${detail}`,
+          finished + done,
+        );
       let isSaved = false;
       try {
         show(0, "");
@@ -388,7 +394,7 @@ async function saveSource(
       shown = JSON.stringify(counts);
       const done = counts.bytes_done;
       const total = Math.max(one.bytes ?? counts.total_bytes, done, 1);
-      show(done / total, `: ${formatBytes(done)} of ${formatBytes(total)}${timeLeft(done, total)}`);
+      show(done / total, `: ${formatBytes(done)} of ${formatBytes(total)}${timeLeft(done, total)}`, done);
     },
   });
   const { snapshot_id: id, total_bytes_processed: bytes, data_added: addedBytes } = summaryOf(last);

@@ -6,7 +6,7 @@ import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
 import type { Operation } from "./contract.ts";
 import type { Repository } from "./repository.ts";
 import { confirmRunner, isolationMs } from "./runner.ts";
-import { withEarlierProgress } from "./schedule.ts";
+import { withEarlierProgress, withProgress } from "./schedule.ts";
 import { changeState, type Target, type TargetState, targetNamed } from "./stored-targets.ts";
 import { watched } from "./watched.ts";
 
@@ -24,8 +24,8 @@ export interface OnTarget {
   readonly signal: AbortSignal;
   /** Throws if this member may no longer write to the target. */
   readonly confirm: () => Promise<void>;
-  /** Reports that the operation has advanced, in its job and in the target's state. */
-  readonly report: CephWork["report"];
+  /** Reports that the operation has advanced, in its job and in the target's state. `bytes` is a backup's position. */
+  readonly report: (percent: number, step: string, bytes?: number) => void;
   /** Changes the target's state in the document. */
   readonly record: (change: (state: TargetState) => Partial<TargetState>) => void;
 }
@@ -69,8 +69,9 @@ export function operate<T>(
   const time = (): string => new Date(daemon.now()).toISOString();
   const record: OnTarget["record"] = (change) => changeState(cluster, id, change);
   const end = (error: string | null): void =>
-    record(() => ({
+    record(({ running }) => ({
       running: null,
+      ...(operation === "backup" && running && { lastBackupMs: daemon.now() - Date.parse(running.since) }),
       ...(error === null && { unreachable: null }),
       [fields[operation].outcome]: { at: time(), error },
     }));
@@ -88,12 +89,12 @@ export function operate<T>(
     const running = withEarlierProgress(started, target.state);
     record(() => ({ ...atStart?.(target), running, [fields[operation].attempt]: running.since }));
     let publishedAt = daemon.steadyNow();
-    const report: OnTarget["report"] = (percent, step) => {
+    const report: OnTarget["report"] = (percent, step, bytes) => {
       work.report(percent, step);
       if (daemon.steadyNow() - publishedAt < progressIntervalMs) return;
       publishedAt = daemon.steadyNow();
       try {
-        record(() => ({ running: { ...running, progress: { at: time(), step } } }));
+        record(() => ({ running: withProgress(running, { at: time(), step, bytes }) }));
       } catch (error) {
         daemon.log.warn({ error: messageOf(error) }, "could not publish the progress of a backup target");
       }

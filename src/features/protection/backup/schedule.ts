@@ -115,13 +115,40 @@ function isOverdue(since: string, everySeconds: number | null, now: number): boo
   return now - pastTime(since, now) > everyMs + Math.min(everyMs, longestGraceMs);
 }
 
+type Running = NonNullable<TargetState["running"]>;
+
 /** A restart is no progress, or an operation that crashes again and again would never become overdue. */
-export function withEarlierProgress(
-  started: NonNullable<TargetState["running"]>,
-  { running }: Pick<TargetState, "running">,
-): NonNullable<TargetState["running"]> {
+export function withEarlierProgress(started: Running, { running }: Pick<TargetState, "running">): Running {
   if (running === null || running.operation !== started.operation) return started;
-  return { ...started, progress: { at: running.progress?.at ?? running.since, step: "starting again" } };
+  const progress = { at: running.progress?.at ?? running.since, step: "starting again" };
+  return { ...running, ...started, progress };
+}
+
+/**
+ * Reading the same data again after a restart is no progress either.
+ * @param atStart the result of `withEarlierProgress` for this run
+ */
+export function withProgress(
+  atStart: Running,
+  { at, step, bytes }: { readonly at: string; readonly step: string; readonly bytes: number | undefined },
+): Running {
+  if (bytes !== undefined && bytes <= (atStart.furthestBytes ?? -1))
+    return { ...atStart, progress: { at: atStart.progress?.at ?? atStart.since, step } };
+  return { ...atStart, progress: { at, step }, ...(bytes !== undefined && { furthestBytes: bytes }) };
+}
+
+/**
+ * The time from which the delay of the next backup counts. No backup can start while the previous one runs, so its
+ * running time is excused, but not the pause before a retry.
+ */
+function backedUpAt({ lastSuccessAt, lastBackup, lastBackupMs, firstStoredAt }: TargetState): string | null {
+  if (lastSuccessAt === null || lastBackup?.error !== null) return lastSuccessAt;
+  if (lastBackupMs === undefined) return lastBackup.at;
+  const excused = Math.max(
+    Date.parse(lastSuccessAt) + lastBackupMs,
+    Date.parse(firstStoredAt ?? lastSuccessAt),
+  );
+  return new Date(Math.min(excused, Date.parse(lastBackup.at))).toISOString();
 }
 
 /** The operation that is running, unless it has stalled for a day. */
@@ -161,9 +188,7 @@ export function backupConditions(
     conditions.push(backupFailed.raise({ name, at: lastBackup.at, error: lastBackup.error }));
   const advancing = isStopped ? null : advancingOperation(state, now);
   const isFirstBackupAdvancing = advancing === "backup" && firstStoredAt === null;
-  // No backup can start while the previous one runs, so the delay counts from the end of that one.
-  const backedUpAt = lastSuccessAt !== null && lastBackup?.error === null ? lastBackup.at : lastSuccessAt;
-  if (!isFirstBackupAdvancing && isOverdue(backedUpAt ?? addedAt, plan.every_seconds, now))
+  if (!isFirstBackupAdvancing && isOverdue(backedUpAt(state) ?? addedAt, plan.every_seconds, now))
     conditions.push(backupOverdue.raise({ name, lastSuccessAt }));
   const postponed = state.postponedDeletion;
   if (postponed !== null) {

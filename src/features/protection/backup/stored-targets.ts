@@ -47,12 +47,16 @@ const targetState = z.object({
       job: z.string(),
       since: time,
       progress: operationProgress.exactOptional(),
+      /** The furthest position that the backup has reached, in any of its runs. */
+      furthestBytes: z.number().exactOptional(),
     })
     .nullable()
     .default(null),
   /** When the last backup began, even if it failed or was cancelled. */
   attemptedAt: time.nullable().default(null),
   lastBackup: outcome.nullable().default(null),
+  /** How long the run took that ended as `lastBackup`. */
+  lastBackupMs: z.number().optional(),
   /** The time of the catalog that a retry may build on. Every backup that is not a retry clears it when it begins. */
   retryBase: time.nullable().default(null),
   /** The sources that failed in the backup of `attemptedAt`, and how many backups in a row had no other failures. */

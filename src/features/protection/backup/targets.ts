@@ -56,7 +56,7 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
     node: memberName(cluster, runner),
     node_offline: runner === null || !isAlive(cluster, runner),
     plan,
-    running: state.running && { ...state.running, node: memberName(cluster, state.running.node) },
+    running: state.running && runningRow(cluster, state.running),
     next_backup_at: next === null ? null : new Date(Math.max(next, now)).toISOString(),
     last_backup: state.lastBackup,
     last_success_at: state.lastSuccessAt,
@@ -220,4 +220,11 @@ export function changePlan(
   if (given.length > 0)
     storeSettings(cluster, { ...target, plan: { ...target.plan, ...Object.fromEntries(given) } });
   return targetNamed(cluster, name);
+}
+
+function runningRow(
+  cluster: Parameters<typeof memberName>[0],
+  { furthestBytes: _, ...running }: NonNullable<Target["state"]["running"]>,
+): BackupTarget["running"] {
+  return { ...running, node: memberName(cluster, running.node) };
 }

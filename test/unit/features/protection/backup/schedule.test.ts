@@ -7,6 +7,7 @@ import {
   failedSourcesAfter,
   nextBackupAt,
   withEarlierProgress,
+  withProgress,
 } from "../../../../../src/features/protection/backup/schedule.ts";
 import {
   defaultPlan,
@@ -147,6 +148,35 @@ describe("the conditions of a target", () => {
       state = { ...state, running: withEarlierProgress(started, state) };
     }
     expect(codes(state, "04T03:00")).toEqual(["BACKUP_OVERDUE warning"]);
+  });
+
+  it("calls a first backup overdue if it reads the same data again after each reboot", () => {
+    const codesAt = (positions: readonly number[]): string[] => {
+      let state = initialState;
+      for (const [index, bytes] of positions.entries()) {
+        const since = iso(`0${index + 2}T02:00`);
+        const started = withEarlierProgress(
+          { operation: "backup", node: "n1" as PeerId, job: "1", since },
+          state,
+        );
+        state = {
+          ...state,
+          running: withProgress(started, { at: iso(`0${index + 2}T20:00`), step: "", bytes }),
+        };
+      }
+      return codes(state, "04T21:00");
+    };
+    expect([codesAt([500, 400, 500]), codesAt([500, 400, 600])]).toEqual([["BACKUP_OVERDUE warning"], []]);
+  });
+
+  it("excuses the running time of a backup, but not the pause before its retry", () => {
+    const ended = (lastBackupMs: number): Partial<TargetState> => ({
+      ...succeeded("02T02:00"),
+      lastBackup: { at: iso("03T01:00"), error: null },
+      lastBackupMs,
+    });
+    expect(codes(ended(23 * 3_600_000), "04T03:00")).toEqual([]);
+    expect(codes(ended(60_000), "04T03:00")).toEqual(["BACKUP_OVERDUE warning"]);
   });
 
   it("does not call a check overdue while it advances", () => {
