@@ -20,7 +20,7 @@ import type { Snapshot } from "./retention.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
 import { type Target, targetNamed, type UnfinishedCheck } from "./stored-targets.ts";
 import { incompleteCopiesFormat } from "./unreadable-files.ts";
-import { checkBudget, verifyBackup } from "./verify-backup.ts";
+import { checkBudget, verifyPastInterruptions } from "./verify-backup.ts";
 import { watched } from "./watched.ts";
 
 const targetReference = z.object({ name: z.string(), id: z.string() });
@@ -173,14 +173,17 @@ async function check(
   };
   const { damage, passedChecks, interruptedChecks = 0 } = target.state;
   try {
-    const result = await verifyBackup({
-      repository,
-      host: hostOf(work.cluster),
-      part: all ? "all" : passedChecks,
-      budgetBytes: checkBudget(target),
-      slicing,
-      report,
-    });
+    const result = await verifyPastInterruptions(
+      {
+        repository,
+        host: hostOf(work.cluster),
+        part: all ? "all" : passedChecks,
+        budgetBytes: checkBudget(target),
+        slicing,
+        report,
+      },
+      interruptedChecks,
+    );
     // One part could miss the damage, and must not end the incident.
     record(() => ({
       damage: all ? null : damage,

@@ -8,6 +8,9 @@ const killedInShell = 137;
 
 const full =
   /no space left on device|quota ?exceeded|StorageFull|Insufficient ?Storage|storage cap exceeded|minimum free (?:drive|disk) threshold/i;
+/** Some providers call a limit on the rate of requests a quota. restic's retries outlast such a limit. */
+const rateLimit =
+  /per[ _-]?(?:\d+[ _-]?)?(?:minute|second)|rate[ _-]?limit|request rate|too ?many ?requests|slow ?down/i;
 const readOnly = /read-only file system/i;
 const unreachable =
   /unable to open (?:config file|repository)|create repository at|unable to start the sftp session|connection (?:lost|refused|reset)|no such host|no route to host|i\/o timeout/i;
@@ -74,10 +77,15 @@ function isAboutSource(complaint: string): boolean {
   return /^(?:subprocess \S+|helper|rbd): /.test(complaint);
 }
 
+/** Only S3 has such limits. The errors of other targets contain paths, which can contain any words. */
+function isRateLimit(url: string, complaint: string): boolean {
+  return url.startsWith("s3:") && rateLimit.test(complaint);
+}
+
 /** Whether restic announces another attempt of a request, although none of its attempts will succeed. */
 export function isFinalRefusal(url: string, complaint: string): boolean {
   const pause = /returned error, retrying after (?:(\d+)m(?=\d))?(?:([\d.]+)s)?/.exec(complaint);
-  if (pause === null || isAboutSource(complaint)) return false;
+  if (pause === null || isAboutSource(complaint) || isRateLimit(url, complaint)) return false;
   const seconds = 60 * Number(pause[1] ?? 0) + Number(pause[2] ?? 0);
   return (
     full.test(complaint) ||
@@ -141,7 +149,7 @@ export function resticFailure(
   complaints: readonly string[],
 ): unknown {
   const details = complaints.join(" | ");
-  const own = complaints.filter((text) => !isAboutSource(text));
+  const own = complaints.filter((text) => !isAboutSource(text) && !isRateLimit(url, text));
   const local = own.find((text) => text.includes(localDirectory) && (full.test(text) || readOnly.test(text)));
   if (local !== undefined) {
     const state = full.test(local) ? "full" : "read-only";

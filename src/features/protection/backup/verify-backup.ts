@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { chooseBackup, type Entry, readCatalog, type Sample, sample } from "./catalog.ts";
-import { readInSlices, type Slicing, storedBytes } from "./check-slices.ts";
+import { CheckYielded, readInSlices, type Slicing, storedBytes } from "./check-slices.ts";
 import type { VerifyResult } from "./contract.ts";
 import { helperCommand } from "./helper.ts";
 import type { Repository } from "./repository.ts";
@@ -95,6 +95,30 @@ export async function verifyBackup({
       data: { ...error.data, wasDownloading: true },
       hint: "The backup could not be checked, and no damage was found. Remove the cause, and run `microceph backup verify` again.",
     });
+  }
+}
+
+/**
+ * From the third attempt at a part that cannot be downloaded, each attempt also checks one of the later parts, so that
+ * one bad file does not hide damage elsewhere. The check still fails until the part itself has been read.
+ */
+export async function verifyPastInterruptions(
+  work: VerifyWork,
+  interruptedChecks: number,
+  verify = verifyBackup,
+): Promise<VerifyResult> {
+  const wasInterrupted = (error: unknown): boolean =>
+    isMicrocephError(error) && error.data.wasDownloading === true && error.code !== "LEASE_LOST";
+  try {
+    return await verify(work);
+  } catch (error) {
+    if (work.part === "all" || interruptedChecks < 2 || !wasInterrupted(error)) throw error;
+    // The stored position belongs to the interrupted part.
+    const slicing = work.slicing && { slicing: { ...work.slicing, resumed: undefined, remember() {} } };
+    await verify({ ...work, ...slicing, part: work.part + interruptedChecks - 1 }).catch((later: unknown) => {
+      if (!wasInterrupted(later) && !(later instanceof CheckYielded)) throw later;
+    });
+    throw error;
   }
 }
 

@@ -1,9 +1,14 @@
 import { expect, it } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import {
   readInSlices,
   yieldingToBackups,
 } from "../../../../../src/features/protection/backup/check-slices.ts";
 import type { UnfinishedCheck } from "../../../../../src/features/protection/backup/stored-targets.ts";
+import {
+  type VerifyWork,
+  verifyPastInterruptions,
+} from "../../../../../src/features/protection/backup/verify-backup.ts";
 
 const hourMs = 3_600_000;
 
@@ -59,4 +64,22 @@ it("continues only a recent check of the same part", async () => {
   expect((await check(small, stored)).selections).toEqual(["--read-data-subset=3/3"]);
   for (const other of [{ part: "1/10" }, { at: new Date(-200 * hourMs).toISOString() }])
     expect((await check(small, { ...stored, ...other })).selections).toEqual(["--read-data"]);
+});
+
+it("finds damage in a later part while one part can never be downloaded, and passes no check meanwhile", async () => {
+  const parts: unknown[] = [];
+  const verify = async ({ part }: VerifyWork) => {
+    parts.push(part);
+    if (part === 3)
+      throw new MicrocephError("PROGRAM_FAILED", "HTTP 500", { data: { wasDownloading: true } });
+    if (part === 5) throw new MicrocephError("BACKUP_DAMAGED", "damaged");
+    return { id: "", samples: 0, read: "1/10" };
+  };
+  const errors: string[] = [];
+  for (const interrupted of [0, 1, 2, 3])
+    await verifyPastInterruptions({ part: 3 } as VerifyWork, interrupted, verify).catch((error: Error) =>
+      errors.push(error.message),
+    );
+  expect(parts).toEqual([3, 3, 3, 4, 3, 5]);
+  expect(errors).toEqual(["HTTP 500", "HTTP 500", "HTTP 500", "damaged"]);
 });

@@ -3,7 +3,11 @@ import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { unfitReason } from "../../../../../src/features/protection/backup/backup-disk.ts";
 import { chooseBackup } from "../../../../../src/features/protection/backup/catalog.ts";
 import { parseLocation } from "../../../../../src/features/protection/backup/location.ts";
-import { asFullTarget, resticFailure } from "../../../../../src/features/protection/backup/restic-errors.ts";
+import {
+  asFullTarget,
+  isFinalRefusal,
+  resticFailure,
+} from "../../../../../src/features/protection/backup/restic-errors.ts";
 import { checkSelection } from "../../../../../src/features/protection/backup/restore-selection.ts";
 import { expiredSnapshots, type Snapshot } from "../../../../../src/features/protection/backup/retention.ts";
 
@@ -166,4 +170,18 @@ describe("a failure of restic", () => {
     const error = resticFailure(failed, { url: "/mnt/usb", localDirectory: "/state/backup/" }, [complaint]);
     expect(asFullTarget(error, "/mnt/usb")).toMatchObject({ code });
   });
+});
+
+it.each([
+  ["Save", "Quota exceeded for quota metric 'Write requests' and limit 'Write requests per minute'", false],
+  ["Load", "Rate limit quota exceeded, please slow down", false],
+  ["Save", "Bucket quota exceeded", true],
+  ["Load", "Quota exceeded for egress per day", true],
+])("gives up a request (%s) that fails with %s: %s", (request, text, isFinal) => {
+  const url = "s3:https://s3.example.org/b";
+  const complaint = `${request}(<data/1>) returned error, retrying after 1.5s: ${text}`;
+  expect(isFinalRefusal(url, complaint)).toBe(isFinal);
+  const failed = new MicrocephError("PROGRAM_FAILED", "restic ended with 1", { data: { exitCode: 1 } });
+  const error = asFullTarget(resticFailure(failed, { url, localDirectory: "/state/" }, [complaint]), url);
+  expect((error as MicrocephError).code.startsWith("BACKUP_TARGET_")).toBe(isFinal);
 });
