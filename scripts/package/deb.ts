@@ -31,19 +31,21 @@ export interface DebOptions {
 }
 
 const nodeNeeds = "libatomic1, libc6 (>= 2.28), libstdc++6";
-const hostTools = "util-linux, mount, fdisk, iproute2";
+/** A backup starts restic through `ionice` and `choom`. util-linux has had `choom` since version 2.33. */
+const hostTools = "util-linux (>= 2.33), mount, fdisk, iproute2";
 
 /** No package in these lists starts a service, and Debian 12 and 13 and Ubuntu 24.04 have all of them. */
-const selfContainedRelations = [
+export const selfContainedRelations = [
   // ganesha reads /etc/netconfig from libtirpc-common, and cryptsetup waits for the udev rules from dmsetup.
-  `Depends: ${nodeNeeds}, ${hostTools}, kmod, cryptsetup-bin, dmsetup, ca-certificates, libtirpc-common, netbase`,
+  // `restic mount`, through which a restore continues, runs fusermount3 from fuse3.
+  `Depends: ${nodeNeeds}, ${hostTools}, kmod, cryptsetup-bin, dmsetup, fuse3, ca-certificates, libtirpc-common, netbase`,
   "Recommends: bash-completion",
   "Suggests: apparmor",
 ];
 
-const distributionRelations = [
+export const distributionRelations = [
   `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl, ${nodeNeeds}`,
-  "Recommends: radosgw, haproxy, keepalived, ceph-fuse, restic, openssh-client, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
+  "Recommends: radosgw, haproxy, keepalived, ceph-fuse, fuse3, restic, openssh-client, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
   // The packages of nfs-ganesha and Samba start services of their own.
   "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, apparmor, smartmontools",
 ];

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { distributionRelations, selfContainedRelations } from "../../../scripts/package/deb.ts";
 import { hostTools, isRuntimeFile, runtimePrograms } from "../../../scripts/package/runtime/contents.ts";
 import { hasOverlappingSegments, parseElf } from "../../../scripts/package/runtime/elf.ts";
 import { replaceString } from "../../../scripts/package/runtime/relocate.ts";
@@ -86,4 +87,14 @@ describe("the contents of the runtime", () => {
     ];
     expect(files.map(isRuntimeFile)).toEqual([true, true, false, false]);
   });
+});
+
+it("installs fusermount3, ionice and choom together with restic", () => {
+  const withRestic = [
+    selfContainedRelations[0],
+    distributionRelations.find((line) => line.includes("restic")),
+  ];
+  for (const line of withRestic) expect(line).toContain(" fuse3,");
+  for (const [depends] of [selfContainedRelations, distributionRelations])
+    expect(depends).toContain("util-linux (>= 2.33)");
 });
