@@ -70,16 +70,7 @@ async function isOwnHost(
   const members = namedMembers(cluster).filter(({ id }) => peers.includes(id));
   const own = [
     ...sharedHostsOf(cluster),
-    ...members.flatMap(({ id, name }) => {
-      const short = (nodes[id]?.name ?? name).replace(/\..*/, "");
-      return [
-        name,
-        short,
-        `${short}.local`,
-        cluster.publicAddress(id) ?? [],
-        nodes[id]?.addresses ?? [],
-      ].flat();
-    }),
+    ...members.flatMap(({ id }) => [cluster.publicAddress(id) ?? [], nodes[id]?.addresses ?? []].flat()),
   ].map((one) => one.toLowerCase());
   const name = host.toLowerCase().replace(/\.$/, "");
   if (own.includes(name)) return true;
@@ -94,6 +85,12 @@ async function isOwnHost(
   }
   for (const address of own) if (isIP(address) !== 0) addresses.addAddress(address, familyOf(address));
   const resolved = isIP(name) === 0 ? await addressesOf(name).catch(() => undefined) : [name];
+  const isMemberName = members.some((member) => {
+    const short = (nodes[member.id]?.name ?? member.name).replace(/\..*/, "");
+    return [member.name, short, `${short}.local`].some((one) => one.toLowerCase() === name);
+  });
+  // Another host can have a member's name, so the name decides only if no address does. Members publish no link-local address.
+  if (isMemberName && (resolved ?? []).every((address) => /^fe80:/i.test(address))) return true;
   return resolved?.some((address) => addresses.check(address, familyOf(address)));
 }
 

@@ -48,7 +48,7 @@ const mountinfo = [
 const lookups = {
   fileServerOf: async (directory: string) => fileServerOf(mountinfo, directory),
   addressesOf: async (name: string): Promise<string[]> => {
-    if (name === "unknown.example.org") throw new Error("no answer");
+    if (["unknown.example.org", "n1.local"].includes(name)) throw new Error("no answer");
     return [name === "alias.example.org" ? "198.51.100.2" : "198.51.100.50"];
   },
 };
@@ -66,6 +66,10 @@ it.each([
   ["s3:nas.example.org/b", "S3"],
   ["s3:https://alias.example.org/b", "S3"],
   ["s3:https://cloud.example.org/b", null],
+  ["s3:https://n2.example.org/b", null],
+  ["s3:https://n2.local/b", null],
+  ["s3:https://n2/b", null],
+  ["s3:https://n1.local/b", "S3"],
   ["s3:http://198.51.100.2:9000/b", null],
   ["s3:https://unknown.example.org/b", undefined],
 ])("judges %s", async (url, protocol) => {
