@@ -135,7 +135,7 @@ export class Daemon implements NodeContext {
   }
 
   memoryUse(): BudgetedDaemon[] {
-    return features.flatMap((feature) => feature.memoryUse?.(runtimeOf(this)) ?? []);
+    return features.flatMap((feature) => feature.memoryUse?.(runtimeOf(this), this) ?? []);
   }
 
   get secrets(): SecretStore {

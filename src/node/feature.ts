@@ -66,7 +66,7 @@ export interface AnyFeature {
     signal: AbortSignal,
   ) => readonly SavedSetting[] | Promise<readonly SavedSetting[]>;
   /** The programs that the feature runs on this member besides its `services`, for the member's memory budget. */
-  readonly memoryUse?: (cluster: MemberContext) => readonly BudgetedDaemon[];
+  readonly memoryUse?: (cluster: MemberContext, node: NodeContext) => readonly BudgetedDaemon[];
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
   /** The incidents that the feature derives from the conditions of all features. */

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import type { BudgetedDaemon } from "../../../ceph/plan/memory-budget.ts";
 import type { Runner, UnitStatus } from "../../../ceph/runner/runner.ts";
 import { daemonSlice } from "../../../ceph/runner/start-supervisor.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
@@ -47,6 +48,7 @@ export class MemoryReconciler implements Resident {
   #timer: NodeJS.Timeout | undefined;
   #retryMs = firstRetryMs;
   #configuredBytes: number | null = null;
+  #programs: readonly BudgetedDaemon[] = [];
   #last: BudgetResult | null = null;
   #hasWarnedOfScores = false;
   #isStopped = false;
@@ -73,7 +75,11 @@ export class MemoryReconciler implements Resident {
         this.#schedule(gatherMs);
       });
       this.#schedule(0);
-    } else if (member !== null && budgetOf(member) !== this.#configuredBytes) {
+    } else if (
+      member !== null &&
+      (budgetOf(member) !== this.#configuredBytes ||
+        !isDeepStrictEqual(this.#node.memoryUse(), this.#programs))
+    ) {
       this.#schedule(0);
     }
   }
@@ -104,6 +110,7 @@ export class MemoryReconciler implements Resident {
     const configuredBytes = budgetOf(member);
     this.#configuredBytes = configuredBytes;
     const programs = this.#node.cluster === member ? this.#node.memoryUse() : [];
+    this.#programs = programs;
     const [host, units] = await Promise.all([
       readHostMemory(settings.runner === "systemd" ? `/${daemonSlice}` : null),
       runner.list(),

@@ -15,7 +15,7 @@ import {
   startRestore,
   startRestoreFromUrl,
 } from "./requests.ts";
-import { resticMemory } from "./restic-memory.ts";
+import { ResticMemory } from "./restic-memory.ts";
 import { reviewConditions, reviewTargets } from "./review-targets.ts";
 import { reconcileBackups } from "./runner.ts";
 import { backupConditions } from "./schedule.ts";
@@ -27,9 +27,9 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
   endpoints: dataBackupEndpoints,
   entries: [settingsEntry, runnerEntry, stateEntry, removedEntry, restoringEntry, restoredEntry],
   jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
-  resident: BackupTurns,
+  resident: [BackupTurns, ResticMemory],
   reconcilers: (member) => [...reconcileBackups(member), ...probeTargets(member), ...reviewTargets(member)],
-  memoryUse: resticMemory,
+  memoryUse: (cluster, node) => node.resident(ResticMemory).use(cluster),
   conditions: (node) => {
     const { cluster } = node;
     if (cluster === null) return [];

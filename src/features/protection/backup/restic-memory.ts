@@ -1,5 +1,7 @@
 import { type BudgetedDaemon, mib } from "../../../ceph/plan/memory-budget.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { Resident } from "../../../node/node-context.ts";
+import { restoringEntry } from "./active-restores.ts";
 import { targetsIn } from "./stored-targets.ts";
 
 const tib = 2 ** 40;
@@ -7,20 +9,32 @@ const defaultCopies = 3;
 const baseBytes = 256 * mib;
 /** restic holds an index of about a million chunks per TiB in memory, at 64 bytes each, and twice that while it prunes. */
 const bytesPerTib = 192 * mib;
-/** Each member's last reading of Ceph's usage. Without it, an outage would hand restic's memory to the OSDs. */
-const lastUsedBytes = new WeakMap<object, number>();
 
-/** The memory that this member sets aside for restic. Each of its targets counts, because they back up concurrently. */
-export function resticMemory(
-  cluster: Pick<MemberContext, "self" | "document" | "cephView">,
-): BudgetedDaemon[] {
-  const usedBytes = cluster.cephView.health?.usage.usedBytes ?? lastUsedBytes.get(cluster) ?? 0;
-  lastUsedBytes.set(cluster, usedBytes);
-  // Whole TiB keep the published budget from changing with every write.
-  const storedTib = Math.round(usedBytes / defaultCopies / tib);
-  return targetsIn(cluster)
-    .filter(({ runner }) => runner === cluster.self)
-    .map(() => ({ type: "backup", fixedBytes: baseBytes + storedTib * bytesPerTib }));
+/** The memory that this member sets aside for restic. */
+export class ResticMemory implements Resident {
+  /** The last reading of Ceph's usage. Without it, an outage would hand restic's memory to the OSDs. */
+  #usedBytes = 0;
+
+  async follow(): Promise<void> {}
+  async stop(): Promise<void> {}
+
+  /**
+   * Each of the member's targets counts, because they back up concurrently, and so does a restore. The memory for the
+   * index is taken from Ceph's caches only during an operation, because it can be half of a small host's memory.
+   */
+  use(cluster: Pick<MemberContext, "self" | "document" | "cephView">): BudgetedDaemon[] {
+    this.#usedBytes = cluster.cephView.health?.usage.usedBytes ?? this.#usedBytes;
+    // Whole TiB keep the published budget from changing with every write.
+    const activeBytes = baseBytes + Math.round(this.#usedBytes / defaultCopies / tib) * bytesPerTib;
+    const targets = targetsIn(cluster)
+      .filter(({ runner }) => runner === cluster.self)
+      .map(({ state }) => (state.running === null ? baseBytes : activeBytes));
+    const restore = restoringEntry.get(cluster.document.view().services, cluster.self.toLowerCase());
+    return [...targets, ...(restore ? [activeBytes] : [])].map((fixedBytes) => ({
+      type: "backup",
+      fixedBytes,
+    }));
+  }
 }
 
 /** Gives a command a low CPU and I/O priority. When memory runs out, the kernel kills that command first. */

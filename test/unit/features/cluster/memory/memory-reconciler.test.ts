@@ -22,7 +22,7 @@ function start(
   const runner = { list: async () => [...units], onChange: () => () => undefined };
   const reconciler = new MemoryReconciler({
     kinds: registeredKinds,
-    memoryUse: () => programs,
+    memoryUse: () => [...programs],
     settings: { runner: "systemd" },
     log: pino({ level: "silent" }),
     cluster: {
@@ -69,4 +69,13 @@ it("plans memory for a program that is not a unit", async () => {
   const facts = await start([], undefined, [{ type: "backup", fixedBytes: 2 ** 30 }]).reconciler.reconcile();
   expect(facts?.daemons).toEqual([{ type: "backup", count: 1, bytes: 2 ** 30, source: "estimate" }]);
   expect(facts?.plannedBytes).toBe((without?.plannedBytes ?? 0) + 2 ** 30);
+});
+
+it("makes room for a program that starts, without waiting for the next poll", async () => {
+  const programs: BudgetedDaemon[] = [];
+  const { reconciler, reports } = start([], undefined, programs);
+  await reconciler.reconcile();
+  programs.push({ type: "backup", fixedBytes: 2 ** 30 });
+  await reconciler.follow();
+  await vi.waitFor(() => expect(reports.at(-1)?.daemons).toMatchObject([{ type: "backup" }]), 5_000);
 });

@@ -1,23 +1,34 @@
 import { expect, it } from "vitest";
-import { resticMemory } from "../../../../../src/features/protection/backup/restic-memory.ts";
+import { ResticMemory } from "../../../../../src/features/protection/backup/restic-memory.ts";
 import { defaultPlan } from "../../../../../src/features/protection/backup/stored-targets.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const self = `12D3KooW${"a".repeat(44)}`;
-const target = { name: "nas", id: "0123456789ab", kind: "sftp", url: "", addedAt: "2026-03-01T00:00:00Z" };
-const services = {
+const since = "2026-03-01T00:00:00Z";
+const target = { name: "nas", id: "0123456789ab", kind: "sftp", url: "", addedAt: since };
+const idle = {
   "backup.target.nas": { ...target, plan: defaultPlan },
   "backup.runner.0123456789ab": { node: self },
 };
+const running = { operation: "backup", node: self, job: "1", since };
+const backingUp = { ...idle, "backup.state.0123456789ab": { running } };
+const restoring = { [`backup.restoring.${self.toLowerCase()}`]: { url: "", since } };
 
-it("keeps restic's memory while Ceph's health is unknown", () => {
+function mibFor(services: object, memory = new ResticMemory(), isHealthKnown = true): number[] {
   const member = partialMember({
     self,
     document: { view: () => ({ services }) },
-    cephView: { health: { usage: { usedBytes: 60 * 2 ** 40 } } },
+    cephView: { health: isHealthKnown ? { usage: { usedBytes: 60 * 2 ** 40 } } : null },
   });
-  const expected = [{ type: "backup", fixedBytes: 4 * 2 ** 30 }];
-  expect(resticMemory(member)).toEqual(expected);
-  Object.assign(member.cephView, { health: null });
-  expect(resticMemory(member)).toEqual(expected);
+  return memory.use(member).map(({ fixedBytes = 0 }) => fixedBytes / 2 ** 20);
+}
+
+it("sets memory aside for restic's index only during a backup or a restore", () => {
+  expect([mibFor(idle), mibFor(backingUp), mibFor(restoring)]).toEqual([[256], [4096], [4096]]);
+});
+
+it("keeps restic's memory while Ceph's health is unknown", () => {
+  const memory = new ResticMemory();
+  mibFor(idle, memory);
+  expect(mibFor(backingUp, memory, false)).toEqual([4096]);
 });
