@@ -10,6 +10,12 @@ export type Sources = ReadonlyMap<string, string>;
 const product = /^(?:(?:src|bin)\/.*(?<!\.md)|scripts\/build(?:\.ts|\/.*)|package(?:-lock)?\.json)$/;
 const commentLine = /^\s*(?:\/\/|\/?\*(?:\*|\s|\/)|#\s).*$/gm;
 
+function importedTests(path: string, source: string): string[] {
+  return [...source.matchAll(/import[ (]"(\S+\.test\.ts)"/g)].map(([, name = ""]) =>
+    join(dirname(path), name),
+  );
+}
+
 export class Inputs {
   readonly #sources: Sources;
   readonly #byBasename: ReadonlyMap<string, readonly string[]>;
@@ -25,9 +31,10 @@ export class Inputs {
   /** Returns these files and all that they name, directly or indirectly, except for the files of the product. */
   of(entries: readonly string[]): ReadonlySet<string> {
     const found = new Set(entries);
+    const running = entries.flatMap((path) => [path, ...importedTests(path, this.#sources.get(path) ?? "")]);
     for (const path of found) {
-      // A test may read another test's text, but does not run it.
-      if (path.endsWith(".test.ts") && !entries.includes(path)) continue;
+      // A test may read another test's text, but runs that test only by importing it.
+      if (path.endsWith(".test.ts") && !running.includes(path)) continue;
       const named = this.#named.get(path) ?? this.#namedIn(path);
       this.#named.set(path, named);
       for (const next of named) found.add(next);

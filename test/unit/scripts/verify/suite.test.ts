@@ -24,7 +24,9 @@ const sources = new Map(
     "test/lab/support/wire.py": "",
     "test/long/a.test.ts": 'import "../lab/support/shared.ts";\nshownLines("one.md");\n// See two.md.',
     "test/long/b.test.ts": 'import "../lab/support/shared.ts";\njoin(checkout, "scripts", "tool.sh");',
-    "test/long/c.test.ts": 'readFileSync("test/long/b.test.ts")',
+    "test/long/c.test.ts": 'readFileSync("test/long/b.test.ts");\nimport "../lab/f.test.ts";',
+    "test/lab/f.test.ts": 'import "./support/own.ts";',
+    "test/lab/support/own.ts": "",
     "test/vm/d.test.ts": "",
     "test/unit/e.test.ts": "",
   }),
@@ -46,6 +48,7 @@ it.each([
   ["test/lab/support/wire.py", "a b"],
   ["test/long/a.test.ts", "a"],
   ["test/long/b.test.ts", "b c"],
+  ["test/lab/support/own.ts", "c"],
   ["test/vm/support/machine/boot", "vm/d"],
   ["test/unit/e.test.ts", ""],
 ])("a change of %s invalidates the files [%s]", (path, expected) => {
