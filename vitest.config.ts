@@ -6,21 +6,27 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 const processors = availableParallelism();
 const shortDelays = { MICROCEPH_LAB_DELAYS: "short" };
 
-/** These files of test/lab take longest. They start first, so that the two labs end at about the same time. */
-const slowestLabs = ["shared-cluster", "releases", "everyday", "gateway-handover", "shares", "admission"];
+/** The slowest files of each project. They start first and in this order, so that the workers end at about the same time. */
+const slowest: Readonly<Record<string, readonly string[]>> = {
+  sim: ["membership-crash", "crash", "life", "recovery-crash", "guards", "command", "door"],
+  lab: [
+    ...["shared-cluster", "cluster", "everyday", "releases", "shares", "orchestrator"],
+    ...["disasters", "recovery", "gateway-handover", "admission"],
+  ],
+};
 
-class SlowLabsFirst extends BaseSequencer {
+class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isSlow = ({ project, moduleId }: TestSpecification): number =>
-      Number(project.name === "lab" && slowestLabs.includes(basename(moduleId, ".test.ts")));
-    return (await super.sort(files)).sort((a, b) => isSlow(b) - isSlow(a));
+    const weight = ({ project, moduleId }: TestSpecification): number =>
+      slowest[project.name]?.toReversed().indexOf(basename(moduleId, ".test.ts")) ?? -1;
+    return (await super.sort(files)).sort((a, b) => weight(b) - weight(a));
   }
 }
 
 // Pure tests share one process per worker (26 times faster here). A lab needs about one processor.
 export default defineConfig({
   test: {
-    sequence: { sequencer: SlowLabsFirst },
+    sequence: { sequencer: SlowestFirst },
     projects: [
       {
         test: {
@@ -58,7 +64,7 @@ export default defineConfig({
         test: {
           name: "long",
           include: ["test/long/**/*.test.ts"],
-          env: shortDelays,
+          env: { ...shortDelays, TEST_EXHAUSTIVE: "1" },
           fileParallelism: false,
           testTimeout: 600_000,
           hookTimeout: 600_000,

@@ -1,6 +1,7 @@
 // Who gets in: approval, denial, two nodes, two clusters. Real daemons, no disks.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
+import { longTest } from "../support/exhaustive.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
@@ -126,7 +127,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     await cluster.formed(members);
   });
 
-  it("tells nodes of one name apart by PeerId, and lets denial beat approval", async () => {
+  longTest("tells nodes of one name apart by PeerId, and lets denial beat approval", async () => {
     for (const node of ["n5", "n6"]) {
       await lab.add(node, { bare: true });
       await lab.run(node, ["hostname", "twin"]);
@@ -214,7 +215,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     );
   });
 
-  it("is joined by a token, without a word of an operator or a multicast, by one node", async () => {
+  longTest("is joined by a token, without a word of an operator or a multicast, by one node", async () => {
     const [token, revoked] = await Promise.all(
       ["shelf", "attic"].map(async (name) => (await cluster.run("n1", "cluster", "add", name)).trim()),
     );

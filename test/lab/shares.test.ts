@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { longTest } from "../support/exhaustive.ts";
 import { BackupHost } from "./support/backup-data.ts";
 import { LabCluster } from "./support/cluster.ts";
 import {
@@ -53,7 +54,7 @@ labSuite("shares on one host", () => {
     expect(await smb.run("alice", "photos", "ls")).not.toContain("album");
   });
 
-  it("copies a file on the server, however many other files are open", async () => {
+  longTest("copies a file on the server, however many other files are open", async () => {
     await smb.write("alice", "photos", "held", "open");
     const counts = [0, 1, 3, 5, 9];
     const copy = (open: number): string => `${"open held; ".repeat(open)}scopy note copy${open}`;
@@ -62,7 +63,7 @@ labSuite("shares on one host", () => {
       expect(await smb.read("bob", "photos", `copy${open}`), `${open} open files`).toBe("from alice");
   });
 
-  it("stores names that begin with ._, and a resource fork in a subdirectory", async () => {
+  longTest("stores names that begin with ._, and a resource fork in a subdirectory", async () => {
     await smb.run("alice", "photos", "mkdir code");
     const names = ["._photo.jpg", "code/.__init__.py.Ab12Cd", "code/app", "code/app:AFP_Resource"];
     for (const name of names) await smb.write("alice", "photos", name, `data of ${name}`);
@@ -92,7 +93,7 @@ labSuite("shares on one host", () => {
     expect(await microceph("list", "photos")).toMatch(/^ +before-restore-.*keeps 24h,7d,4w\.$/ms);
   });
 
-  it("shows the files of a deleted and of a renamed directory as previous versions", async () => {
+  longTest("shows the files of a deleted and of a renamed directory as previous versions", async () => {
     await smb.run(
       "alice",
       "photos",
@@ -115,13 +116,15 @@ labSuite("shares on one host", () => {
   rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
     const host = new BackupHost(lab, "n1");
     await host.attachDisk("100M");
-    const type = (...headings: string[]): Promise<string> => {
-      const lines = headings.flatMap((heading) => shownLines("backup.md", heading));
-      return host.sh(["cd /mnt", ...lines.map(({ text }) => text)].join("\n"));
-    };
+    const shown = (heading: string): string[] => shownLines("backup.md", heading).map(({ text }) => text);
+    const run = (lines: string[]): Promise<string> => host.sh(["cd /mnt", ...lines].join("\n"));
+    const type = (...headings: string[]): Promise<string> => run(headings.flatMap(shown));
     await smb.run("alice", "photos", "mkdir holiday");
     await smb.write("alice", "photos", "holiday/beach.jpg", "sand");
-    await type("Back up to a USB disk");
+    const [addTarget = "", ...backUp] = shown("Back up to a USB disk");
+    await run([addTarget]);
+    await host.useCheapKey("/mnt/usb/backup");
+    await run(backUp);
     await smb.run("alice", "photos", "del holiday/beach.jpg");
     const directory = /restored-[\d-]+/.exec(await type("Change the plan", "Restore"))?.[0];
     expect(await smb.read("bob", "photos", `${directory}/holiday/beach.jpg`)).toBe("sand");

@@ -24,3 +24,13 @@ it("every feature has a gate", () => {
     remedy,
   ).toEqual([]);
 });
+
+it("a long test imports every file that leaves cases to the long tests", () => {
+  const read = (file: string): string => readFileSync(resolve(root, "test", file), "utf8");
+  const long = globSync(`${root}/test/long/exhaustive-*.test.ts`).map(read).join();
+  const forgotten = globSync("{unit,sim,lab}/**/*.test.ts", { cwd: `${root}/test` }).filter(
+    (file) =>
+      /^import .*\/(exhaustive|crash-trials)\.ts";$/m.test(read(file)) && !long.includes(`"../${file}"`),
+  );
+  expect(forgotten).toEqual([]);
+});

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll } from "vitest";
 import { kinds } from "../../../src/control/decisions.ts";
 import { watchFiles } from "../../support/crashable-process.ts";
+import { isExhaustive } from "../../support/exhaustive.ts";
 import { ttlSeconds } from "../../support/simulated-voter.ts";
 import { CrashWorld, type NodeName } from "./crash-world.ts";
 
@@ -57,15 +58,25 @@ export function noOpen(world: CrashWorld): boolean {
   return world.entries().every(({ state }) => state !== "open");
 }
 
-/** Every fifth step, from one that CRASH_SEED chooses; every step with CRASH_ALL=1. */
-const stride = process.env.CRASH_ALL === "1" ? 1 : 5;
-const offset = Number(process.env.CRASH_SEED ?? 0) % stride;
+const sampleSize = 5;
+const seed = Number(process.env.CRASH_SEED ?? 0);
 
-/** A trial for each chosen step, several side by side: most of their time is waiting. */
+/** The stride is odd, so that the sample has steps of both kinds that `startAgain` distinguishes. */
+function strideFor(steps: number): number {
+  return isExhaustive || process.env.CRASH_ALL === "1" ? 1 : Math.max(5, Math.ceil(steps / sampleSize) | 1);
+}
+
+/**
+ * Runs a trial for each step of an evenly spaced sample, which CRASH_SEED chooses. Two trials run at a time, which
+ * keeps the processor busy. Each further world would only add its polling.
+ */
 export async function atEach(steps: number, trial: (step: number) => Promise<unknown>): Promise<void> {
-  const chosen = Array.from({ length: steps }, (_, at) => at + 1).filter((_, at) => at % stride === offset);
+  const stride = strideFor(steps);
+  const chosen = Array.from({ length: steps }, (_, at) => at + 1).filter(
+    (_, at) => at % stride === seed % stride,
+  );
   const work = async (): Promise<void> => {
     for (let step = chosen.shift(); step !== undefined; step = chosen.shift()) await trial(step);
   };
-  await Promise.all(Array.from({ length: 8 }, work));
+  await Promise.all([work(), work()]);
 }

@@ -12,6 +12,7 @@ import { clusterKeySecret } from "../../../src/node/member/genesis.ts";
 import { Decider } from "../../../src/state/journal/decider.ts";
 import { LeaseKeeper } from "../../../src/state/lease/lease-keeper.ts";
 import { EtcdCluster, quiet, testCluster, testPeer, until } from "../../support/etcd-cluster.ts";
+import { isExhaustive } from "../../support/exhaustive.ts";
 import { key } from "../../support/journal-records.ts";
 import { MemoryCopy } from "../../support/memory-copy.ts";
 import { compileCache } from "../compile-cache.ts";
@@ -124,12 +125,12 @@ async function trial(step: number): Promise<string | undefined> {
   }
 }
 
-/** Each trial takes seconds: a third of them each time, unless all are asked for (CRASH_ALL=1). */
-const stride = process.env.CRASH_ALL === "1" ? 1 : 3;
+/** Each trial takes seconds: `npm test` takes a fifth of the steps, and the long tests and CRASH_ALL=1 take all. */
+const stride = isExhaustive || process.env.CRASH_ALL === "1" ? 1 : 5;
 const first = 1 + (Number(process.env.SIM_SEED ?? Date.now()) % stride);
 
 describe(`a recovery, on real etcd (SIM_SEED=${first - 1})`, () => {
-  it("completes, once, with the daemon killed between any two steps", { timeout: 300_000 }, async () => {
+  it("completes, once, with the daemon killed between any two steps", async () => {
     let over = false;
     let next = first;
     let crashes = 0;

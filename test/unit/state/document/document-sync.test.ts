@@ -5,6 +5,7 @@ import type { Json } from "../../../../src/ids/json.ts";
 import { DocumentSync } from "../../../../src/state/document/document-sync.ts";
 import { chooseSyncPeers, retryDelay } from "../../../../src/state/document/sync-peers.ts";
 import { SimNetwork } from "../../../sim/document-network.ts";
+import { longTest } from "../../../support/exhaustive.ts";
 import {
   cluster,
   convert,
@@ -112,7 +113,7 @@ describe("two members", () => {
     expect(Object.keys(a.node.document.view().services)).toHaveLength(180);
   });
 
-  test("a gap that exceeds the limit of a message is caught up", async () => {
+  longTest("a gap that exceeds the limit of a message is caught up", async () => {
     const [a, b] = [nodes.add(), nodes.add()];
     a.store.db.exec("PRAGMA synchronous = OFF");
     // If more than a third of the history were missing, Automerge would send the whole document compressed.
@@ -123,7 +124,7 @@ describe("two members", () => {
     a.document.setSetting("x", "last");
     await synchronise(b, a);
     for (const node of [a, b]) expect(node.document.view().settings).toEqual({ meanwhile: "1", x: "last" });
-  }, 120_000);
+  });
 
   test("copies that keep differing are reported until they are equal", async () => {
     const [a, b] = [network.add(), network.add()];

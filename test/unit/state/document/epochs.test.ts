@@ -6,6 +6,7 @@ import { byProperty } from "../../../../src/state/document/merge-rule.ts";
 import { maxRemovals } from "../../../../src/state/document/observations.ts";
 import { maxChanges } from "../../../../src/state/document/replica.ts";
 import { putDocument } from "../../../../src/state/document/saved-document.ts";
+import { longTest } from "../../../support/exhaustive.ts";
 import { cluster, convert, facts, peer, synchronise, type TestNode, TestNodes } from "./fixture.ts";
 
 const run = new EntryKind({ key: "run.", schema: z.number(), merge: "observed" });
@@ -305,7 +306,7 @@ describe("compaction", () => {
     expect([settingsOf(c), lostOn(c)]).toEqual([{}, []]);
   });
 
-  test("forgets the oldest removals only when every member has them", async () => {
+  longTest("forgets the oldest removals only when every member has them", async () => {
     const [a, b] = await converted();
     a.document.setSetting("oldest", "1");
     a.document.setSetting("oldest", null);
@@ -322,7 +323,7 @@ describe("compaction", () => {
     await synchronise(a, b);
     expect([remembers(a), remembers(b)]).toEqual([false, false]);
     expect(b.document.replica.automerge.keys()).toContain("setting/s0");
-  }, 60_000);
+  });
 
   test.each([
     ["a torn snapshot", "UPDATE document SET snapshot = substr(snapshot, 1, 30)"],

@@ -11,8 +11,8 @@ import { run } from "../../scripts/lab/run.ts";
 import type { Delivery } from "../../src/features/monitoring/alerts/delivery.ts";
 import { type Message, testMessage } from "../../src/features/monitoring/alerts/message.ts";
 import { send } from "../../src/features/monitoring/alerts/send.ts";
-import { type Mail, smtpServer, unpackAlertServers } from "./support/alert-receivers.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { type Mail, smtpServer, unpackAlertServers } from "../lab/support/alert-receivers.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const message: Message = {
   ...testMessage({ cluster: "home", node: "n1" }, 0),

@@ -1,0 +1,5 @@
+// Files of `npm test`, with the cases that need very large documents.
+import { describe } from "vitest";
+
+describe("epochs", async () => void (await import("../unit/state/document/epochs.test.ts")));
+describe("synchronization", async () => void (await import("../unit/state/document/document-sync.test.ts")));
