@@ -8,7 +8,7 @@ import { damageAndRepair } from "../support/repaired-repository.ts";
 
 const repository = "/mnt/usb/backup";
 
-rootSuite("the sources of a backup", "mounts", () => {
+rootSuite("the sources of a backup in the layout single", "mounts", () => {
   let lab: Lab;
   let host: BackupHost;
   let curl: string;
@@ -25,7 +25,7 @@ rootSuite("the sources of a backup", "mounts", () => {
       microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
       microceph pool create vms --pg-num 4; head -c 20M /dev/urandom >/mnt/disk; truncate -s 66M /mnt/disk
       rbd import --no-progress /mnt/disk vms/disk; microceph backup target add usb ${repository}
-      microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
+      microceph backup plan --every off --verify-every off --exclude 'fs:*' --layout single`);
     await host.useCheapKey(repository);
     await host.inFiles("photos", "echo original >letter; sync letter");
     const { keys, endpoints } = await host.json<S3User>("s3 user create app");

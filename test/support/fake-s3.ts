@@ -5,6 +5,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 
+const etagOf = (data: Buffer): string => `"${createHash("md5").update(data).digest("hex")}"`;
+
 export class FakeS3 {
   objects = new Map<string, Buffer>();
   /** The bucket's policy, CORS rules and lifecycle rules. */
@@ -27,7 +29,8 @@ export class FakeS3 {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = new URL(request.url ?? "", "http://gateway");
-    const key = decodeURIComponent(url.pathname.slice("/docs/".length));
+    // A URL would resolve the dots in a key.
+    const key = decodeURIComponent(request.url?.split("?")[0]?.slice("/docs/".length) ?? "");
     const body = await buffer(request);
     if (this.intercept(key, request, response)) return;
     const send = (status: number, data: string | Buffer = "", headers = {}): void =>
@@ -42,13 +45,14 @@ export class FakeS3 {
     if (rule !== undefined) return send(this.rules.has(rule) ? 200 : 404, this.rules.get(rule));
     if (key === "") {
       const items = [...this.objects].map(
-        ([name, { length }]) => `<Contents><Key>${name}</Key><Size>${length}</Size></Contents>`,
+        ([name, data]) =>
+          `<Contents><Key>${encodeURIComponent(name)}</Key><Size>${data.length}</Size><ETag>${etagOf(data)}</ETag><LastModified>1970-01-01T00:00:00.000Z</LastModified></Contents>`,
       );
       return send(200, `<ListBucketResult>${items.sort().join("")}</ListBucketResult>`);
     }
     const data = this.objects.get(key);
     if (data === undefined) return send(404, "<Code>NoSuchKey</Code>");
-    const etag = `"${createHash("md5").update(data).digest("hex")}"`;
+    const etag = etagOf(data);
     if ((request.headers["if-match"] ?? etag) !== etag) return send(412);
     const headers = { etag, "last-modified": new Date(0).toUTCString() };
     const range = /(\d+)-(\d+)/.exec(request.headers.range ?? "");

@@ -67,6 +67,12 @@ export function planText(target: BackupTarget): string {
     ["Keep", plan.keep],
     ["Limit", plan.limit_bytes === null ? "none" : `${size(plan.limit_bytes)}/s`],
     ["Check", every(plan.verify_every_seconds)],
+    [
+      "Layout",
+      plan.layout === "parts"
+        ? "parts"
+        : "single; images and buckets are read completely each time, which --layout parts avoids",
+    ],
     ["Last backup", withError(lastBackupOf(target))],
     ["Last check", withError(target.last_verify)],
     ["Next backup", nextText(target) + follow],

@@ -4,6 +4,7 @@ The checksums of a bucket are one line of JSON for each object, with its key and
 """
 
 import hashlib
+import itertools
 import json
 import sys
 import time
@@ -11,6 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from email.utils import parsedate_to_datetime
+from typing import NamedTuple
 
 from backup_archive import END, Member, all_members, header_of, padded, read_member, whole_members
 from backup_bucket_rules import read_rules
@@ -46,17 +48,31 @@ MOST_PARTS = 10_000
 CHECKPOINT_SECONDS = 10
 
 
-def member_blocks(bucket: Bucket, key: str) -> Iterator[bytes]:
-    """An object's header and data; nothing if the object was deleted after it had been listed."""
+class Fetched(NamedTuple):
+    etag: str
+    mtime: int
+    size: int
+    # The member's header and data.
+    blocks: Iterator[bytes]
+
+
+def fetched_member(bucket: Bucket, key: str) -> Fetched | None:
+    """None if the object was deleted after it had been listed."""
     first = bucket.send("GET", key, tolerated=(404,))
     if first.status == 404:
         if b"NoSuchKey" not in first.body:
             raise OSError("the bucket was removed during its backup")
-        return
+        return None
     kept = {name: value for name, value in first.headers.items() if name.startswith(KEPT_HEADERS)}
     mtime = int(parsedate_to_datetime(first.headers["last-modified"]).timestamp())
-    yield header_of(key, kept, int(first.headers["content-length"]), mtime)
-    yield from bucket.ranges(key, first)
+    size = int(first.headers["content-length"])
+    blocks = itertools.chain([header_of(key, kept, size, mtime)], bucket.ranges(key, first))
+    return Fetched(first.headers.get("etag", "").strip('"'), mtime, size, blocks)
+
+
+def member_blocks(bucket: Bucket, key: str) -> Iterator[bytes]:
+    if fetched := fetched_member(bucket, key):
+        yield from fetched.blocks
 
 
 def bucket_members(bucket: Bucket) -> Iterator[tuple[str, Iterable[bytes]]]:
@@ -67,7 +83,7 @@ def bucket_members(bucket: Bucket) -> Iterator[tuple[str, Iterable[bytes]]]:
 
     pending: deque[Future[tuple[str, Iterable[bytes]]]] = deque()
     with ThreadPoolExecutor(PARALLEL_REQUESTS) as pool:
-        for key, size in bucket.objects():
+        for key, size, *_ in bucket.objects():
             is_small = size <= SMALL_BYTES
             while len(pending) > (2 * PARALLEL_REQUESTS if is_small else 0):
                 yield pending.popleft().result()

@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterator
 
 from backup_stored import Node, nodes
-from backup_streams import Request, report, whole_output
+from backup_streams import BLOCK_BYTES, Request, report, whole_output
 from snapshot_names import Naming
 from snapshot_space import pool_shortage, quota_shortage
 
@@ -99,5 +99,11 @@ def identity_of(node: Node) -> tuple[int, int]:
 
 
 def measure_stream(request: Request) -> None:
-    """Reports whether the one file of a snapshot, such as an image, fits into a pool."""
-    report("result", shortage=Contents(request).shortage([request["root"]], None, request["pool"]))
+    """Reports whether an image fits into a pool."""
+    size = request["bytes"]
+    if pool_shortage(request["pool"], size, request["writable"]):
+        # restic prints one JSON object, and no other brace, for each occurrence of the chunk.
+        with whole_output([*request["restic"], "find", "--blob", "--snapshot", request["snapshot"], HOLE_ID]) as found:
+            while block := found.read(BLOCK_BYTES):
+                size -= HOLE_BYTES * block.count(b"{")
+    report("result", shortage=pool_shortage(request["pool"], size, request["writable"]))

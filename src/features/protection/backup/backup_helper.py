@@ -13,11 +13,13 @@ from typing import NoReturn
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "storage", "snapshots"))
 
 import backup_bucket
+import backup_bucket_parts
 import backup_bucket_rules
 import backup_contents
 import backup_file_sizes
 import backup_files
 import backup_image
+import backup_image_parts
 import backup_streams
 
 TASKS = {
@@ -28,10 +30,13 @@ TASKS = {
     "place-files": backup_files.place,
     "list-sizes": backup_file_sizes.list_sizes,
     "export-image": backup_image.export_image,
+    "save-image": backup_image_parts.save_image,
     "import-image": backup_image.import_image,
     "restore-rules": backup_bucket_rules.restore_rules,
     "export-bucket": backup_bucket.export_bucket,
     "import-bucket": backup_bucket.import_bucket,
+    "save-bucket": backup_bucket_parts.save_bucket,
+    "restore-bucket": backup_bucket_parts.restore_bucket,
 }
 
 

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from typing import IO, Any
 
+from backup_image_parts import pieces_of_parts
 from backup_stored import (
     DIGEST_BYTES,
     Gap,
@@ -103,33 +104,39 @@ def pieces_by_gaps(stream: Stream, stored: int, size: int, gaps: list[Gap]) -> I
     yield from pieces_between(stream, stored, size - stored)
 
 
-def stored_pieces(request: Request, done: int) -> Iterator[Piece]:
-    """The intact data from the offset `done`, in order. The loss is reported at the end."""
-    size, stored = request["bytes"], stored_bytes(request)
+def pieces_of_file(request: Request, stored: int, offset: int) -> Iterator[Piece]:
+    """The intact data of the layout `single`. A repaired file is read from its beginning."""
+    size = request["bytes"]
     if stored == size:
-        with stored_stream(request, done) as stream:
+        with stored_stream(request, offset) as stream:
             yield from pieces_between(stream, size)
         return
     checksums = stored_checksums(request)
     gaps = None if checksums else gaps_from_original(request)
-    lost, end = [], 0
     with stored_stream(request) as stream:
         if checksums:
-            pieces = pieces_by_checksums(stream, stored, size, checksums)
+            yield from pieces_by_checksums(stream, stored, size, checksums)
         elif gaps:
-            pieces = pieces_by_gaps(stream, stored, size, gaps)
+            yield from pieces_by_gaps(stream, stored, size, gaps)
         else:
             raise OSError(
                 f"a repair has removed {size - stored} bytes at unknown offsets, so the rest would be displaced. "
                 "Choose another backup with --backup, or salvage the remains with "
                 f"`restic dump {request['snapshot']} {request['root']}`"
             )
-        for offset, data in pieces:
-            if offset > end:
-                lost.append((end, offset))
-            end = offset + len(data)
-            if end > done:
-                yield offset, data
+
+
+def stored_pieces(request: Request, done: int) -> Iterator[Piece]:
+    """The intact data from the offset `done`, in order. The loss is reported at the end."""
+    size, stored = request["bytes"], stored_bytes(request)
+    lost, end = [], done if stored == size else 0
+    is_parts = request["layout"] == "parts"
+    for offset, data in pieces_of_parts(request, end) if is_parts else pieces_of_file(request, stored, end):
+        if offset > end:
+            lost.append((end, offset))
+        end = offset + len(data)
+        if end > done:
+            yield offset, data
     report_loss(request, (f"bytes {begin} to {stop - 1}" for begin, stop in [*lost, (end, size)] if begin < stop))
 
 

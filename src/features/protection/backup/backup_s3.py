@@ -7,6 +7,7 @@ import ssl
 import threading
 import time
 from collections.abc import Iterator
+from datetime import datetime
 from typing import NamedTuple
 from urllib.parse import quote, unquote_plus, urlsplit
 from xml.etree import ElementTree
@@ -27,6 +28,22 @@ class Answer(NamedTuple):
     # The names are in lower case.
     headers: Headers
     body: bytes
+
+
+class Listed(NamedTuple):
+    key: str
+    size: int
+    etag: str
+    # Seconds since 1970, with milliseconds.
+    modified: float
+
+
+class ObjectFailed(OSError):
+    """The gateway works, but has not returned one object."""
+
+    def __init__(self, text: str, status: int) -> None:
+        super().__init__(text)
+        self.status = status
 
 
 class Bucket:
@@ -103,7 +120,7 @@ class Bucket:
             try:
                 answer = self.attempt(method, path, text, headers or {}, body, signer)
             except (OSError, http.client.HTTPException) as error:
-                failure = f"the S3 gateway {self.local.endpoint.netloc} failed ({error!r})"
+                failure, status = f"the S3 gateway {self.local.endpoint.netloc} failed ({error!r})", None
             else:
                 if answer.status in (200, *tolerated):
                     return answer
@@ -111,12 +128,13 @@ class Bucket:
                     signer = signer["reader"]
                     continue
                 code = answer.body.partition(b"<Code>")[2].partition(b"<")[0].decode("latin-1")
-                failure = f"the S3 gateway answered HTTP {answer.status} {code}"
+                failure, status = f"the S3 gateway answered HTTP {answer.status} {code}", answer.status
                 if answer.status not in TEMPORARY_STATUSES and code != "RequestTimeout":
                     pauses = iter(())
             pause = next(pauses, None)
             if pause is None:
-                raise OSError(f"{failure} to {method} {key or 'bucket'}")
+                text = f"{failure} to {method} {key or 'bucket'}"
+                raise OSError(text) if key is None or status is None else ObjectFailed(text, status)
             self.local.connection.close()
             self.local.used_at = float("-inf")
             self.preferred = (self.endpoints.index(self.local.endpoint) + 1) % len(self.endpoints)
@@ -146,20 +164,23 @@ class Bucket:
             pinned = {"range": f"bytes={offset}-{end - 1}", "if-match": first.headers["etag"]}
             answer = self.send("GET", key, version, pinned, tolerated=(206, 404, 412))
             if answer.status != 206 or len(answer.body) != end - offset:
-                raise OSError(
+                raise ObjectFailed(
                     "an object was replaced or deleted while it was being read. Repeat the backup, or turn on "
-                    f"versioning with `microceph s3 bucket set`. The object is {key}"
+                    f"versioning with `microceph s3 bucket set`. The object is {key}",
+                    answer.status,
                 )
             yield answer.body
 
-    def objects(self) -> Iterator[tuple[str, int]]:
+    def objects(self) -> Iterator[Listed]:
         query = {"list-type": "2", "encoding-type": "url"}
         while True:
             page = self.call("GET", query=query)
             items = page.findall("{*}Contents")
             for item in items:
                 query["start-after"] = unquote_plus(item.findtext("{*}Key", ""), errors="strict")
-                yield query["start-after"], int(item.findtext("{*}Size", "0"))
+                size, etag = int(item.findtext("{*}Size", "0")), item.findtext("{*}ETag", "").strip('"')
+                modified = datetime.fromisoformat(item.findtext("{*}LastModified", "").replace("Z", "+00:00"))
+                yield Listed(query["start-after"], size, etag, modified.timestamp())
             if page.findtext("{*}IsTruncated") != "true":
                 return
             if not items:

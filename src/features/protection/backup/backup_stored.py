@@ -71,10 +71,16 @@ class Stream:
         while self.position < position:
             self.read(min(BLOCK_BYTES, position - self.position))
 
+    # tarfile reads a stream through these two methods.
+    seek = skip_to
+
+    def tell(self) -> int:
+        return self.position
+
 
 @contextmanager
-def mounted_file(request: Request) -> Iterator[IO[bytes] | None]:
-    """The snapshot's file in a private mount of the repository; None if this host cannot mount it."""
+def mounted_source(request: Request) -> Iterator[str | None]:
+    """The path of the snapshot's source in a private mount of the repository; None if this host cannot mount it."""
     directory = tempfile.mkdtemp()
     mount = ["unshare", "--mount", "--propagation", "private", *request["restic"], "mount", directory]
     process = start(mount, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -82,11 +88,7 @@ def mounted_file(request: Request) -> Iterator[IO[bytes] | None]:
     try:
         while process.poll() is None and not os.path.isdir(ids):
             time.sleep(0.05)
-        if process.poll() is None:
-            with open(f"{ids}/{request['snapshot']}{request['root']}", "rb", buffering=BLOCK_BYTES) as file:
-                yield file
-        else:
-            yield None
+        yield f"{ids}/{request['snapshot']}{request['root']}" if process.poll() is None else None
     finally:
         process.kill()
         process.wait()
@@ -96,11 +98,12 @@ def mounted_file(request: Request) -> Iterator[IO[bytes] | None]:
 def stored_stream(request: Request, offset: int = 0) -> Iterator[Stream]:
     """The one file of the snapshot, from an offset. `restic dump` is faster than a mount, but cannot skip data."""
     if offset > 0:
-        with mounted_file(request) as file:
-            if file is not None:
-                stream = Stream(file)
-                stream.skip_to(offset)
-                yield stream
+        with mounted_source(request) as path:
+            if path is not None:
+                with open(path, "rb", buffering=BLOCK_BYTES) as file:
+                    stream = Stream(file)
+                    stream.skip_to(offset)
+                    yield stream
                 return
     process = start([*request["restic"], "dump", request["snapshot"], request["root"]], stdout=subprocess.PIPE)
     assert process.stdout is not None

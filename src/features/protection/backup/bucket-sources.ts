@@ -1,7 +1,5 @@
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
@@ -18,19 +16,19 @@ import { s3Kind } from "../../access/s3/kind.ts";
 import { adminTimeoutMs, isAdminBlocked, radosgwAdminOf } from "../../access/s3/radosgw-admin.ts";
 import { endpoints, s3UsersOf } from "../../access/s3/s3-users.ts";
 import { keyOf } from "../../access/s3/signed-put.ts";
-import { bucketRules, type DefinitionOf, type S3UserRecord, sample } from "./catalog.ts";
-import { checksumFile, saveChecksums } from "./checksums.ts";
+import type { DefinitionOf, S3UserRecord } from "./catalog.ts";
+import type { Layout } from "./contract.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
 import { recordedId, recordingLoss, storedRequest } from "./restore-damage.ts";
 import { createOwner, hasS3User, restoreS3User } from "./restore-users.ts";
 import { bucketPolicyText } from "./restored-access.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
+import { bucketSaver, type ReadBucket } from "./save-bucket.ts";
 
 type Bucket = DefinitionOf<"bucket">;
 type S3Work = Pick<CephWork, "cluster" | "ceph" | "signal">;
 
-const archiveFile = "objects.tar";
 const gatewayTimeoutMs = 180_000;
 /** Ceph creates its system users, such as the dashboard's, by itself. */
 const systemUser = z.object({ data: z.object({ system: z.union([z.literal(true), z.literal("true")]) }) });
@@ -40,7 +38,6 @@ const systemUser = z.object({ data: z.object({ system: z.union([z.literal(true),
  * denied an object creates this user.
  */
 const readerName = "microceph-backup";
-const exported = z.object({ sample, rules: bucketRules });
 
 const qualified = (tenant: string, name: string): string => (tenant === "" ? name : `${tenant}/${name}`);
 
@@ -52,7 +49,10 @@ function restoreKey({ marker }: Pick<BucketStats, "marker">): string {
   return `microceph/backup/restoring/${marker}`;
 }
 
-/** The offset in the archive from which an unfinished restore continues. */
+const importTask = ({ entry }: Restoring): string =>
+  entry.layout === "parts" ? "restore-bucket" : "import-bucket";
+
+/** The offset in the archive, or the number of parts, from which an unfinished restore continues. */
 const offsetKey = (key: string): string => `${key}/offset`;
 
 /** The prefix keeps the monitors' client from reading an ID of digits as a number. */
@@ -64,7 +64,10 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
   return { bucket, endpoints: [...user.endpoints], ...keyOf(owner, user) };
 }
 
-export async function s3Inventory(work: S3Work): Promise<{ users: S3UserRecord[]; sources: BackupSource[] }> {
+export async function s3Inventory(
+  work: S3Work,
+  layout: Layout,
+): Promise<{ users: S3UserRecord[]; sources: BackupSource[] }> {
   if (isAdminBlocked(await work.ceph.pools({ signal: work.signal })))
     throw new MicrocephError(
       "BACKUP_INCOMPLETE",
@@ -77,6 +80,7 @@ export async function s3Inventory(work: S3Work): Promise<{ users: S3UserRecord[]
       name,
       metadata: z.json().parse(await run(["metadata", "get", `user:${name}`], adminTimeoutMs)),
     });
+  const hasReader = users.some(({ name }) => name === readerName);
   const sources = z
     .array(bucketStats)
     .parse(await run(["bucket", "stats"], adminTimeoutMs))
@@ -91,12 +95,7 @@ export async function s3Inventory(work: S3Work): Promise<{ users: S3UserRecord[]
         quotaBytes: details.quota_bytes,
         quotaObjects: details.quota_objects,
       };
-      return bucketBackup(
-        work,
-        definition,
-        stats,
-        users.some(({ name }) => name === readerName),
-      );
+      return bucketBackup(work, definition, stats, { layout, hasReader });
     });
   return { users: users.filter(({ metadata }) => !systemUser.safeParse(metadata).success), sources };
 }
@@ -106,42 +105,28 @@ function bucketBackup(
   work: S3Work,
   definition: Bucket,
   stats: BucketStats,
-  hasReader: boolean,
+  { layout, hasReader }: Omit<ReadBucket, "access">,
 ): BackupSource {
-  const path = `/${archiveFile}`;
+  const save = bucketSaver({
+    layout,
+    hasReader,
+    access: async (withReader) => ({
+      ...(await accessTo(work, definition.name, definition.owner.name)),
+      ...(withReader && { reader: await readerAccess(work, definition) }),
+    }),
+  });
   return {
     source: `bucket:${qualified(definition.tenant, definition.name)}`,
     definition,
+    ...(layout === "parts" && { layout }),
     bytes: bucketDetails(stats).bytes,
     save: async (saving) => {
-      const { repository, restic, onMessage } = saving;
       if ((await work.ceph.secret(restoreKey(stats), { signal: work.signal })) !== undefined)
         throw new MicrocephError(
           "BACKUP_INCOMPLETE",
           "a restore of the bucket is unfinished; repeat the restore, or remove the bucket",
         );
-      const resultFile = join(repository.workDirectory, "bucket.json");
-      const files = { path, result_file: resultFile, checksum_file: checksumFile(saving) };
-      const access = await accessTo(work, definition.name, definition.owner.name);
-      const store = async (withReader: boolean): Promise<void> => {
-        const reader = withReader && { reader: await readerAccess(work, definition) };
-        const read = helperCommand("export-bucket", { ...access, ...reader, ...files });
-        const argv = [
-          ...restic,
-          `--stdin-filename=${archiveFile}`,
-          "--stdin-from-command",
-          "--",
-          ...read.argv,
-        ];
-        await repository.run({ argv, env: read.env }, { onMessage });
-      };
-      await store(hasReader).catch((error: unknown) => {
-        if (hasReader || !messageOf(error).includes("the S3 gateway answered HTTP 403")) throw error;
-        return store(true);
-      });
-      await saveChecksums(saving);
-      const result = exported.parse(JSON.parse(await readFile(resultFile, "utf8")));
-      return { path, samples: [result.sample], bucketRules: result.rules };
+      return save(saving);
     },
   };
 }
@@ -253,13 +238,16 @@ async function importObjects(access: Record<string, Json>, key: string, restorin
   const onMessage = recordingLoss(restoring);
   let storing: Promise<unknown> = Promise.resolve();
   await restoring.repository
-    .run(helperCommand("import-bucket", { ...storedRequest(restoring), ...access, offset, key: null }), {
-      onMessage: (message) => {
-        if (message.message_type !== "checkpoint") return onMessage(message);
-        // A lost checkpoint only makes the next run repeat some objects.
-        storing = storing.then(() => ceph.setSecret(key, `offset ${message.offset}`, call)).catch(() => {});
+    .run(
+      helperCommand(importTask(restoring), { ...storedRequest(restoring), ...access, offset, key: null }),
+      {
+        onMessage: (message) => {
+          if (message.message_type !== "checkpoint") return onMessage(message);
+          // A lost checkpoint only makes the next run repeat some objects.
+          storing = storing.then(() => ceph.setSecret(key, `offset ${message.offset}`, call)).catch(() => {});
+        },
       },
-    })
+    )
     .finally(() => storing);
 }
 
@@ -314,6 +302,8 @@ export async function restoreObject(
   const newKey = key.replace(/[^/]*$/, (last) => `${copyName}/${last}`);
   const access = await accessTo(work, name, bucket.owner.name);
   const request = { ...storedRequest(restoring), ...access, key, new_key: newKey };
-  await repository.run(helperCommand("import-bucket", request), { onMessage: recordingLoss(restoring) });
+  await repository.run(helperCommand(importTask(restoring), request), {
+    onMessage: recordingLoss(restoring),
+  });
   return { to: `bucket:${qualified(bucket.tenant, name)}/${newKey}` };
 }

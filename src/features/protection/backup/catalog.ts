@@ -59,6 +59,8 @@ export const entry = z.object({
   identity: z.string().exactOptional(),
   /** The file or directory in the snapshot. */
   path: z.string().regex(/^\/\w[\w.-]*$/),
+  /** Absent if the source is a directory tree or a single file. */
+  layout: z.literal("parts").exactOptional(),
   bytes: z.number(),
   samples: z.array(sample),
   bucketRules: bucketRules.exactOptional(),
@@ -77,7 +79,8 @@ const userRecord = z.object({ account, hash: z.string() });
 export type UserRecord = z.output<typeof userRecord>;
 
 const catalog = z.object({
-  v: z.literal(1),
+  /** Version 2 has an entry with a layout. Earlier versions refuse that catalog, which they would restore as wrong data. */
+  v: z.literal([1, 2]),
   cluster: z.string(),
   at: time,
   users: z.array(userRecord),

@@ -16,6 +16,7 @@ import {
   targetTable,
   verifiedText,
 } from "./backup-text.ts";
+import type { Layout } from "./contract.ts";
 
 const targetHelp = "backup target (default: the only one)";
 const sourceHelp = "share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME; a trailing * is a wildcard";
@@ -82,7 +83,12 @@ export const commands: CliCommand[] = [
       [],
     )
     .option("--verify-every <duration>", "time between integrity checks, such as 7d, or 'off'", secondsOrOff)
-    .run(async (session, given, { every, at, keep, limit, exclude, verifyEvery }) => {
+    .option(
+      "--layout <layout>",
+      "how images and buckets are stored: with 'parts', a backup reads only their changes; with 'single', each is one file that is read completely. The first backup after a change uploads most of their data again",
+      layoutNamed,
+    )
+    .run(async (session, given, { every, at, keep, limit, exclude, verifyEvery, layout }) => {
       const change = {
         every_seconds: zeroAsNull(every),
         at,
@@ -90,6 +96,7 @@ export const commands: CliCommand[] = [
         limit_bytes: zeroAsNull(limit),
         exclude: exclude.length === 0 ? undefined : exclude.filter((one) => one !== "none").map(sourceName),
         verify_every_seconds: zeroAsNull(verifyEvery),
+        layout,
       };
       const name = await chosenTarget(session, given);
       await session.print(session.client.setBackupPlan({ name, ...change }), planText);
@@ -196,6 +203,11 @@ function append(value: string, before: readonly string[]): string[] {
 // Commander would replace null, so 0 stands for "off" and "none" until the request is built.
 function zeroAsNull(value: number | undefined): number | null | undefined {
   return value === 0 ? null : value;
+}
+
+function layoutNamed(text: string): Layout {
+  if (text === "parts" || text === "single") return text;
+  throw new MicrocephError("USAGE", `--layout takes parts or single, not "${text.slice(0, 40)}"`);
 }
 
 function secondsOrOff(text: string): number {

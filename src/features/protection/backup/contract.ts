@@ -24,6 +24,9 @@ const backupId = z.string().regex(/^[0-9a-f]{8}$/, "must be an ID that `microcep
 const oneLine = z.string().regex(/^[^\p{Cc}\p{Cs}]+$/u, "must not be empty or contain control characters");
 const interval = z.int().min(60, "must be at least one minute").max(31_622_400, "must be at most one year");
 
+export const layout = z.enum(["single", "parts"], "must be parts or single");
+export type Layout = z.output<typeof layout>;
+
 export const backupPlan = z.object({
   every_seconds: interval
     .nullable()
@@ -38,6 +41,11 @@ export const backupPlan = z.object({
   verify_every_seconds: interval
     .nullable()
     .describe("time between two integrity checks; null if checks run only on request"),
+  layout: layout
+    .optional()
+    .describe(
+      "how images and buckets are stored: as many parts, of which a backup reads only the changed ones, or each as a single file (the default if the field is absent)",
+    ),
 });
 export type BackupPlan = Shape<typeof backupPlan>;
 

@@ -2,6 +2,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { restoringEntry } from "./active-restores.ts";
 import { dataBackupEndpoints } from "./contract.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
+import { requirePartsFormat } from "./layout.ts";
 import { BackupTurns } from "./operations.ts";
 import { passphraseJob } from "./passphrase.ts";
 import { probeTargets } from "./probe.ts";
@@ -46,8 +47,10 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
       await removeTarget(name, call);
       return { name };
     },
-    setBackupPlan: ({ name, ...change }, { cluster, daemon }) =>
-      targetRow(cluster, changePlan(cluster, name, change), daemon.now()),
+    setBackupPlan: ({ name, ...change }, { cluster, daemon }) => {
+      if (change.layout === "parts") requirePartsFormat(cluster);
+      return targetRow(cluster, changePlan(cluster, name, change), daemon.now());
+    },
     setBackupPassphrase: startPassphraseChange,
     runBackup: (request, call) => startOperation("backup", request, call),
     verifyBackup: (request, call) => startOperation("verify", request, call),

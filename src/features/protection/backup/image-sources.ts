@@ -2,6 +2,7 @@ import { z } from "zod";
 import { tolerate } from "../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
@@ -12,12 +13,14 @@ import { hasImage, type ReachesSources } from "../../storage/snapshots/sources.t
 import { snapshotStore } from "../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
 import { checksumFile, saveChecksums } from "./checksums.ts";
+import type { Layout } from "./contract.ts";
 import { confirmFrozen, frozenState } from "./frozen-image.ts";
 import { helperCommand } from "./helper.ts";
-import type { BackupSource, Saving } from "./make-backup.ts";
+import type { BackupSource, Saved, Saving } from "./make-backup.ts";
 import { recordedId, recordingLoss, storedRequest } from "./restore-damage.ts";
 import { shortageError } from "./restore-files.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
+import { saveParts } from "./save-parts.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 import { sampleOf } from "./verify-backup.ts";
 
@@ -45,6 +48,7 @@ export async function imageBackups(
   cluster: ReachesSources & KnowsHolds,
   pool: string,
   owner: SnapshotOwner,
+  layout: Layout,
 ): Promise<BackupSource[]> {
   const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
   const call = { deadlineMs: listTimeoutMs, signal: owner.signal };
@@ -65,7 +69,7 @@ export async function imageBackups(
     for (const name of parseAnswer("rbd ls", z.array(z.string()), names)) {
       if (name.startsWith(partialPrefix)) continue;
       const bytes = sizes.find(({ image }) => image === name)?.size ?? 0;
-      sources.push(imageBackup(cluster, { kind: "image", pool, namespace, name }, bytes, owner));
+      sources.push(imageBackup(cluster, { kind: "image", pool, namespace, name }, bytes, owner, layout));
     }
   }
   return sources;
@@ -76,48 +80,57 @@ function imageBackup(
   definition: Image,
   bytes: number,
   owner: SnapshotOwner,
+  layout: Layout,
 ): BackupSource {
   const node = cluster.deps.cephNode;
   const target = { kind: "image", pool: containerOf(definition), name: definition.name } as const;
   const spec = `${target.pool}/${target.name}`;
-  const path = `/${imageFile}`;
   const image = { ...target, target };
-  const saveFrom = async (from: string, saving: Saving) => {
-    const { repository, restic, onMessage } = saving;
+  const saveFrom = async (snapshot: string | null, saving: Saving): Promise<Saved> => {
     if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
       throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
-    // Recording the time of the access is a write, which would wait in a full pool.
-    const options = [...adminConnection(node.deps.paths), "--rbd_atime_update_interval=0"];
-    const read = ["rbd", ...options, "export", "--no-progress", from, "-"];
-    const sample = await sampleOf(repository, read, path);
-    const copy = helperCommand("export-image", { from: read, checksum_file: checksumFile(saving) });
-    // Unlike a pipe, this makes restic store nothing if the export fails.
-    const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...copy.argv];
-    await repository.run({ argv, env: copy.env }, { onMessage });
-    await saveChecksums(saving);
-    return { path, samples: [sample] };
+    const { paths } = node.deps;
+    if (layout === "single") return saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving);
+    const request = { ...definition, conf: paths.cephConf, keyring: paths.adminKeyring, snapshot };
+    return (await saveParts(saving, "save-image", "/disk", request)).saved;
   };
   return {
     source: `image:${spec}`,
     definition,
+    ...(layout === "parts" && { layout }),
     bytes,
     save: async (saving) => {
       const frozen = await frozenState(node, image, owner.signal);
       if (frozen === null)
-        return withSnapshot(snapshotStore(node, image), owner, (name) =>
-          saveFrom(`${spec}@${name}`, saving),
-        ).catch((error: unknown) => {
-          if (!isMicrocephError(error, "REPLICATION_CONFLICT")) throw error;
-          throw new MicrocephError(
-            "BACKUP_INCOMPLETE",
-            `the image is a read-only copy of another site's image. Back it up at that site, and change the plan with --exclude ${shellWord(`image:${spec}`)}`,
-          );
-        });
-      const saved = await saveFrom(spec, saving);
+        return withSnapshot(snapshotStore(node, image), owner, (name) => saveFrom(name, saving)).catch(
+          (error: unknown) => {
+            if (!isMicrocephError(error, "REPLICATION_CONFLICT")) throw error;
+            throw new MicrocephError(
+              "BACKUP_INCOMPLETE",
+              `the image is a read-only copy of another site's image. Back it up at that site, and change the plan with --exclude ${shellWord(`image:${spec}`)}`,
+            );
+          },
+        );
+      const saved = await saveFrom(null, saving);
       await confirmFrozen(node, image, frozen, owner.signal);
       return saved;
     },
   };
+}
+
+async function saveFile(paths: CephPaths, spec: string, saving: Saving): Promise<Saved> {
+  const { repository, restic, onMessage } = saving;
+  const path = `/${imageFile}`;
+  // Recording the time of the access is a write, which would wait in a full pool.
+  const options = [...adminConnection(paths), "--rbd_atime_update_interval=0"];
+  const read = ["rbd", ...options, "export", "--no-progress", spec, "-"];
+  const sample = await sampleOf(repository, read, path);
+  const copy = helperCommand("export-image", { from: read, checksum_file: checksumFile(saving) });
+  // Unlike a pipe, this makes restic store nothing if the export fails.
+  const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...copy.argv];
+  await repository.run({ argv, env: copy.env }, { onMessage });
+  await saveChecksums(saving);
+  return { path, samples: [sample] };
 }
 
 /** Throws RESTORE_REFUSED if the image, without its holes, does not fit into the pool that would store its data. */

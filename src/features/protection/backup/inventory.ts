@@ -22,6 +22,7 @@ import { matches, type UserRecord } from "./catalog.ts";
 import type { SourceFailure } from "./contract.ts";
 import { fileSystemBackup, shareBackup } from "./file-sources.ts";
 import { imageBackups } from "./image-sources.ts";
+import { layoutOf } from "./layout.ts";
 import type { BackupSource, Inventory } from "./make-backup.ts";
 import { type TargetSettings, targetsIn } from "./stored-targets.ts";
 
@@ -43,6 +44,7 @@ export async function inventoryOf(
   const call = { deadlineMs: callTimeoutMs, signal };
   const isTarget = (id: string): boolean => targetsIn(cluster).some((one) => one.id === id);
   const owner = { targetId: target.id, isTarget, log: cluster.deps.log, signal };
+  const layout = layoutOf(target.plan);
   const isIncluded = (source: string): boolean =>
     !target.plan.exclude.some((pattern) => matches(source, pattern));
   const failures: SourceFailure[] = [];
@@ -59,17 +61,19 @@ export async function inventoryOf(
     const found: BackupSource[] = [];
     const pools = (await listed("image:*", () => ceph.pools(call))) ?? [];
     for (const { name } of pools.filter(mayHoldImages)) {
-      found.push(...((await listed(`image:${name}/*`, () => imageBackups(cluster, name, owner))) ?? []));
+      found.push(
+        ...((await listed(`image:${name}/*`, () => imageBackups(cluster, name, owner, layout))) ?? []),
+      );
     }
     return found;
   };
   const buckets = async () => {
-    if (hasGateway(cluster)) return s3Inventory(work);
+    if (hasGateway(cluster)) return s3Inventory(work, layout);
     if (!(await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"))) return null;
     if (specOf(cluster, s3Kind) !== null) {
       // `enable rgw` may still be running.
       await untilGatewayServes(work);
-      return s3Inventory(work);
+      return s3Inventory(work, layout);
     }
     throw new MicrocephError(
       "GATEWAY_NEEDED",

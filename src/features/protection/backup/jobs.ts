@@ -11,6 +11,7 @@ import { type BackupResult, type RestoreResult, restoreSelection, type VerifyRes
 import { deleteExpired } from "./delete-expired.ts";
 import { untilDeletionEnds } from "./deletion-lock.ts";
 import { inventoryOf } from "./inventory.ts";
+import { layoutOf } from "./layout.ts";
 import { backupProgress, makeBackup } from "./make-backup.ts";
 import { omissionsOf } from "./omissions.ts";
 import { BackupTurns, type OnTarget, operate } from "./operations.ts";
@@ -25,7 +26,7 @@ import { watched } from "./watched.ts";
 
 const targetReference = z.object({ name: z.string(), id: z.string() });
 
-/** An interruption costs a large directory at most this much reading at first, which is four hours at 40 Mbit/s. */
+/** An interruption costs a large source at most this much reading at first, which is four hours at 40 Mbit/s. */
 const stageBytes = 64 * 1024 ** 3;
 
 export const backupJob = defineJob({
@@ -72,6 +73,7 @@ async function backUp(on: OnTarget, work: CephWork, retried: string | null): Pro
     host,
     clusterName: cluster.options.cluster.name,
     keep: target.plan.keep,
+    layout: layoutOf(target.plan),
     inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
     resumed: backupProgress.safeParse(work.memory).data ?? null,
     remember: work.remember,

@@ -15,7 +15,7 @@ import {
   readCatalog,
   type Stage,
 } from "./catalog.ts";
-import type { SourceFailure } from "./contract.ts";
+import type { Layout, SourceFailure } from "./contract.ts";
 import { timeLeftEstimator } from "./estimate.ts";
 import type { Message, Repository } from "./repository.ts";
 import { asFullTarget, concernsTarget } from "./restic-errors.ts";
@@ -27,18 +27,18 @@ export interface Saving {
   readonly repository: Repository;
   /** The command line of `restic backup`, to which the source appends what to read. */
   readonly restic: readonly string[];
-  /** A directory may stop `bytes` after the path `after`. `storedBytes` is the size of a parent that is not a stage. */
+  /** A source may stop `bytes` after the path `after`. `storedBytes` is the size of a parent that is not a stage. */
   readonly stage: { readonly after: string; readonly bytes: number; readonly storedBytes: number | null };
   /** Takes restic's progress and summary. */
   readonly onMessage: (message: Message) => void;
 }
 
-export interface Saved extends Pick<Entry, "path" | "samples" | "unreadable" | "bucketRules"> {
+export interface Saved extends Pick<Entry, "path" | "layout" | "samples" | "unreadable" | "bucketRules"> {
   /** The last path in the snapshot, if the snapshot is only a stage. */
   readonly stageEnd?: string;
 }
 
-export interface BackupSource {
+export interface BackupSource extends Pick<Entry, "layout"> {
   readonly source: string;
   readonly definition: Definition;
   /** The expected size, if restic cannot determine it. */
@@ -74,6 +74,8 @@ export interface BackupWork {
   readonly clusterName: string;
   /** The plan's retention rule, which is recorded with the backup. */
   readonly keep: string;
+  /** The plan's layout, which is recorded too. */
+  readonly layout: Layout;
   readonly inventory: () => Promise<Inventory>;
   readonly resumed: BackupProgress | null;
   readonly remember: (progress: BackupProgress) => void;
@@ -81,7 +83,7 @@ export interface BackupWork {
   readonly retried: string | null;
   /** False if a source with unreadable files has to fail, because a member would misread its entry. */
   readonly mayLackFiles: boolean;
-  /** The size of the first stage of a large directory. */
+  /** The size of the first stage of a large source. */
   readonly stageBytes: number;
   /** Receives each catalog that is stored in the middle of the backup. */
   readonly onInterim: (catalog: Catalog) => void;
@@ -269,7 +271,8 @@ class BackupRun {
     const { now, host, confirm, remember } = this.#work;
     const old = this.#previousEntry(source);
     // restic copies unchanged files from the parent unread, so only a snapshot that a catalog names may be one.
-    const good = this.#snapshots.some(({ id }) => id === old?.snapshot) ? old : undefined;
+    const isParent = old?.layout === one.layout && this.#snapshots.some(({ id }) => id === old?.snapshot);
+    const good = isParent ? old : undefined;
     for (let bytes = this.#work.stageBytes; ; ) {
       const last = this.#stages.get(source);
       const stage = {
@@ -332,7 +335,7 @@ class BackupRun {
       unsaved.some(({ source }) => matches(one.source, source)),
     );
     const catalog: Catalog = {
-      v: 1,
+      v: entries.some(({ layout }) => layout !== undefined) ? 2 : 1,
       cluster: work.clusterName,
       at,
       users: this.#inventory.users ?? previous?.users ?? [],
@@ -352,6 +355,7 @@ class BackupRun {
       tags.run(run),
       tags.began(at),
       tags.keep(work.keep),
+      ...(work.layout === "parts" ? [tags.parts] : []),
       ...(failures.length > 0 ? [tags.incomplete] : []),
       ...(this.#pending.length > 0 ? [tags.interim] : []),
       ...[...used].map(tags.uses),

@@ -59,6 +59,7 @@ export function storedRequest(located: Located): Record<string, Json> {
     restic: repository.restic("--no-lock"),
     snapshot: entry.snapshot,
     root: entry.path,
+    layout: entry.layout ?? "single",
     bytes: entry.bytes,
     recorded: recordedId(located),
     original: rewritten?.original ?? null,

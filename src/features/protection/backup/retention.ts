@@ -27,6 +27,8 @@ export const tags = {
   began: (time: string): string => `began:${time}`,
   /** The retention rule of the plan that made the backup. */
   keep: (rule: string): string => `keep:${rule.replaceAll(",", "+")}`,
+  /** The plan that made the backup has the layout `parts`. */
+  parts: "layout:parts",
   run: (id: string): string => `run:${id}`,
   /** Identifies a source's snapshot even after `restic copy` or `restic repair` has given it another ID. */
   identity: (random: string): string => `identity:${random}`,

@@ -6,9 +6,8 @@ import { helperCommand } from "./helper.ts";
 import type { Saved, Saving } from "./make-backup.ts";
 import type { Message, RunOptions } from "./repository.ts";
 import { exitCodeOf, exitCodes } from "./restic-errors.ts";
+import { mostUnreadable } from "./unreadable-files.ts";
 
-/** With more unreadable files than this, the source fails, and its previous copy remains the newest. */
-const mostUnreadable = 1000;
 /** These errors concern the mount, so that restic cannot even name the files that it has missed. */
 const lostMount = /transport endpoint|connection abort/i;
 

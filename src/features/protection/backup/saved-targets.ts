@@ -70,6 +70,7 @@ function planOptions({ plan }: Pick<Target, "plan">): string {
   return [
     `--every ${interval(plan.every_seconds)} --at ${plan.at} --keep ${plan.keep}`,
     `--limit ${plan.limit_bytes ?? "none"} --verify-every ${interval(plan.verify_every_seconds)}`,
+    ...(plan.layout === undefined ? [] : [`--layout ${plan.layout}`]),
     ...plan.exclude.map((source) => `--exclude ${shellWord(source)}`),
   ].join(" ");
 }

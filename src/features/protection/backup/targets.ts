@@ -14,6 +14,7 @@ import {
 } from "./access.ts";
 import type { BackupPlan, BackupTarget, Credentials } from "./contract.ts";
 import { insideClusterReason } from "./inside-cluster.ts";
+import { initialLayout } from "./layout.ts";
 import { type Location, parseLocation } from "./location.ts";
 import { checkNewPassphrase, checkPassphrase } from "./passphrase.ts";
 import { stateFromRepository } from "./protection.ts";
@@ -114,10 +115,10 @@ function planFor(
   before: BackupPlan | undefined,
   former: BackupPlan | undefined,
   snapshots: readonly Snapshot[],
-  host: string,
+  cluster: Call["cluster"],
 ): BackupPlan {
-  const plan = before ?? former ?? defaultPlan;
-  const keep = former === undefined ? extendedRule(plan.keep, snapshots, host) : former.keep;
+  const plan = before ?? former ?? { ...defaultPlan, ...initialLayout(cluster, snapshots) };
+  const keep = former === undefined ? extendedRule(plan.keep, snapshots, hostOf(cluster)) : former.keep;
   return { ...plan, keep: keep === plan.keep ? keep : longerRule(plan.keep, keep) };
 }
 
@@ -180,7 +181,7 @@ export async function addTarget(
       url: location.url,
       repositoryId,
       addedAt,
-      plan: planFor(replaced?.plan, removed?.plan, snapshots, hostOf(cluster)),
+      plan: planFor(replaced?.plan, removed?.plan, snapshots, cluster),
     });
     if (replaced !== undefined) retireRepository(cluster, replaced);
     if (removed !== undefined) removedEntry.remove(cluster.document, repositoryId);
