@@ -56,10 +56,14 @@ rootSuite("a disk that hangs", "block devices", () => {
   function reported(disks: readonly string[], automatic: RegExp, host?: string): Promise<boolean> {
     const check = async (note: (seen: unknown) => void): Promise<boolean> => {
       await write();
-      const found = await incidents();
+      const names = ({ title }: Incident, disk: string): boolean => title.includes(`${basename(disk)} in `);
+      // A disk that hung in an earlier test is reported as slow for a day.
+      const found = (await incidents()).filter(
+        (one) => one.code !== "DISK_DELAYED" || disks.some((disk) => names(one, disk)),
+      );
       note(found);
       const isNamed = (disk: string): boolean =>
-        found.some(({ code, title }) => code === "DISK_HUNG" && title.includes(`${basename(disk)} in `));
+        found.some((one) => one.code === "DISK_HUNG" && names(one, disk));
       const judged = found.filter(({ nodes }) => host === undefined || nodes.includes(host));
       return (
         found.length === disks.length &&
