@@ -161,7 +161,7 @@ rootSuite("a share on bad disks", "block devices", () => {
     const { ip } = await lab.node(client);
     vip = ip.replace(/\.\d+$/, ".100");
     smb = new SmbClient(lab, client, vip);
-    incidents = new LabIncidents(cluster, ["EVENT_LOOP_SLOW"]);
+    incidents = new LabIncidents(cluster);
     await addUser(lab, "n2", "alice");
     await cluster.run("n3", "share", "create", "work", "--client", ip, "--vip", `${vip}/24`);
     await cluster.run("n3", "enable", "ingress", "--vip", `${vip}/24`, "--count", "3");
