@@ -177,7 +177,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     await lab.api("n1", "POST", "/1.0/backup/targets/usb/restore", { sources: ["bucket:docs"], as: "copy" });
     const isImporter = ({ pid, args }: { pid: number; args: readonly string[] }): boolean =>
       args.includes("--version") &&
-      readFileSync(`/proc/${pid}/environ`, "utf8").includes("MICROCEPH_BACKUP_TASK=import-bucket");
+      readFileSync(`/proc/${pid}/environ`, "utf8").includes("MICROCEPH_BACKUP_TASK=restore-bucket");
     const importer = async () => lab.processes("n1").find(isImporter);
     const { pid } = await lab.waitFor("the import", importer, { ...minutes(2), everyMs: 20 });
     process.kill(pid, "SIGKILL");

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from backup_archive import END, Member, all_members, header_of, padded, read_member, whole_members
 from backup_bucket_rules import read_rules
-from backup_s3 import Bucket
+from backup_s3 import Bucket, ObjectFailed
 from backup_stored import (
     DIGEST_BYTES,
     DigestSet,
@@ -62,6 +62,8 @@ def fetched_member(bucket: Bucket, key: str) -> Fetched | None:
     if first.status == 404:
         if b"NoSuchKey" not in first.body:
             raise OSError("the bucket was removed during its backup")
+        if bucket.send("HEAD", key, tolerated=(404,)).status == 200:
+            raise ObjectFailed(f"the S3 gateway knows the object {key}, but cannot find its data", first.status)
         return None
     kept = {name: value for name, value in first.headers.items() if name.startswith(KEPT_HEADERS)}
     mtime = int(parsedate_to_datetime(first.headers["last-modified"]).timestamp())

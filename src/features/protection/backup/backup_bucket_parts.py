@@ -166,16 +166,16 @@ def restore_object(request: Request) -> None:
     raise FileNotFoundError(f"the backup does not contain {key}")
 
 
-def lost_listings(request: Request) -> tuple[bool, list[str]]:
-    """Whether a repair has removed data, and the directories that it has left empty."""
-    size = 0
+def stored_listing(request: Request) -> tuple[Totals, list[str]]:
+    """What the snapshot holds, and its empty directories."""
+    count, size = 0, 0
     empty: dict[str, str] = {}
     for node in nodes(request, request["snapshot"]):
-        size += node.get("size", 0)
+        count, size = count + (node["type"] == "file"), size + node.get("size", 0)
         empty.pop(node["path"].rpartition("/")[0], None)
         if node["type"] == "dir":
             empty[node["path"]] = f"the objects that the damaged directory {node['path']} listed"
-    return (False, []) if size == request["bytes"] else (True, list(empty.values()))
+    return Totals(count, size), list(empty.values())
 
 
 def restore_bucket(request: Request) -> None:
@@ -183,15 +183,16 @@ def restore_bucket(request: Request) -> None:
     if request["key"] is not None:
         restore_object(request)
         return
-    is_repaired, lost = lost_listings(request)
-    # Only reading a part shows whether it is damaged.
-    skipped = 0 if is_repaired else request["offset"]
+    stored, empty = stored_listing(request)
+    # After a repair, only reading a part shows whether it is damaged.
+    finished, lost = (request["offset"], []) if stored.size == request["bytes"] else (0, empty)
     importer, stored_at, done = Importer(request), time.monotonic(), 0
-    for index, part in enumerate(stored_parts(request, skipped), skipped):
+    for part in stored_parts(request, finished):
         if part.size > PART_BYTES or time.monotonic() - stored_at >= CHECKPOINT_SECONDS:
             importer.wait()
-            report("checkpoint", offset=index)
+            report("checkpoint", offset=finished)
             stored_at = time.monotonic()
+        finished += 1
         try:
             found = member_in(part)
         except Damaged:
@@ -203,4 +204,6 @@ def restore_bucket(request: Request) -> None:
             stream.position, done = done, done + part.size
             importer.put(member, stream)
     importer.wait()
+    if finished != stored.parts:
+        raise EOFError(f"restic returned {finished} of the backup's {stored.parts} objects")
     report_loss(request, lost)

@@ -137,6 +137,8 @@ def stored_pieces(request: Request, done: int) -> Iterator[Piece]:
         end = offset + len(data)
         if end > done:
             yield offset, data
+    if stored == size and (lost or end < size):
+        raise EOFError("restic returned less data than the backup has")
     report_loss(request, (f"bytes {begin} to {stop - 1}" for begin, stop in [*lost, (end, size)] if begin < stop))
 
 

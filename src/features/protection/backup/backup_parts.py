@@ -5,6 +5,7 @@ lists all parts, so it depends on no other snapshot. Whenever restic does read a
 """
 
 import hashlib
+import io
 import itertools
 import json
 import os
@@ -12,14 +13,17 @@ import signal
 import subprocess
 import sys
 import tarfile
+from collections import deque
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 from backup_fuse import Part, PartsMount
 from backup_stored import Stream, mounted_source
-from backup_streams import BLOCK_BYTES, SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
+from backup_streams import BLOCK_BYTES, SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start, whole_output
 
 READERS = 8
+PREFETCHED_BYTES = 4 * 1024 * 1024
 # restic's exit code for a snapshot that lacks files.
 INCOMPLETE = 3
 
@@ -114,14 +118,36 @@ class StoredPart(NamedTuple):
     stream: Stream
 
 
-def mounted_parts(root: str, skipped: int) -> Iterator[StoredPart]:
+def mounted_parts(request: Request, root: str, skipped: int) -> Iterator[StoredPart]:
+    """Reads small parts ahead, because each costs a round trip to the backup's server."""
+
     def listed(directory: str) -> list[str]:
         return [f"{directory}/{name}" for name in sorted(os.listdir(directory))]
 
+    def fetched(path: str) -> StoredPart:
+        try:
+            with open(path, "rb") as file:
+                data = file.read()
+        except OSError:
+            # The mount does not say why it cannot read a file, but a dump does.
+            stored = request["root"] + path.removeprefix(root)
+            with whole_output([*request["restic"], "dump", request["snapshot"], stored]) as output:
+                data = output.read()
+        return StoredPart(os.path.basename(path), len(data), Stream(io.BytesIO(data)))
+
     paths = (path for outer in listed(root) for inner in listed(outer) for path in listed(inner))
+    pending: deque[Future[StoredPart]] = deque()
+    pool = ThreadPoolExecutor(2 * READERS)
     for path in itertools.islice(paths, skipped, None):
+        size = os.stat(path).st_size
+        while len(pending) > (2 * READERS if size <= PREFETCHED_BYTES else 0):
+            yield pending.popleft().result()
+        if size <= PREFETCHED_BYTES:
+            pending.append(pool.submit(fetched, path))
+            continue
         with open(path, "rb", buffering=BLOCK_BYTES) as file:
-            yield StoredPart(os.path.basename(path), os.fstat(file.fileno()).st_size, Stream(file))
+            yield StoredPart(os.path.basename(path), size, Stream(file))
+    yield from (one.result() for one in pending)
 
 
 def dumped_parts(request: Request) -> Iterator[StoredPart]:
@@ -145,11 +171,13 @@ def dumped_parts(request: Request) -> Iterator[StoredPart]:
         process.kill()
 
 
-def stored_parts(request: Request, skipped: int = 0) -> Iterator[StoredPart]:
-    """The parts of a snapshot in order, without the first `skipped` ones. Only a mount can skip them unread."""
-    if skipped > 0:
-        with mounted_source(request) as root:
-            if root is not None:
-                yield from mounted_parts(root, skipped)
-                return
+def stored_parts(request: Request, skipped: int) -> Iterator[StoredPart]:
+    """The parts of a snapshot in order, without the first `skipped` ones.
+
+    The caller has to count them, because restic before 0.19 ends a dump without an error if it cannot load a directory.
+    """
+    with mounted_source(request) as root:
+        if root is not None:
+            yield from mounted_parts(request, root, skipped)
+            return
     yield from itertools.islice(dumped_parts(request), skipped, None)

@@ -18,7 +18,7 @@ from backup_streams import Request
 RETRY_SECONDS = (0, 0.2, 1, 2, 4, 8, 15, 30, 30, 30)
 TEMPORARY_STATUSES = (408, 429, 500, 502, 503, 504)
 # Each answer is read at once, and at most this far, because a gateway closes a connection that stalls for 65 seconds.
-RANGE_BYTES = 16 * 1024 * 1024
+RANGE_BYTES = 8 * 1024 * 1024
 
 Headers = dict[str, str]
 
@@ -120,7 +120,9 @@ class Bucket:
             try:
                 answer = self.attempt(method, path, text, headers or {}, body, signer)
             except (OSError, http.client.HTTPException) as error:
-                failure, status = f"the S3 gateway {self.local.endpoint.netloc} failed ({error!r})", None
+                failure = f"the S3 gateway {self.local.endpoint.netloc} failed ({error!r})"
+                # A gateway cuts its answer short if Ceph has lost a part of the object.
+                status = 200 if isinstance(error, http.client.IncompleteRead) else None
             else:
                 if answer.status in (200, *tolerated):
                     return answer

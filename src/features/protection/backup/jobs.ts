@@ -78,6 +78,7 @@ async function backUp(on: OnTarget, work: CephWork, retried: string | null): Pro
     resumed: backupProgress.safeParse(work.memory).data ?? null,
     remember: work.remember,
     retried,
+    wrongSnapshot: target.state.wrongSnapshot,
     mayLackFiles: formatOf(cluster) >= incompleteCopiesFormat,
     stageBytes,
     onInterim: recordCatalog,
@@ -196,9 +197,11 @@ async function check(
     return result;
   } catch (error) {
     // The slices that were read before a repair say nothing about the repaired repository.
-    if (isMicrocephError(error, "BACKUP_DAMAGED"))
-      record(() => ({ damage: error.message, interruptedChecks: 0, unfinishedChecks: {} }));
-    else if (isMicrocephError(error) && error.data.wasDownloading === true)
+    if (isMicrocephError(error, "BACKUP_DAMAGED")) {
+      const { wrongSnapshot } = error.data;
+      const wrong = typeof wrongSnapshot === "string" && { wrongSnapshot };
+      record(() => ({ damage: error.message, interruptedChecks: 0, unfinishedChecks: {}, ...wrong }));
+    } else if (isMicrocephError(error) && error.data.wasDownloading === true)
       record(() => ({ interruptedChecks: interruptedChecks + 1 }));
     throw error;
   }

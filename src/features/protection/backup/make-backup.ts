@@ -81,6 +81,8 @@ export interface BackupWork {
   readonly remember: (progress: BackupProgress) => void;
   /** The time of the backup that this one retries. The sources that succeeded in that backup are not read again. */
   readonly retried: string | null;
+  /** A snapshot with wrong contents, which its successor must not take over unread. */
+  readonly wrongSnapshot: string | undefined;
   /** False if a source with unreadable files has to fail, because a member would misread its entry. */
   readonly mayLackFiles: boolean;
   /** The size of the first stage of a large source. */
@@ -166,13 +168,13 @@ async function previousCatalog(
 function reusableEntries(
   previous: Catalog | undefined,
   snapshots: readonly Snapshot[],
-  { host, retried }: BackupWork,
+  { host, retried, wrongSnapshot }: BackupWork,
 ): Entry[] {
   const isFirst = catalogsOf(snapshots).every((one) => one.host !== host || isInterim(one));
   if (previous === undefined || !(isFirst || previous.at === retried)) return [];
   // The keys are small, and they or the passphrase that seals them may have changed since.
   return previous.entries
-    .filter(({ definition }) => definition.kind !== "cluster")
+    .filter(({ definition, snapshot }) => definition.kind !== "cluster" && snapshot !== wrongSnapshot)
     .filter((one) => !one.removed && !previous.failures.some(({ source }) => matches(one.source, source)));
 }
 
@@ -272,7 +274,7 @@ class BackupRun {
     const old = this.#previousEntry(source);
     // restic copies unchanged files from the parent unread, so only a snapshot that a catalog names may be one.
     const isParent = old?.layout === one.layout && this.#snapshots.some(({ id }) => id === old?.snapshot);
-    const good = isParent ? old : undefined;
+    const good = isParent && old?.snapshot !== this.#work.wrongSnapshot ? old : undefined;
     for (let bytes = this.#work.stageBytes; ; ) {
       const last = this.#stages.get(source);
       const stage = {

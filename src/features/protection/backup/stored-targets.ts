@@ -83,6 +83,8 @@ const targetState = z.object({
   hasMisreadPassphrase: z.boolean().optional(),
   /** What a check found. Only a check that reads all data clears it. */
   damage: z.string().nullable().default(null),
+  /** The last snapshot in which a check found a sample that differs from the original. */
+  wrongSnapshot: z.string().optional(),
   /** Since when, and why, old backups could not be deleted. */
   postponedDeletion: z.object({ since: time, reason: z.string() }).nullable().default(null),
   /** Why the last probe could not reach the target. */

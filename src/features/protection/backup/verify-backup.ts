@@ -142,6 +142,7 @@ async function compareSample(repository: Repository, entry: Entry, expected: Sam
   throw new MicrocephError(
     "BACKUP_DAMAGED",
     `a restored sample of ${entry.source} differs from the original`,
+    { data: { wrongSnapshot: entry.snapshot } },
   );
 }
 

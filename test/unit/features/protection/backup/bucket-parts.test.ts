@@ -57,7 +57,11 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
       .stdout;
   };
 
-  async function backUp(stageBytes = 2 ** 30, stop = new AbortController()): Promise<Catalog> {
+  async function backUp(
+    stageBytes = 2 ** 30,
+    stop = new AbortController(),
+    wrongSnapshot?: string,
+  ): Promise<Catalog> {
     reads = [];
     const save = bucketSaver({
       layout: "parts",
@@ -78,6 +82,7 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
         inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
         resumed: null,
         retried: null,
+        wrongSnapshot,
         mayLackFiles: true,
         stageBytes,
         onInterim() {},
@@ -156,7 +161,10 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
     const one = await restore(catalog, { key: "a/b", new_key: "copy" });
     expect([...one.objects]).toEqual([["copy", Buffer.from("a/b")]]);
     await expect(restore(catalog, { key: "key2" })).rejects.toThrow("does not contain key2");
-    expect((await restore(catalog, { offset: 44 })).objects.size).toBe(s3.objects.size - 44);
+    const withoutMount = ["sh", "-c", '[ "$1" != mount ] && exec restic --json --no-lock "$@"', "-"];
+    const rest = (await restore(catalog, { offset: 44 })).objects;
+    expect(rest.size).toBe(s3.objects.size - 44);
+    expect((await restore(catalog, { offset: 44, restic: withoutMount })).objects).toEqual(rest);
 
     await mkdir(join(base, "out"));
     await sh("cd out; restic dump latest --tag bucket:docs /objects | tar -xO | tar -xi key1");
@@ -176,6 +184,8 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
     const second = await backUp();
     expect(reads.sort()).toEqual(["key1", "key2"]);
     expect(await differences(second)).toEqual([]);
+    await backUp(undefined, undefined, second.entries[0]?.snapshot);
+    expect(reads).toHaveLength(40);
   });
 
   it("reads a denied and a replaced object again, and lists an object that stays unreadable", async () => {
@@ -186,10 +196,12 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
       isReplaced ||= headers.range !== undefined;
       if (key === "key1" && !headers.authorization?.includes("=reader/"))
         return !!response.writeHead(403).end();
-      return key === "key2" && !!response.writeHead(400).end();
+      return key === "key2" && !!response.writeHead(404).end("<Code>NoSuchKey</Code>");
     };
     const catalog = await backUp();
-    expect(catalog.entries[0]?.unreadable).toEqual([{ path: "key2", error: expect.stringContaining("400") }]);
+    expect(catalog.entries[0]?.unreadable).toEqual([
+      { path: "key2", error: expect.stringContaining("cannot find its data") },
+    ]);
     expect(catalog.failures).toMatchObject([{ source: "bucket:docs" }]);
     expect(reads.filter((key) => key === "key3")).toHaveLength(1);
     expect(await differences(catalog)).toEqual(["key2"]);
