@@ -68,8 +68,21 @@ labSuite("a cluster whose monitors have lost their stores", () => {
     // The one who builds loses its daemon in the middle; the job is another's.
     const builder = (await cluster.holder("n1")).name;
     const asker = trio.find((name) => name !== builder) ?? "";
-    const begun = await lab.api(asker, "POST", "/1.0/cluster/recovery/monitors", { lost: [] });
-    const { id } = (begun.body as { metadata: { id: string } }).metadata;
+    const begin = async (): Promise<string> => {
+      const { body } = await lab.api(asker, "POST", "/1.0/cluster/recovery/monitors", { lost: [] });
+      return (body as { metadata: { id: string } }).metadata.id;
+    };
+    const endOf = (job: string) =>
+      lab.waitFor(
+        "the rebuilding to have ended",
+        async (note) => {
+          const now = (await lab.get(asker, `/1.0/jobs/${job}`)) as { state: string };
+          note(now);
+          return now.state === "running" ? undefined : now;
+        },
+        minutes(8),
+      );
+    const id = await begin();
     await lab.waitFor(
       "the rebuilding to be in the builder's hands",
       async (note) => {
@@ -81,16 +94,25 @@ labSuite("a cluster whose monitors have lost their stores", () => {
     );
     await lab.kill(builder, "daemon");
     await lab.start(builder);
-    const ended = await lab.waitFor(
-      "the rebuilding to have ended",
-      async (note) => {
-        const now = (await lab.get(asker, `/1.0/jobs/${id}`)) as { state: string };
-        note(now);
-        return now.state === "running" ? undefined : now;
-      },
-      minutes(8),
-    );
-    expect(ended).toMatchObject({ state: "success", result: { monitor: builder, file_systems: ["files"] } });
+    let ended = await endOf(id);
+    let monitor = builder;
+    // If the builder needs longer to start than the others need to elect a leader, the rebuild is withdrawn.
+    if (JSON.stringify(ended).includes(`${builder} went offline before the rebuild started`)) {
+      await lab.waitFor(
+        "the builder to be online",
+        async () => {
+          const plan = (await lab.get(asker, "/1.0/cluster/recovery/monitors")) as RebuildPlan;
+          return plan.refused === null && plan.hosts.every(({ presence }) => presence === "alive");
+        },
+        minutes(1),
+      );
+      monitor = (await cluster.holder(asker)).name;
+      ended = await endOf(await begin());
+    }
+    expect(ended, JSON.stringify(ended)).toMatchObject({
+      state: "success",
+      result: { monitor, file_systems: ["files"] },
+    });
     await cluster.seated(asker, 3);
     await cluster.settled(asker);
     await cluster.healthy(asker);
