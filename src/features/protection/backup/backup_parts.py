@@ -20,7 +20,17 @@ from typing import Any, NamedTuple
 
 from backup_fuse import Part, PartsMount
 from backup_stored import Stream, mounted_source
-from backup_streams import BLOCK_BYTES, SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start, whole_output
+from backup_streams import (
+    BLOCK_BYTES,
+    SAMPLE_BYTES,
+    ProgramFailed,
+    Request,
+    finish,
+    report,
+    sample_of,
+    start,
+    whole_output,
+)
 
 READERS = 8
 PREFETCHED_BYTES = 4 * 1024 * 1024

@@ -20,7 +20,7 @@ import { bucketSaver } from "../../../../../src/features/protection/backup/save-
 import { verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
+import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { FakeS3 } from "../../../../support/fake-s3.ts";
 import { damageAndRepair } from "../../../../support/repaired-repository.ts";
 
@@ -135,10 +135,7 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
       return onRead(key, request, response);
     };
     for (let index = 0; index < 40; index++) s3.objects.set(`key${index}`, randomBytes(20_000));
-    await use(async (repository) => {
-      await repository.create();
-      await replaceWithCheapKey(repository, "secret");
-    });
+    await createCheapRepository(join(base, "repository"), "secret");
   }, 60_000);
   afterEach(async () => {
     s3.stop();
