@@ -240,6 +240,16 @@ export const remedies = {
     view: "backups",
     command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,
   },
+  removeImage: {
+    ...terminalOnly,
+    command: ({ name }: Named, { snap }: Shell) =>
+      `${snap === undefined ? "" : `${snap}.`}${sh`rbd rm ${name}`}`,
+  },
+  removeDirectory: {
+    ...terminalOnly,
+    command: ({ fs, path }: Directory) =>
+      sh`d=$(mktemp -d) && ceph-fuse --client_fs ${fs} "$d" && rm -rf "$d"${path}; umount "$d"`,
+  },
   verifyBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup verify ${name}` },
   listSnapshots: { view: "snapshots", command: ({ name }: Named) => sh`microceph snapshot list ${name}` },
   removeSnapshotPolicy: {

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { BackupRow } from "../../src/features/protection/backup/contract.ts";
+import type { BackupResult, BackupRow } from "../../src/features/protection/backup/contract.ts";
 import { BackupHost, passphrase, signedCurl } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -129,6 +129,48 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     await host.sh("microceph share remove copy");
   });
 
+  it("reports the partial copy of an abandoned restore, until the advised command has deleted it", async () => {
+    const unfinished = async () =>
+      (await lab.cephStatus("n1")).incidents?.find(({ code }) => code === "BACKUP_RESTORE_UNFINISHED");
+    const wait = { ...minutes(2), everyMs: 3000 };
+    await host.sh(`cd ${repository}; find data -type f -size +1024k -exec mv {} {}.away ';'`);
+    await host.refusal("microceph backup restore photos");
+    await host.sh(`for pack in ${repository}/data/*/*.away; do mv $pack \${pack%.away}; done`);
+    await lab.waitFor("the incident", unfinished, wait);
+    const advice = /d=\$\(mktemp.*?umount "\$d"/.exec(await host.sh("microceph doctor || true"))?.[0];
+    expect(await host.inFiles("photos", "ls -A")).toContain(".microceph-restore-");
+    await host.sh(`{ ${advice}; } </dev/null >/dev/null 2>&1`);
+    expect(await host.inFiles("photos", "ls -A")).toBe("new\n");
+    // The leader checks every ten minutes, and at its start.
+    await lab.kill("n1", "daemon");
+    await lab.start("n1");
+    await lab.waitFor("the incident to end", async () => !(await unfinished()), wait);
+  });
+
+  it("keeps the last good copy of a file whose data pool was deleted", async () => {
+    await host.sh("ceph osd pool create extra 1; ceph fs add_data_pool shares extra");
+    await host.inFiles(
+      "photos",
+      `touch 'lost [1]'; until setfattr -n ceph.file.layout.pool -v extra lost*; do sleep 1; done
+      echo precious >>'lost [1]'; sync lost*`,
+    );
+    const good = await host.json<BackupResult>("backup run");
+    await host.inFiles("photos", "chmod 600 lost*; echo later >later; sync .; cd /; umount /run/cephfs");
+    await host.sh(`
+      ceph fs rm_data_pool shares extra; ceph config set mon mon_allow_pool_delete true
+      ceph osd pool rm extra extra --yes-i-really-really-mean-it`);
+    for (const _ of [1, 2])
+      expect(await host.refusal("microceph backup run")).toMatch(
+        new RegExp(`lacks 1 path.*lost \\[1.*data pool \\d+ was deleted.*${good.id}`, "s"),
+      );
+    const restic = `restic -r ${repository} --no-lock`;
+    expect(await host.sh(`${restic} ls latest --tag share:photos`)).toMatch(/^(?!.*lost).*later/s);
+    await host.sh(`microceph backup restore photos --backup ${good.id} --path 'lost [1]'`);
+    expect(await host.inFiles("photos", "cat restored-*/lost*")).toBe("precious\n");
+    await host.inFiles("photos", "rm -r lost* later restored-*");
+    await host.sh("microceph backup run");
+  });
+
   it("leaves a repository that verifies after kill -9 at any step", async () => {
     await host.useCheapKey(repository);
     // A backup has more than 100 steps, and a trial takes ten seconds. CRASH_SEED chooses other steps, CRASH_ALL=1 all.
@@ -189,6 +231,21 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     expect(await host.sh(`${curl} ${endpoints[0]}/copy/a; ceph config-key ls`)).toMatch(
       /^newer(?!.*restoring)/s,
     );
+  });
+
+  it("keeps the settings of an empty bucket of the user's when a failed restore into it is repeated", async () => {
+    await host.sh("microceph enable rgw");
+    const { keys, endpoints } = await host.json<S3User>("s3 user create own");
+    await host.sh(`
+      microceph s3 bucket create saved --owner own; microceph s3 bucket create mine --owner own
+      microceph s3 bucket set mine --quota 1G; head -c 2M /dev/urandom >/mnt/object
+      ${keys.map(signedCurl).join()} -T /mnt/object ${endpoints[0]}/saved/a; microceph backup run
+      cd ${repository}; find data -type f -size +1024k -exec mv {} {}.away ';'`);
+    const restore = "microceph backup restore bucket:saved --as mine";
+    await host.refusal(restore);
+    await host.sh(`for pack in ${repository}/data/*/*.away; do mv $pack \${pack%.away}; done; ${restore}`);
+    expect(await host.json("s3 bucket show mine")).toMatchObject({ quota_bytes: expect.any(Number) });
+    expect(await host.sh("ceph config-key ls")).not.toContain("restoring");
   });
 
   it("backs up to S3 on a schedule, and refuses a wrong key and the cluster's own gateway", async () => {

@@ -83,7 +83,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
   ],
   "It is the progress of an operation, or a temporary state, of the lost cluster.": [
     "section removal",
-    ...of("entry", "snapshot-hold. backup.runner. backup.restoring. backup.removed."),
+    ...of("entry", "snapshot-hold. backup.runner. backup.restoring. backup.removed. backup.partial."),
     ...of(
       "setting",
       `alert.silence ceph.encryption-pending ceph.networks-move cluster.bootstrap-formed lost-disk-key. maintenance.
@@ -98,7 +98,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       "config-key",
       `microceph/full-ratio/ microceph/replaced-osd/ ceph/command/primary-affinity.ts:key
       features/lifecycle/recovery/file-system/metadata-pool.ts:key features/protection/backup/bucket-sources.ts:key
-      features/storage/file-systems/file-size-limit.ts:marker`,
+      features/protection/backup/bucket-sources.ts:existedKey features/storage/file-systems/file-size-limit.ts:marker`,
     ),
     ...of(
       "local",

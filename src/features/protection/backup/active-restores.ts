@@ -39,9 +39,12 @@ export async function announceRestore<Result>(
   }
 }
 
-export function isBeingRestoredFrom(services: DesiredServices, url: string, now: number): boolean {
+/** @param url null for any repository */
+export function isBeingRestoredFrom(services: DesiredServices, url: string | null, now: number): boolean {
   return [...restoringEntry.all(services).values()].some(
-    (restore) => restore.url === url && Math.abs(now - Date.parse(restore.since)) < announcementLifetimeMs,
+    (restore) =>
+      restore.url === (url ?? restore.url) &&
+      Math.abs(now - Date.parse(restore.since)) < announcementLifetimeMs,
   );
 }
 

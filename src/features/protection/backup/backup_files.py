@@ -11,6 +11,7 @@ import shutil
 
 from backup_contents import Contents
 from backup_file_sizes import mark_damaged, original_sizes
+from backup_lost_files import lost_file_arguments
 from backup_placement import DIRECTORY, VOLUMES, changed_permissions, is_directory, is_vacant, lacks_anything, merge
 from backup_stages import stage_arguments
 from backup_stored import report_loss, stored_bytes
@@ -71,7 +72,7 @@ def save(request: Request) -> None:
         sampled.add(path)
         if len(sampled) == SAMPLE_COUNT:
             break
-    os.execvp(request["restic"][0], [*request["restic"], *stage_arguments(request)])
+    os.execvp(request["restic"][0], [*request["restic"], *lost_file_arguments(request), *stage_arguments(request)])
 
 
 def open_staging(name: str) -> tuple[int, int]:

@@ -55,6 +55,9 @@ const importTask = ({ entry }: Restoring): string =>
 /** The offset in the archive, or the number of parts, from which an unfinished restore continues. */
 const offsetKey = (key: string): string => `${key}/offset`;
 
+/** Set if the bucket existed before its unfinished restore began. */
+const existedKey = (key: string): string => `${key}/existed`;
+
 /** The prefix keeps the monitors' client from reading an ID of digits as a number. */
 const restoreMark = (snapshot: string): string => `snapshot ${snapshot}`;
 
@@ -197,11 +200,12 @@ export async function restoreBucket(
     // The user may have emptied the bucket since the restore was interrupted.
     if (isUnused || mark !== restoreMark(recordedId(restoring)))
       await ceph.removeSecret(offsetKey(key), call);
+    if (existing !== undefined && mark === undefined) await ceph.setSecret(existedKey(key), "existed", call);
     await ceph.setSecret(key, restoreMark(recordedId(restoring)), call);
     const access = await accessTo(work, name, bucket.owner.name);
     await importObjects(access, offsetKey(key), restoring);
     // An empty bucket that the user created keeps its own settings.
-    const isNew = existing === undefined || mark !== undefined;
+    const isNew = (await ceph.secret(existedKey(key), call)) === undefined;
     if (isNew)
       await configureBucket(tools, fullName, {
         quota_bytes: bucket.quotaBytes,
@@ -212,6 +216,7 @@ export async function restoreBucket(
     await ceph.removeSecret(offsetKey(key), call);
     remember({ name: fullName });
     await ceph.removeSecret(key, call);
+    await ceph.removeSecret(existedKey(key), call);
     return { to: `bucket:${fullName}` };
   }
   return { skipped: `the bucket ${names.at(-1)} already exists`, exists: true };

@@ -105,3 +105,14 @@ export const passphraseMisread = defineCondition<string>({
   advice: (name) =>
     say`to set the passphrase again, which may be the same one, ${run("setBackupPassphrase", { name })}`,
 });
+
+export const restoreUnfinished = defineCondition<{ source: string; fs: string | null; path: string }>({
+  code: "BACKUP_RESTORE_UNFINISHED",
+  severity: "warning",
+  // A restore resumes by itself after a restart of its daemon.
+  delayMs: 60_000,
+  problem: ({ source }) =>
+    say`the restore of ${source} from a backup has not finished, and its hidden partial copy uses space`,
+  advice: ({ fs, path }) =>
+    say`repeat the restore with the same backup. To abandon the restore and delete the partial copy instead, ${fs === null ? run("removeImage", { name: path }) : run("removeDirectory", { fs, path })}`,
+});

@@ -4,6 +4,7 @@ import { dataBackupEndpoints } from "./contract.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { requirePartsFormat } from "./layout.ts";
 import { BackupTurns } from "./operations.ts";
+import { checkPartialCopies, partialCopyConditions, partialCopyEntry } from "./partial-copies.ts";
 import { passphraseJob } from "./passphrase.ts";
 import { probeTargets } from "./probe.ts";
 import { restoredEntry } from "./protection.ts";
@@ -26,18 +27,32 @@ import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from ".
 /** Backups of the cluster's data to a place outside the cluster, by restic. */
 export const feature: Feature<typeof dataBackupEndpoints> = {
   endpoints: dataBackupEndpoints,
-  entries: [settingsEntry, runnerEntry, stateEntry, removedEntry, restoringEntry, restoredEntry],
+  entries: [
+    settingsEntry,
+    runnerEntry,
+    stateEntry,
+    removedEntry,
+    restoringEntry,
+    restoredEntry,
+    partialCopyEntry,
+  ],
   jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
   resident: [BackupTurns, ResticMemory],
-  reconcilers: (member) => [...reconcileBackups(member), ...probeTargets(member), ...reviewTargets(member)],
+  reconcilers: (member) => [
+    ...reconcileBackups(member),
+    ...probeTargets(member),
+    ...reviewTargets(member),
+    ...checkPartialCopies(member),
+  ],
   memoryUse: (cluster, node) => node.resident(ResticMemory).use(cluster),
   conditions: (node) => {
     const { cluster } = node;
     if (cluster === null) return [];
-    return targetsIn(cluster).flatMap((target) => [
+    const ofTargets = targetsIn(cluster).flatMap((target) => [
       ...backupConditions(target, node.now(), offlineRunner(cluster, target)),
       ...reviewConditions(target),
     ]);
+    return [...ofTargets, ...partialCopyConditions(cluster.document.view().services, node.now())];
   },
   handlers: {
     backupTargets: (_, { cluster, daemon }) =>

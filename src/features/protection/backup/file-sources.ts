@@ -1,4 +1,4 @@
-import { basename, dirname } from "node:path/posix";
+import { basename, dirname, join } from "node:path/posix";
 import { mountedCommand, mountPoint } from "../../../ceph/command/cephfs-mount.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
@@ -15,16 +15,27 @@ import { type Share, shareSettings } from "../../storage/share-volumes/share-sch
 import { findShare, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { ensureSubvolume, readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
 import { writableBytes } from "../../storage/snapshots/restore-space.ts";
-import { type FileSource, filesIn, type SnapshotNode, shareSource } from "../../storage/snapshots/sources.ts";
+import {
+  cephOf,
+  type FileSource,
+  filesIn,
+  type SnapshotNode,
+  shareSource,
+} from "../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
 import { withFileSizes } from "./checksums.ts";
-import type { BackupSource } from "./make-backup.ts";
-import { restoreFiles, sharesIn } from "./restore-files.ts";
+import { guardAgainstDeletedPools } from "./deleted-pools.ts";
+import type { BackupSource, Saved, Saving } from "./make-backup.ts";
+import { trackingPartialCopy } from "./partial-copies.ts";
+import { recordedId } from "./restore-damage.ts";
+import { type Destination, restoreFiles, sharesIn } from "./restore-files.ts";
 import { refuseUnchosenKeys, shareAccessText } from "./restored-access.ts";
 import type { Outcome, Restoring } from "./restoring.ts";
 import { saveDirectory } from "./save-directory.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
+
+const stagingPrefix = ".microceph-restore-";
 
 /** restic's patterns treat these characters as syntax. */
 function literalPattern(path: string): string {
@@ -43,8 +54,8 @@ function saveFiles(
 ): BackupSource["save"] {
   const mounted = mountPoint(node.deps.paths);
   const path = `/${basename(mounted)}`;
-  const patterns = [...excluded.map(literalPattern), ".microceph-restore-*"];
-  return (saving) =>
+  const patterns = [...excluded.map(literalPattern), `${stagingPrefix}*`];
+  const save = (saving: Saving, pools: string[] | null): Promise<Saved> =>
     withSnapshot(snapshotStore(node, files), owner, (snapshot) =>
       saveDirectory(saving, {
         directory: mounted,
@@ -53,10 +64,16 @@ function saveFiles(
         arguments: [...patterns.map((one) => `--exclude=${literalPattern(mounted)}/${one}`), `..${path}`],
         excluded,
         shares: sharesIn(files.target),
+        pools,
         mount: (command) =>
           mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
       }),
     );
+  return (saving) => {
+    const records = dirname(saving.repository.workDirectory);
+    const directory = { ceph: cephOf(node), fs: files.fs, root: files.root, records, signal: owner.signal };
+    return guardAgainstDeletedPools(directory, (pools) => save(saving, pools));
+  };
 }
 
 export function shareBackup(node: SnapshotNode, share: Share, owner: SnapshotOwner): BackupSource {
@@ -97,7 +114,7 @@ async function restoreInto(
   confinedFolders: readonly string[] = [],
 ): Promise<string | null> {
   const { work, isNamed, newName, path } = restoring;
-  return restoreFiles(restoring, {
+  const destination: Destination = {
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
     target: files.target,
     naming: files.naming,
@@ -110,7 +127,10 @@ async function restoreInto(
         argv,
         work.signal,
       ),
-  });
+  };
+  const staging = join(files.root, files.live, `${stagingPrefix}${recordedId(restoring)}`);
+  const place = { source: restoring.entry.source, fs: files.fs, path: staging };
+  return trackingPartialCopy(work.cluster, place, () => restoreFiles(restoring, destination));
 }
 
 const inside = (source: string, directory: string): string =>

@@ -28,7 +28,7 @@ type Image = DefinitionOf<"image">;
 
 const imageFile = "disk.img";
 /** A restored image has this name until it is complete. A restore from a snapshot uses the same prefix. */
-const partialPrefix = "microceph-restore-";
+export const partialPrefix = "microceph-restore-";
 /** The key in an unfinished image's metadata that holds the offset from which its restore continues. */
 const progressKey = "microceph-restored-bytes";
 const listTimeoutMs = 120_000;
@@ -39,7 +39,7 @@ const measurement = z.object({ shortage: shortage.nullable() });
 const imageRows = z.array(z.object({ image: z.string(), size: z.number(), snapshot: z.string().optional() }));
 
 /** `POOL` or `POOL/NAMESPACE`. */
-function containerOf({ pool, namespace }: Pick<Image, "pool" | "namespace">): string {
+export function containerOf({ pool, namespace }: Pick<Image, "pool" | "namespace">): string {
   return namespace === "" ? pool : `${pool}/${namespace}`;
 }
 

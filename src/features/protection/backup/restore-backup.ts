@@ -4,22 +4,17 @@ import { formatBytes } from "../../../ids/byte-size.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { ensureGateway, restoreBucket, restoreObject } from "./bucket-sources.ts";
-import {
-  type Catalog,
-  chooseBackup,
-  type Entry,
-  readCatalog,
-  type S3UserRecord,
-  withCurrentIds,
-} from "./catalog.ts";
+import { type Catalog, type Entry, type S3UserRecord, withCurrentIds } from "./catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "./contract.ts";
 import { restoreFileSystem, restoreShare } from "./file-sources.ts";
-import { restoreImage } from "./image-sources.ts";
+import { containerOf, partialPrefix, restoreImage } from "./image-sources.ts";
 import { omissionsOf } from "./omissions.ts";
+import { trackingPartialCopy } from "./partial-copies.ts";
 import { recordRestoredShare } from "./protection.ts";
 import type { Repository, Secrets } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
-import { locateEntry } from "./restore-damage.ts";
+import { backupToRestore } from "./restore-choice.ts";
+import { locateEntry, recordedId } from "./restore-damage.ts";
 import { isUserSelected, relativePath, selectEntries } from "./restore-selection.ts";
 import { restoreS3User, restoreUser } from "./restore-users.ts";
 import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
@@ -62,10 +57,9 @@ export async function restoreBackup(
   const { report, signal } = work;
   report(0, `opening ${repository.url}`);
   const resumed = restoreProgress.safeParse(work.memory).data;
-  const wanted = { id: resumed?.id ?? selection.id, ownHost, isEverything: selection.sources.length === 0 };
+  const wanted = { id: resumed?.id ?? selection.id, sources: selection.sources };
   const snapshots = await repository.snapshots();
-  const { id, host } = chooseBackup(snapshots, wanted);
-  const catalog = await readCatalog(repository, id);
+  const { id, host, catalog } = await backupToRestore(repository, snapshots, wanted, ownHost);
   const progress = resumed ?? { id, restored: [], skipped: [], access: [], losses: [], checkpoints: {} };
   // JSON leaves out the fields that are undefined.
   const store = (): void => work.remember(JSON.parse(JSON.stringify(progress)));
@@ -153,7 +147,11 @@ export async function restoreBackup(
       { hint: [next, ...notes, ...settings.omissions, ...access].join("\n") },
     );
   }
-  const skipped = [...progress.skipped, ...lacking, ...(wanted.isEverything ? gapsOf(catalog) : [])];
+  const skipped = [
+    ...progress.skipped,
+    ...lacking,
+    ...(selection.sources.length === 0 ? gapsOf(catalog) : []),
+  ];
   const omissions =
     selection.path === undefined ? [...omissionsOf(progress.restored), ...settings.omissions] : [];
   return { id, at: catalog.at, omissions, restored: progress.restored, skipped, access: progress.access };
@@ -283,8 +281,12 @@ async function restoreSource(
     }
     case "fs":
       return restoreFileSystem(definition, restoring, shares);
-    case "image":
-      return restoreImage(definition, restoring);
+    case "image": {
+      const path = `${containerOf(definition)}/${partialPrefix}${recordedId(restoring)}`;
+      return trackingPartialCopy(restoring.work.cluster, { source, fs: null, path }, () =>
+        restoreImage(definition, restoring),
+      );
+    }
     case "bucket":
       return restoring.path === undefined
         ? restoreBucket(definition, restoring, lostUsers)

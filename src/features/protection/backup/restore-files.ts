@@ -24,7 +24,7 @@ const answer = z.object({
   changed: z.array(z.string()).default([]),
 });
 
-interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
+export interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly mayCopy: boolean;
   readonly target: Target;
   readonly naming: FileNaming;

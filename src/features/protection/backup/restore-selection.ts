@@ -47,7 +47,7 @@ export function isUserSelected(source: string, { sources }: Pick<RestoreSelectio
 /** The entries to restore. File systems come first, because they hold the files of removed shares. Throws NOT_FOUND. */
 export function selectEntries(
   { entries, users, s3Users }: Pick<Catalog, "entries" | "users" | "s3Users">,
-  { sources }: Pick<RestoreSelection, "sources">,
+  { sources, confirmed }: Pick<RestoreSelection, "sources" | "confirmed">,
 ): Entry[] {
   const names = [
     ...entries.map(({ source }) => source),
@@ -68,5 +68,10 @@ export function selectEntries(
       definition.kind !== "cluster" &&
       (sources.length === 0 || sources.some((pattern) => matches(source, pattern))));
   const rank = ({ definition }: Entry): number => (definition.kind === "fs" ? 0 : 1);
-  return entries.filter(isWanted).sort((a, b) => rank(a) - rank(b));
+  // A confirmed restore of `cluster` asks for the settings, which have steps of their own, and not for the keys.
+  const isData = ({ definition }: Entry): boolean => !confirmed || definition.kind !== "cluster";
+  return entries
+    .filter(isWanted)
+    .filter(isData)
+    .sort((a, b) => rank(a) - rank(b));
 }

@@ -22,12 +22,14 @@ export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd"> {
   readonly arguments: readonly string[];
   readonly excluded: readonly string[];
   readonly shares: string | null;
+  /** If present, a file whose data is in none of these pools counts as unreadable. */
+  readonly pools?: string[] | null;
 }
 
 /** Stores a directory, or its next stage, and returns the files that restic could not read. */
 export async function saveDirectory(
   { repository, restic, stage, onMessage }: Saving,
-  { directory, root, arguments: rest, excluded, shares, ...place }: SavedDirectory,
+  { directory, root, arguments: rest, excluded, shares, pools = null, ...place }: SavedDirectory,
 ): Promise<Saved> {
   const samples: Sample[] = [];
   const errors = new Map<string, string>();
@@ -42,13 +44,15 @@ export async function saveDirectory(
       errors.set(relative(directory, resolve(directory, item ?? "")), cause.slice(0, 200));
   };
   const request = { restic: [...restic, ...rest], root, excluded: [...excluded], shares, stage };
+  const scan = { pools, most_unreadable: mostUnreadable };
   try {
-    await repository.run(helperCommand("save-files", request), {
+    await repository.run(helperCommand("save-files", { ...request, ...scan }), {
       ...place,
       onError,
       onMessage: (message) => {
         if (message.message_type === "sample")
           samples.push(...(sample.array().safeParse([message]).data ?? []));
+        else if (message.message_type === "lost") errors.set(message.item ?? "", message.message ?? "");
         else if (message.message_type === "stage") staged = stageEnd.safeParse(message).data;
         // restic counts only the files of this stage.
         else onMessage(staged?.total_bytes ? { ...message, total_bytes: staged.total_bytes } : message);

@@ -1,0 +1,49 @@
+import { expect, it, vi } from "vitest";
+import { announceRestore } from "../../../../../src/features/protection/backup/active-restores.ts";
+import {
+  checkPartialCopies,
+  partialCopyConditions,
+  trackingPartialCopy,
+} from "../../../../../src/features/protection/backup/partial-copies.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+
+it("reports the partial copy of a failed restore until it is gone, except during another attempt", async () => {
+  const self = `12D3KooW${"a".repeat(44)}`;
+  const services: Record<string, Json> = {};
+  let now = 0;
+  const member = partialMember({
+    self,
+    quorum: { report: () => ({ holder: self }) },
+    deps: { now: () => now, steadyNow: () => now },
+    document: {
+      view: () => ({ services }),
+      setService: (key, value) =>
+        value === null ? delete services[key] : Object.assign(services, { [serviceName.parse(key)]: value }),
+    },
+  });
+  const place = { source: "image:vms/disk", fs: null, path: "vms/microceph-restore-0123abcd" };
+  const find = vi.fn(async () => [place.path]);
+  const [reconciler] = checkPartialCopies(member, find);
+  const laterTexts = async (): Promise<string[]> => {
+    await reconciler?.run(new AbortController().signal);
+    now += 3_600_000;
+    return partialCopyConditions(services, now).map(({ text }) => text);
+  };
+  const attempt = (work: () => Promise<unknown>): Promise<unknown> =>
+    announceRestore(member, { url: "/mnt/usb", now: () => now }, () =>
+      trackingPartialCopy(member, place, work),
+    );
+
+  await attempt(async () => undefined);
+  expect(services).toEqual({});
+  await expect(attempt(() => Promise.reject(new Error("unplugged")))).rejects.toThrow("unplugged");
+  expect(await laterTexts()).toEqual([expect.stringContaining(`rbd rm ${place.path}`)]);
+  // This attempt skips the source, and so leaves the copy.
+  await attempt(async () => expect(await laterTexts()).toEqual([]));
+  expect(await laterTexts()).toHaveLength(1);
+  find.mockResolvedValue([]);
+  expect(await laterTexts()).toEqual([]);
+  expect(services).toEqual({});
+});
