@@ -74,6 +74,8 @@ it("plans memory for a program that is not a unit", async () => {
 it("makes room for a program that starts, without waiting for the next poll", async () => {
   const programs: BudgetedDaemon[] = [];
   const { reconciler, reports } = start([], undefined, programs);
+  // The first call also schedules a round, which the second call waits for.
+  await reconciler.reconcile();
   await reconciler.reconcile();
   programs.push({ type: "backup", fixedBytes: 2 ** 30 });
   await reconciler.follow();
