@@ -39,13 +39,13 @@ export const selfContainedRelations = [
   // ganesha reads /etc/netconfig from libtirpc-common, and cryptsetup waits for the udev rules from dmsetup.
   // `restic mount`, through which a restore continues, runs fusermount3 from fuse3.
   `Depends: ${nodeNeeds}, ${hostTools}, kmod, cryptsetup-bin, dmsetup, fuse3, ca-certificates, libtirpc-common, netbase`,
-  "Recommends: bash-completion",
+  "Recommends: e2fsprogs, bash-completion",
   "Suggests: apparmor",
 ];
 
 export const distributionRelations = [
   `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl, ${nodeNeeds}`,
-  "Recommends: radosgw, haproxy, keepalived, ceph-fuse, fuse3, restic, openssh-client, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
+  "Recommends: radosgw, haproxy, keepalived, ceph-fuse, fuse3, restic, openssh-client, e2fsprogs, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
   // The packages of nfs-ganesha and Samba start services of their own.
   "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, apparmor, smartmontools",
 ];

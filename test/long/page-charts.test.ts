@@ -3,11 +3,12 @@
 import type { Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { ActivityRow } from "../../src/features/admin/accounts/contract.ts";
-import type { BackupTarget } from "../../src/features/protection/backup/contract.ts";
+import type { BackupDisk, BackupRow, BackupTarget } from "../../src/features/protection/backup/contract.ts";
 import { webhookServer } from "../lab/support/alert-receivers.ts";
+import { BackupHost, passphrase } from "../lab/support/backup-data.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { labSuite, rootSuite } from "../lab/support/lab-suite.ts";
 import { addUser, SmbClient } from "../lab/support/smb-client.ts";
 import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "../lab/support/traffic.ts";
 import { WebPage } from "../lab/support/web-page.ts";
@@ -178,7 +179,7 @@ labSuite("the charts and tasks of the web page", () => {
     await lab.run("n1", ["sh", "-ec", 'mkfs.ext4 -q "$0"; mount "$0" /mnt', disk], minutes(1));
     await web.go("Backups");
     await web.button("Add a backup target").click();
-    const passphrase = "correct horse battery staple";
+    await web.dialog.getByText("A folder on a disk that you have mounted").click();
     await web.fill({
       Name: "usb",
       Folder: "/mnt/backup",
@@ -268,5 +269,145 @@ print(sum(json.loads(value)["writeBytes"] for value, in rows))`;
     await fact("Written in total")
       .getByText(/^[3-9]\d(\.\d)? MiB$/)
       .waitFor();
+  });
+});
+
+rootSuite("backup disks, SSH keys and single files on the web page", "block devices", () => {
+  let lab: Lab;
+  let host: BackupHost;
+  let web: WebPage;
+  let [used, empty, mounted] = ["", "", ""];
+  let erasedId = "";
+
+  const patiently = { timeout: 60_000, interval: 500 };
+  const url = async (): Promise<string> => (await host.target("usb"))?.url ?? "";
+  const mountOf = async (disk: string): Promise<string> =>
+    (await host.sh(`findmnt -no TARGET -S ${disk} || true`)).trim();
+  const beginTarget = async (name: string): Promise<void> => {
+    await web.go("Backups");
+    await web.button("Add a backup target").click();
+    await web.fill({ Name: name, Passphrase: passphrase, "Repeat the passphrase": passphrase });
+    await web.page.getByLabel("I have stored the passphrase").check();
+  };
+
+  beforeAll(async () => {
+    lab = await Lab.up("page-backup", { nodes: 1 });
+    host = new BackupHost(lab, "n1");
+    await host.sh("mount -t tmpfs mnt /mnt; microceph cluster bootstrap");
+    await host.sh("microceph disk add loop,2G,3");
+    await addUser(lab, "n1", "alice");
+    await host.sh("microceph share create family");
+    await host.inFiles("family", `mkdir 'Tax 2026'; echo original >'${file}'; echo other >other.txt`);
+    [web, [used = "", empty = "", mounted = ""]] = await Promise.all([
+      WebPage.open(lab, "n1"),
+      lab.disk("n1", "600M", 3),
+    ]);
+    await host.sh(`
+      mkdir /mnt/other; echo keep >/mnt/other/note
+      mkfs.ext4 -q -L Holiday -d /mnt/other ${used}; mkfs.ext4 -q ${mounted}; mount ${mounted} /mnt/other`);
+  }, 400_000);
+  afterEach(({ task }) => web.endTest(task.result?.state === "fail"));
+  afterAll(async () => {
+    await web?.[Symbol.asyncDispose]();
+    await lab?.down();
+  });
+
+  it("erases a disk only with its ID, and finishes although the daemon dies during mkfs", async () => {
+    const disks = (await lab.get("n1", "/1.0/backup/disks")) as BackupDisk[];
+    expect(disks.map(({ device }) => device).sort()).toEqual([used, empty].sort());
+    erasedId = disks.find(({ device }) => device === used)?.id ?? "";
+    const add = "microceph backup target add usb";
+    expect(await host.refusal(`${add} ${mounted} --wipe`)).toContain("mounted at /mnt/other");
+    expect(await host.refusal(`${add} ${used} --wipe --yes-i-really-mean-it`)).toContain(
+      `--disk-id ${erasedId}`,
+    );
+    await host.sh(`
+      printf '#!/bin/sh\\nyes | head -c 1M >${used}; touch /run/formatting; exec sleep 600\\n' >/mnt/mkfs
+      chmod +x /mnt/mkfs; mount --bind /mnt/mkfs /usr/sbin/mke2fs`);
+    await beginTarget("usb");
+    await web.dialog.getByText(`${used} in n1`).click();
+    await web.sees("The files on the disk are kept", web.dialog);
+    await web.dialog.getByLabel("Erase the disk first").check();
+    await web.sees('has a file system named "Holiday" (ext4). Its ID', web.dialog);
+    await web.inspect("backup-disk");
+    const crash = async (): Promise<void> => {
+      await host.sh("timeout 90 sh -c 'until [ -e /run/formatting ]; do sleep 0.2; done'");
+      await lab.kill("n1", "daemon");
+      await host.sh("umount --lazy /usr/sbin/mke2fs");
+      await lab.start("n1");
+    };
+    await Promise.all([web.confirm(`erase ${erasedId}`), crash()]);
+    const point = await mountOf(used);
+    expect(await url()).toBe(`${point}/microceph-backup`);
+    expect(await host.sh(`ls ${point}`)).not.toContain("note");
+    await host.useCheapKey(await url());
+    await host.sh("microceph backup target set usb --verify-every off; microceph backup run");
+  });
+
+  it("restores one file that was chosen in the backup's folders, and records no file name", async () => {
+    await host.inFiles("family", `rm '${file}'`);
+    await web.button("Restore from usb").click();
+    await web.dialog.getByLabel("What to restore").selectOption("Share family");
+    await web.dialog.getByText("One file or folder").click();
+    await web.button("Tax 2026", web.dialog).click();
+    await web.button("Choose 100% #1 & more.txt").click();
+    await expect.poll(() => web.dialog.getByLabel("Path").inputValue()).toBe(file);
+    await web.inspect("backup-file");
+    await web.submit();
+    await web.sees("Share family/restored-", web.dialog);
+    expect(await host.inFiles("family", "find restored-* -type f -exec cat {} +")).toMatch(/^original\n?$/);
+    const history = JSON.stringify(await lab.get("n1", "/1.0/ui/activity"));
+    expect(history).toContain("usb share:family");
+    expect(history).not.toContain("Tax");
+  });
+
+  it("mounts the disk again after it was unplugged", async () => {
+    const point = await mountOf(used);
+    const number = await host.sh(`stat -c '%Hr %Lr' ${used}; rm ${used}`);
+    expect(await host.refusal("microceph backup run")).toContain("the disk is not connected");
+    expect(await host.sh("ls /mnt/microceph")).toBe("");
+    await host.sh(`mknod -m 660 ${used} b ${number}`);
+    await expect.poll(() => mountOf(used), patiently).toBe(point);
+  });
+
+  it("alternates between two disks, and never repeats an erasure", async () => {
+    const first = await url();
+    const backups = await host.json<BackupRow[]>("backup list");
+    const erase = `microceph backup target add usb ${used} --wipe --disk-id ${erasedId} --yes-i-really-mean-it`;
+    expect(await host.refusal(erase)).toContain("holds the backups of the target usb");
+    await host.sh(`microceph backup target add usb ${empty}`);
+    expect(await url()).toBe(`${await mountOf(empty)}/microceph-backup`);
+    expect(await mountOf(used)).toBe("");
+    expect(await host.refusal(erase)).toContain("its contents have changed");
+    await host.sh(`microceph backup restore family --from ${used} --path other.txt`);
+    expect(await host.inFiles("family", "cat restored-*/other.txt")).toContain("other");
+    await beginTarget("usb");
+    await web.dialog.getByText(`${used} in n1`).click();
+    await web.submit();
+    expect(await url()).toBe(first);
+    expect(await host.json<BackupRow[]>("backup list")).toEqual(expect.arrayContaining(backups));
+  });
+
+  it("creates one SSH key, and signs in with it once the server has the public half", async () => {
+    await host.sh(`
+      mkdir -p /run/sshd; ssh-keygen -q -t ed25519 -N '' -f /mnt/host-key; : >/mnt/keys
+      /usr/sbin/sshd -f /dev/null -h /mnt/host-key -p 2222 -o AuthorizedKeysFile=/mnt/keys -o StrictModes=no \\
+        -o PerSourcePenalties=no -o 'Subsystem=sftp internal-sftp'`);
+    const place = `//root@${(await lab.node("n1")).ip}:2222//mnt/nas`;
+    await beginTarget("nas");
+    await web.dialog.getByText("Another server, by SFTP").click();
+    await web.fill({ "User, server and folder": place });
+    await web.button("Show the public key").click();
+    const key = await web.dialog.locator(".copy code").innerText();
+    expect(key).toMatch(/^ssh-ed25519 \S+ microceph-\w+$/);
+    await web.inspect("backup-key");
+    expect(await host.refusal(`microceph backup target add nas sftp:${place}`)).toContain(
+      `try again: ${key}`,
+    );
+    await host.sh(`echo '${key}' >/mnt/keys`);
+    await web.submit();
+    expect(await host.sh("ls /mnt/nas")).toContain("config");
+    await host.sh("microceph backup target remove nas");
+    expect(await host.sh("ceph config-key ls")).not.toMatch(/ssh-key|backup\/disk-/);
   });
 });

@@ -76,6 +76,9 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
         "ui/certificate ui/address-certificates features/cluster/certificates/own-certificate.ts:key",
       ),
     ],
+  "The new cluster needs an SSH key of its own before it can read the backup, as docs/backup.md says.": [
+    "config-key microceph/backup/ssh-key",
+  ],
   "It pairs the lost cluster with another site, which knows that cluster's ID and keys.": [
     ...of("entry", "remote. known-cluster. mirror-state rbd-mirror cephfs-mirror"),
     ...of("config-key", "microceph/remote/ cephfs/mirror/peer/ rbd/mirror/site_name"),

@@ -51,7 +51,7 @@ export const runtimePrograms: readonly string[] = [
  */
 export const hostTools: readonly string[] = `
   blkid cryptsetup dmsetup flock ip losetup modinfo modprobe mount partx pgrep ping pkill ps setpriv setsid sfdisk
-  smartctl ss ssh umount unshare wipefs`
+  smartctl ss ssh ssh-keygen umount unshare wipefs`
   .trim()
   .split(/\s+/);
 

@@ -7,6 +7,7 @@ const buttonNames: Readonly<Record<string, string>> = {
   "archive crashes": "acknowledge crash reports",
   bootstrap: "start a cluster",
   "cancel shutdown": "start the cluster again",
+  "create backup key": "show the SSH key for backups",
   "create page authority": "create the cluster's certificate",
   "enable gateway": "turn S3 on",
   "enable ingress": "add virtual IP",

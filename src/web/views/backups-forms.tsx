@@ -1,18 +1,21 @@
 import type { VNode } from "preact";
-import { useId, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import type { BackupPlan, BackupTarget } from "../../features/protection/backup/contract.ts";
 import { durationInWords, unitLasting } from "../../ids/duration.ts";
-import { call, callConfirmed, Refusal } from "../api.ts";
+import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { shortRate } from "../charts/format.ts";
 import { useStatus } from "../context.ts";
 import type { Report } from "../hooks.ts";
 import { Check, Choice, Field, type Fields, Select } from "../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Notice } from "../kit/layout.tsx";
+import { useDiskSelection } from "./backups-disk.tsx";
+import { SshKeyFields } from "./backups-sftp.tsx";
 import { KeepFields, keepRuleOf } from "./keep-rule.tsx";
 
-type Kind = BackupTarget["kind"];
+type Kind = BackupTarget["kind"] | "disk";
+type Added = BackupTarget & { readonly created: boolean };
 
 const hourSeconds = 3600;
 const daySeconds = 24 * hourSeconds;
@@ -29,8 +32,10 @@ export function planText({ every_seconds: every, at, limit_bytes: limit }: Backu
 }
 
 export function AddTarget(): VNode {
-  const [kind, setKind] = useState<Kind>("directory");
-  const add = async (fields: Fields, report: Report): Promise<string> => {
+  const [kind, setKind] = useState<Kind>("disk");
+  const { disk, wipe, fields: diskFields } = useDiskSelection(kind === "disk");
+  const erasure = wipe ? { wipe, disk_id: disk?.id } : {};
+  const add = async (typed: string, report: Report, fields: Fields): Promise<string> => {
     const [name, passphrase] = [fields.text("name"), fields.raw("passphrase")];
     if (passphrase !== fields.raw("repeated")) throw new Refusal("USAGE", "the two passphrases differ");
     if (!fields.checked("kept")) {
@@ -40,25 +45,41 @@ export function AddTarget(): VNode {
       );
     }
     report("checking the target");
-    const request = { name, passphrase, ...locationOf(kind, fields) };
-    const { created, plan } = await call("addBackupTarget", request, fields.text("node") || undefined);
-    return `Added ${name}${created ? "" : ", which already contains backups"}. Schedule: ${planText(plan).toLowerCase()}.`;
+    if (disk === undefined) {
+      const request = { name, passphrase, ...locationOf(kind, fields) };
+      return addedText(await call("addBackupTarget", request, fields.text("node") || undefined));
+    }
+    const request = { name, passphrase, path: disk.path, ...erasure };
+    const job = await callConfirmed("addBackupDisk", request, typed, disk.nodeId);
+    return addedText((await finish(job, report, disk.nodeId)).result as unknown as Added);
   };
   return (
-    <FormDialog title="Add a backup target" submit="Add target" onSubmit={add}>
+    <ConfirmDialog
+      title="Add a backup target"
+      submit={wipe ? "Erase and add" : "Add target"}
+      phrase={confirmationOf("addBackupDisk", erasure)}
+      ready={kind !== "disk" || disk !== undefined}
+      onConfirm={add}
+    >
       <Choice<Kind>
         label="Where to store the backups"
         name="kind"
         value={kind}
         onChange={setKind}
         options={[
-          { value: "directory", label: "A USB disk on a node" },
+          { value: "disk", label: "A USB disk on a node" },
+          { value: "directory", label: "A folder on a disk that you have mounted" },
           { value: "sftp", label: "Another server, by SFTP" },
           { value: "s3", label: "An S3 service" },
         ]}
       />
-      <Field label="Name" name="name" placeholder="offsite" hint="Lowercase letters, digits and hyphens." />
-      <LocationFields key={kind} kind={kind} />
+      <Field
+        label="Name"
+        name="name"
+        placeholder="offsite"
+        hint={`Lowercase letters, digits and hyphens.${kind === "disk" ? " To swap the disk of a target, enter that target's name." : ""}`}
+      />
+      {kind === "disk" ? diskFields : <LocationFields key={kind} kind={kind} />}
       <Field
         label="Passphrase"
         name="passphrase"
@@ -72,13 +93,16 @@ export function AddTarget(): VNode {
         name="kept"
         hint="If the cluster is lost, nobody can read the backups without the passphrase."
       />
-    </FormDialog>
+    </ConfirmDialog>
   );
+}
+
+function addedText({ name, created, plan }: Added): string {
+  return `Added ${name}${created ? "" : ", which already contains backups"}. Schedule: ${planText(plan).toLowerCase()}.`;
 }
 
 function LocationFields({ kind }: { readonly kind: Kind }): VNode {
   const { members, self } = useStatus();
-  const keyId = useId();
   if (kind === "directory") {
     return (
       <>
@@ -105,11 +129,7 @@ function LocationFields({ kind }: { readonly kind: Kind }): VNode {
           name="location"
           placeholder="backup@nas.example.org:/srv/backup"
         />
-        <div class="field">
-          <label for={keyId}>Private SSH key</label>
-          <textarea id={keyId} name="ssh_key" rows={3} required spellcheck={false} autocomplete="off" />
-          <small>The key must have no passphrase of its own.</small>
-        </div>
+        <SshKeyFields />
       </>
     );
   }
@@ -144,10 +164,8 @@ function locationOf(kind: Kind, fields: Fields): Location {
   }
   if (kind === "sftp") {
     // Forms send line ends as CR LF, and OpenSSH refuses such a key.
-    return {
-      url: `sftp:${location.replace(/^sftp:/, "")}`,
-      ssh_key: `${fields.text("ssh_key").replaceAll("\r", "")}\n`,
-    };
+    const key = fields.text("ssh_key").replaceAll("\r", "");
+    return { url: `sftp:${location.replace(/^sftp:/, "")}`, ...(key !== "" && { ssh_key: `${key}\n` }) };
   }
   const region = fields.text("region");
   const keys = { access_key: fields.text("access_key"), secret_key: fields.text("secret_key") };

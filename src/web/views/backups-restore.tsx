@@ -5,15 +5,14 @@ import { call, finish, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Dialog } from "../kit/dialog.tsx";
 import { Shown } from "../kit/feedback.tsx";
-import { Field, type Fields, Select } from "../kit/form.tsx";
+import { Choice, Field, type Fields, Select } from "../kit/form.tsx";
 import { FormDialog, type Outcome } from "../kit/form-dialog.tsx";
 import { Notice } from "../kit/layout.tsx";
 import { localTime, size } from "../model/words.ts";
+import { PathFields, rarelySeconds } from "./backups-files.tsx";
 
 type Source = BackupContents["sources"][number];
 
-/** Each request opens the repository, and a backup never changes. */
-const rarelySeconds = 3600;
 const kindNames: Readonly<Record<string, string>> = {
   share: "Share",
   bucket: "Bucket",
@@ -21,7 +20,7 @@ const kindNames: Readonly<Record<string, string>> = {
   fs: "File system",
 };
 
-/** Restores one share, bucket, image or file system of the target `name` under a new name. */
+/** Restores one share, bucket, image or file system of the target `name` under a new name, or one of its files. */
 export function RestoreBackup({ name }: { readonly name: string }): VNode {
   const backups = useAnswer(() => call("backups", { name }), rarelySeconds);
   const [chosenId, setId] = useState<string>();
@@ -35,7 +34,8 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
   const [chosenSource, setSource] = useState<string>();
   const selected = sources.find(({ source }) => source === chosenSource) ?? sources[0];
   const restore = async (fields: Fields, report: Report): Promise<Outcome> => {
-    const request = { name, id, sources: [fields.raw("source")], as: fields.text("as") };
+    const part = fields.raw("extent") === "part" ? { path: fields.raw("path") } : { as: fields.text("as") };
+    const request = { name, id, sources: [fields.raw("source")], ...part };
     const { result } = await finish(await call("restoreBackup", request), report);
     const { restored, skipped, omissions = [], access = [] } = result as unknown as RestoreResult;
     if (restored[0] === undefined)
@@ -65,6 +65,7 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
     <FormDialog
       title={`Restore from ${name}`}
       submit="Restore"
+      wide
       ready={selected !== undefined && !backups.refusal && !contents.refusal}
       onSubmit={restore}
     >
@@ -85,7 +86,9 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
                 onChange={setId}
               />
               <Shown answer={contents}>
-                {() => <SourceFields sources={sources} selected={selected} onChange={setSource} />}
+                {() => (
+                  <SourceFields name={name} sources={sources} selected={selected} onChange={setSource} />
+                )}
               </Shown>
             </>
           )
@@ -96,13 +99,16 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
 }
 
 interface SourceFieldsProps {
+  readonly name: string;
   readonly sources: readonly Source[];
   readonly selected: Source | undefined;
   readonly onChange: (source: string) => void;
 }
 
-function SourceFields({ sources, selected, onChange }: SourceFieldsProps): VNode {
+function SourceFields({ name, sources, selected, onChange }: SourceFieldsProps): VNode {
+  const [extent, setExtent] = useState<"all" | "part">("all");
   if (selected === undefined) return <p>This backup contains no share, bucket or virtual disk.</p>;
+  const hasFiles = ["share", "fs"].includes(kindOf(selected.source));
   return (
     <>
       <Select
@@ -111,15 +117,31 @@ function SourceFields({ sources, selected, onChange }: SourceFieldsProps): VNode
         options={sources.map(({ source }) => [source, titleOf(source)])}
         value={selected.source}
         onChange={onChange}
-        hint={`You get ${size(selected.bytes)} of data back as it was on ${localTime(selected.at)}.`}
+        hint={`The backup has ${size(selected.bytes)} of data as it was on ${localTime(selected.at)}.`}
       />
-      <Field
-        key={selected.source}
-        label="New name"
-        name="as"
-        value={`${selected.source.split(/[:/]/).at(-1)}-restored`}
-        hint="The restored copy gets this name. Nothing is overwritten."
-      />
+      {hasFiles && (
+        <Choice<typeof extent>
+          label="How much"
+          name="extent"
+          value={extent}
+          onChange={setExtent}
+          options={[
+            { value: "all", label: "Everything, under a new name" },
+            { value: "part", label: "One file or folder" },
+          ]}
+        />
+      )}
+      {hasFiles && extent === "part" ? (
+        <PathFields key={selected.source} name={name} snapshot={selected.snapshot} />
+      ) : (
+        <Field
+          key={selected.source}
+          label="New name"
+          name="as"
+          value={`${selected.source.split(/[:/]/).at(-1)}-restored`}
+          hint="The restored copy gets this name. Nothing is overwritten."
+        />
+      )}
     </>
   );
 }

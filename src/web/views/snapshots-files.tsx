@@ -1,8 +1,8 @@
-import { File, FileSymlink, Folder, History } from "lucide";
+import { History } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { Restored, SnapshotFiles, SnapshotRow } from "../../features/storage/snapshots/contract.ts";
+import type { Restored, SnapshotRow } from "../../features/storage/snapshots/contract.ts";
 import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useStatus } from "../context.ts";
@@ -10,15 +10,12 @@ import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton } from "../kit/button.tsx";
 import { Dialog } from "../kit/dialog.tsx";
 import { Shown } from "../kit/feedback.tsx";
-import { Check, Choice, Field, Select } from "../kit/form.tsx";
+import { Check, Choice, Select } from "../kit/form.tsx";
 import { ConfirmDialog, type Outcome } from "../kit/form-dialog.tsx";
-import { Icon } from "../kit/icon.tsx";
 import { Card, Lines, Notice, View } from "../kit/layout.tsx";
-import { Table } from "../kit/table.tsx";
-import { localTime, size } from "../model/words.ts";
+import { localTime } from "../model/words.ts";
 import { linkTo } from "../router.ts";
-
-type FileEntry = SnapshotFiles["entries"][number];
+import { FileTable } from "./file-table.tsx";
 
 interface Place {
   readonly target: string;
@@ -28,7 +25,6 @@ interface Place {
 
 /** A snapshot never changes, so its directories need no polling. */
 const rarelySeconds = 3600;
-const searchFrom = 12;
 
 export function FileBrowser(place: Place): VNode {
   const { target, snapshot, directory } = place;
@@ -59,15 +55,26 @@ export function FileBrowser(place: Place): VNode {
       <Card title="Files">
         <Breadcrumbs {...place} />
         <Shown answer={list.value === undefined ? { ...list, value: undefined } : files}>
-          {({ entries, truncated }) => (
-            <>
-              {truncated && (
-                <Notice tone="info">
-                  Only the first {entries.length} entries of this folder are listed.
-                </Notice>
+          {(listing) => (
+            <FileTable
+              key={path}
+              listing={listing}
+              folderLink={(name) => (
+                <a href={linkTo("snapshots", target, snapshot, ...directory, name)}>{name}</a>
               )}
-              <Entries key={path} place={place} snapshot={shown} entries={entries} />
-            </>
+              actions={({ name, type }) =>
+                shown && (
+                  <DialogButton label="Restore" name={`Restore ${name}`} icon={History}>
+                    <Restore
+                      target={target}
+                      snapshot={shown}
+                      path={[...directory, name].join("/")}
+                      isFile={type !== "directory"}
+                    />
+                  </DialogButton>
+                )
+              }
+            />
           )}
         </Shown>
       </Card>
@@ -93,59 +100,6 @@ function Breadcrumbs({ target, snapshot, directory }: Place): VNode {
         })}
       </ol>
     </nav>
-  );
-}
-
-interface EntriesProps {
-  readonly place: Place;
-  /** Undefined if the snapshot has been deleted meanwhile. */
-  readonly snapshot: SnapshotRow | undefined;
-  readonly entries: readonly FileEntry[];
-}
-
-function Entries({ place: { target, directory, ...place }, snapshot, entries }: EntriesProps): VNode {
-  const [search, setSearch] = useState("");
-  const nameCell = ({ name, type }: FileEntry): VNode => (
-    <span class="file-name">
-      <Icon of={type === "directory" ? Folder : type === "symlink" ? FileSymlink : File} />
-      {type === "directory" ? (
-        <a href={linkTo("snapshots", target, place.snapshot, ...directory, name)}>{name}</a>
-      ) : (
-        <span>{name}</span>
-      )}
-    </span>
-  );
-  return (
-    <>
-      {entries.length >= searchFrom && (
-        <Field label="Search this folder" name="search" type="search" optional onInput={setSearch} />
-      )}
-      <Table
-        label="Files"
-        rows={entries.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))}
-        keyOf={({ name }) => name}
-        empty={
-          <p class="quiet">{search === "" ? "This folder was empty." : "No name contains this text."}</p>
-        }
-        columns={[
-          { title: "Name", cell: nameCell },
-          { title: "Size", class: "number", cell: ({ bytes }) => (bytes === null ? "–" : size(bytes)) },
-          { title: "Changed", cell: ({ modified_at: at }) => localTime(at) },
-        ]}
-        actions={({ name, type }) =>
-          snapshot && (
-            <DialogButton label="Restore" name={`Restore ${name}`} icon={History}>
-              <Restore
-                target={target}
-                snapshot={snapshot}
-                path={[...directory, name].join("/")}
-                isFile={type !== "directory"}
-              />
-            </DialogButton>
-          )
-        }
-      />
-    </>
   );
 }
 

@@ -26,6 +26,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "s3.bucket.remove": "Deleting a bucket",
   "snapshot.purge": "Deleting snapshots",
   "snapshot.restore": "Restoring from a snapshot",
+  "backup.add-disk": "Preparing a backup disk",
   "backup.run": "Backing up",
   "backup.verify": "Checking a backup",
   "backup.restore": "Restoring from a backup",

@@ -29,6 +29,8 @@ const subjectFields = [
   "vip",
 ];
 const erasingFields = ["wipe", "delete_files", "purge_data"];
+/** The `path` of these routes names a user's file. */
+const fileRoutes = ["restoreSnapshot", "restoreBackup"];
 const maxSubjectLength = 100;
 /** After these errors the operation may still be running. */
 const uncertainCodes = ["DEADLINE_EXCEEDED", "PEER_UNREACHABLE", "DAEMON_NOT_RUNNING", "CANCELLED"];
@@ -106,7 +108,7 @@ export class Activity {
       throw new MicrocephError("REQUEST_REPEATED", "the cluster has already received this request");
     }
     // Viewers read the history, and may not learn the names of users' files.
-    const recorded = name === "restoreSnapshot" ? { ...input, path: undefined } : input;
+    const recorded = fileRoutes.includes(name) ? { ...input, path: undefined } : input;
     const described = {
       account,
       action: actionOf(name),

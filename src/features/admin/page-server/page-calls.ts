@@ -193,6 +193,12 @@ export const pageCalls = {
   addBackupTarget: change(["name", "url", "passphrase", "access_key", "secret_key", "region", "ssh_key"], {
     accepts: ({ url }) => isBackupLocation(url),
   }),
+  backupDisks: adminView(),
+  addBackupDisk: change(["name", "path", "passphrase", "wipe", "disk_id"], {
+    accepts: ({ path }) => isDisk(path),
+    confirm: ({ wipe, disk_id }) => (wipe ? `erase ${disk_id}` : null),
+  }),
+  createBackupKey: change([]),
   removeBackupTarget: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
   setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes"], {
     confirm: ({ keep }) => (keep === undefined ? null : "keep only these"),
@@ -201,8 +207,10 @@ export const pageCalls = {
   verifyBackup: change(["name"]),
   backups: adminView("name"),
   backupContents: adminView("name", "id"),
+  backupFiles: adminView("name", "snapshot", "path"),
   // A restore overwrites nothing. Restoring everything would also bring removed users back, so the source must be named.
-  restoreBackup: change(["name", "id", "sources", "as"], {
+  // `path` is relative to the source, and cannot name a file of the host.
+  restoreBackup: change(["name", "id", "sources", "path", "as"], {
     accepts: ({ sources }) => namesOneSource(sources),
   }),
 } satisfies { readonly [Name in RouteName]?: CallRule<string & keyof DraftOf<Endpoints[Name]>> };

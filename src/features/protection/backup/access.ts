@@ -1,12 +1,13 @@
 import { join } from "node:path";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { jsonIn } from "../../../ids/json.ts";
 import { isMisread, misreadRule, typedAndMisread } from "../../../ids/misread-text.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { requireBackupDisk } from "./backup-disk.ts";
 import type { Credentials } from "./contract.ts";
+import { withDiskMounted } from "./disk-mounts.ts";
 import { requirePrograms } from "./helper.ts";
 import type { Location } from "./location.ts";
 import { Repository, type Secrets, secrets } from "./repository.ts";
@@ -35,6 +36,17 @@ export function removeSecrets({ ceph, signal }: KeyStoreAccess, id: string): Pro
   return ceph.removeSecret(secretsKey(id), { deadlineMs: callTimeoutMs, signal });
 }
 
+/** Deletes the credentials that belong to a job. They are kept if the daemon is stopping, because the job then resumes. */
+export async function removeJobSecrets(
+  job: KeyStoreAccess & { readonly daemon: Pick<NodeContext, "log"> },
+  id: string,
+): Promise<void> {
+  if (job.signal.aborted) return;
+  await removeSecrets(job, id).catch((error: unknown) =>
+    job.daemon.log.warn({ error: messageOf(error) }, "could not delete the credentials of a job"),
+  );
+}
+
 /** Throws BACKUP_PASSPHRASE_WRONG if the monitors have lost them. */
 export async function readSecrets({ ceph, signal }: KeyStoreAccess, id: string): Promise<Secrets> {
   const encoded = await ceph.secret(secretsKey(id), { deadlineMs: callTimeoutMs, signal });
@@ -55,8 +67,10 @@ export function checkCredentials({ kind }: Pick<Location, "kind">, given: Creden
     refuse("S3 needs --access-key and a secret key");
   if (kind !== "s3" && (given.access_key ?? given.secret_key ?? given.region) !== undefined)
     refuse("--access-key, --secret-key-file and --region apply only to S3");
-  if (kind === "sftp" && !given.ssh_key?.includes("PRIVATE KEY-----"))
-    refuse("SFTP needs --ssh-key-file with a private key that has no passphrase");
+  if (kind === "sftp" && given.ssh_key?.includes("PRIVATE KEY-----") === false)
+    refuse(
+      "the SSH key must be a private key that has no passphrase; to use the cluster's own key, specify none",
+    );
   if (kind !== "sftp" && given.ssh_key !== undefined) refuse("--ssh-key-file applies only to SFTP");
 }
 
@@ -72,7 +86,9 @@ export async function useRepository<T>(
   work: (repository: Repository) => Promise<T>,
 ): Promise<T> {
   await requirePrograms(access.location, { name: daemon.settings.name, isSnap: daemon.refresh !== null });
-  return Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal }, work);
+  return withDiskMounted({ url: access.location.url, node: daemon.settings.name }, () =>
+    Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal }, work),
+  );
 }
 
 /**
@@ -104,5 +120,7 @@ export async function requireDiskOf(
   { kind, url }: Pick<Location, "kind" | "url">,
 ): Promise<() => Promise<void>> {
   if (kind !== "directory") return async () => undefined;
-  return requireBackupDisk(url, { name: settings.name, stateDirectory: settings.stateDir });
+  return withDiskMounted({ url, node: settings.name }, () =>
+    requireBackupDisk(url, { name: settings.name, stateDirectory: settings.stateDir }),
+  );
 }

@@ -1,6 +1,6 @@
 import type { CommandBuilder } from "../../../cli/command.ts";
-import type { CliIo } from "../../../cli/io.ts";
 import { asTyped, passphraseVariable, readSecret, secretFile } from "../../../cli/secret-input.ts";
+import type { Session } from "../../../cli/session.ts";
 import { savedText } from "../../../files/saved-text.ts";
 import type { Credentials } from "./contract.ts";
 
@@ -23,7 +23,14 @@ export function withCredentialOptions<Args extends unknown[], Options>(
     .option("--access-key <id>", "S3: access key ID")
     .option("--secret-key-file <file>", "S3: file with the secret key (default: ask)")
     .option("--region <name>", "S3: region, if the service needs one")
-    .option("--ssh-key-file <file>", "SFTP: private key that has no passphrase; the cluster stores a copy");
+    .option(
+      "--ssh-key-file <file>",
+      "SFTP: private key that has no passphrase; the cluster stores a copy (default: a key that the cluster creates)",
+    );
+}
+
+function publicKeyText({ public_key: key }: { readonly public_key: string }): string {
+  return `The cluster signs in to the server with its own SSH key. On the server, the user's file ~/.ssh/authorized_keys must contain this line:\n\n${key}\n\n`;
 }
 
 /**
@@ -31,11 +38,14 @@ export function withCredentialOptions<Args extends unknown[], Options>(
  * @param isNew whether a typing error could become the passphrase of a new repository
  */
 export async function askCredentials(
-  io: CliIo,
+  { io, client, tell }: Session,
+  url: string,
   options: CredentialOptions,
   isNew: boolean,
 ): Promise<Credentials> {
   const { passphraseFile, accessKey, secretKeyFile, region, sshKeyFile } = options;
+  if (url.startsWith("sftp:") && sshKeyFile === undefined)
+    tell(await client.createBackupKey(), publicKeyText);
   const passphrase = { what: "passphrase", file: passphraseFile, variable: passphraseVariable, isNew };
   const secretKey = { what: "secret key", file: secretKeyFile };
   const hasSecretKey = accessKey !== undefined || secretKeyFile !== undefined;

@@ -11,20 +11,27 @@ interface Mount {
   readonly options: string;
 }
 
-/** The mount that holds a path. `mountinfo` is the text of proc_pid_mountinfo(5), where later mounts cover earlier ones. */
-function mountOf(mountinfo: string, path: string): Mount | undefined {
-  let found: Mount | undefined;
-  for (const line of mountinfo.split("\n")) {
+/** `mountinfo` is the text of proc_pid_mountinfo(5). */
+export function mountsIn(mountinfo: string): Mount[] {
+  return mountinfo.split("\n").flatMap((line) => {
     const [left = "", right = ""] = line.split(" - ");
     const [, , device = "", , escaped] = left.split(" ");
     const [type = "", source = "", options = ""] = right.split(" ");
     const point = escaped?.replace(/\\([0-7]{3})/g, (_, code: string) =>
       String.fromCharCode(Number.parseInt(code, 8)),
     );
-    if (point === undefined || !`${path}/`.startsWith(point === "/" ? point : `${point}/`)) continue;
+    return point === undefined ? [] : { point, device, type, source, options };
+  });
+}
+
+/** The mount that holds a path. Later mounts cover earlier ones. */
+function mountOf(mountinfo: string, path: string): Mount | undefined {
+  let found: Mount | undefined;
+  for (const mount of mountsIn(mountinfo)) {
+    const { point } = mount;
+    if (!`${path}/`.startsWith(point === "/" ? point : `${point}/`)) continue;
     // The root may be listed after the mounts that were moved onto it.
-    if (point !== "/" || found === undefined || found.point === "/")
-      found = { point, device, type, source, options };
+    if (point !== "/" || found === undefined || found.point === "/") found = mount;
   }
   return found;
 }

@@ -30,11 +30,31 @@ export const commands: CliCommand[] = [
       .argument("<name>", "name of the backup target, such as usb or cloud")
       .argument(
         "<url>",
-        "directory on a mounted disk of this member, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET",
-      ),
-  ).run(async ({ client, print, io }, name, url, options) =>
-    print(client.addBackupTarget({ name, url, ...(await askCredentials(io, options, true)) }), addedText),
-  ),
+        "disk of this member such as /dev/sdb, directory on a mounted disk, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET",
+      )
+      .option(
+        "--wipe",
+        "erase the disk first (default: format only an empty disk, and keep the files on any other)",
+      )
+      .option(
+        "--disk-id <id>",
+        "ID of the disk to erase, which the command prints when it asks for confirmation",
+      )
+      .option("--yes-i-really-mean-it", "confirm that --wipe destroys everything on the disk"),
+  ).run(async (session, name, url, options) => {
+    const { client } = session;
+    const { wipe = false, diskId, yesIReallyMeanIt, accessKey, secretKeyFile, region, sshKeyFile } = options;
+    const isDisk = url.startsWith("/dev/");
+    if (!isDisk && (wipe || diskId !== undefined))
+      throw new MicrocephError("USAGE", "--wipe and --disk-id apply only to a disk such as /dev/sdb");
+    if (isDisk && (accessKey ?? secretKeyFile ?? region ?? sshKeyFile) !== undefined)
+      throw new MicrocephError("USAGE", "the options for S3 and SFTP do not apply to a disk");
+    const credentials = await askCredentials(session, url, options, true);
+    if (!isDisk) return session.print(client.addBackupTarget({ name, url, ...credentials }), addedText);
+    const { passphrase } = credentials;
+    const request = { name, path: url, passphrase, wipe, disk_id: yesIReallyMeanIt ? diskId : undefined };
+    await session.printResult(client.addBackupDisk(request), addedText);
+  }),
 
   command("backup target list", "List the backup targets and their last results").list(({ client, print }) =>
     print(client.backupTargets(), targetTable),
@@ -149,7 +169,7 @@ export const commands: CliCommand[] = [
       )
       .option(
         "--from <target>",
-        "name of a backup target, or the URL of a repository (default: the backup target, if there is exactly one)",
+        "name of a backup target, the URL of a repository, or a backup disk such as /dev/sdb (default: the backup target, if there is exactly one)",
       )
       .option("--backup <id>", "backup to restore from (default: the newest)")
       .option(
@@ -162,13 +182,13 @@ export const commands: CliCommand[] = [
         "when rebuilding a lost cluster, also restore its alert channels, web page accounts and snapshot policies, and resume the backups to this repository. The source 'cluster' restores only these settings",
       ),
   ).run(async (session, sources, options) => {
-    const { client, io } = session;
+    const { client } = session;
     const { from, backup: id, path, as } = options;
     const selection = { id, sources: sources.map(sourceName), path, as, confirmed: options.yes || undefined };
     const job = /[/:]/.test(from ?? "")
       ? client.restoreRepository({
           url: from ?? "",
-          ...(await askCredentials(io, options, false)),
+          ...(await askCredentials(session, from ?? "", options, false)),
           ...selection,
         })
       : client.restoreBackup({ name: await chosenTarget(session, from), ...selection });

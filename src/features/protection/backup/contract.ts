@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, time } from "../../../api/contract/shape.ts";
+import { fileList, listedDirectory } from "../../storage/snapshots/contract.ts";
 import { keepRule } from "./retention.ts";
 
 export const targetName = z
@@ -89,7 +90,11 @@ export const credentials = z.object({
   access_key: oneLine.max(256).optional().describe("for S3"),
   secret_key: oneLine.max(256).optional().describe("for S3"),
   region: oneLine.max(64).optional().describe("for S3"),
-  ssh_key: z.string().max(16_384).optional().describe("for SFTP: a private key that has no passphrase"),
+  ssh_key: z
+    .string()
+    .max(16_384)
+    .optional()
+    .describe("for SFTP: a private key that has no passphrase (default: the cluster's own key)"),
 });
 export type Credentials = Shape<typeof credentials>;
 const repositoryFields = {
@@ -98,6 +103,28 @@ const repositoryFields = {
     .describe("/DIRECTORY of this member, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET"),
   ...credentials.shape,
 };
+
+const backupDisk = z.object({
+  id: z.string().describe("identifies the disk together with its present contents"),
+  path: z.string().describe("the most stable path of the disk"),
+  device: z.string().describe("kernel name, for example /dev/sda"),
+  model: z.string(),
+  size_bytes: z.int(),
+  type: z.string().describe("the disk's bus, such as usb or sata"),
+  contents: z.string().nullable().describe("completes the sentence 'The disk …'; null if the disk is empty"),
+  mountable: z.boolean().describe("true if the disk can hold backups without being erased"),
+  erasable: z.boolean().describe("false if the disk is in use for backups"),
+});
+export type BackupDisk = Shape<typeof backupDisk>;
+
+const backupDiskRequest = z.strictObject({
+  name: targetName,
+  path: oneLine.max(1024).startsWith("/").describe("a whole disk of this member"),
+  passphrase: credentials.shape.passphrase,
+  wipe: flag("erase a disk that is not empty; requires disk_id"),
+  disk_id: z.string().max(64).optional().describe("the disk's `id`, which confirms the erasure of that disk"),
+});
+export type BackupDiskRequest = Shape<typeof backupDiskRequest>;
 
 export const restoreSelection = z.object({
   id: backupId.optional().describe("the backup (default: the newest)"),
@@ -222,6 +249,20 @@ export const dataBackupEndpoints = {
     body: z.strictObject({ name: targetName, ...repositoryFields }),
     reply: backupTarget.extend({ created: z.boolean().describe("false if the repository existed") }),
   },
+  backupDisks: {
+    summary: "The disks of this member that can become a backup target",
+    reply: z.array(backupDisk),
+  },
+  addBackupDisk: {
+    summary:
+      "Mount a disk and add it as a backup target; an empty disk is formatted first. The job's result: the target, and {created}",
+    body: backupDiskRequest,
+  },
+  createBackupKey: {
+    summary:
+      "Return the public half of the cluster's SSH key for SFTP servers, and create the key if there is none",
+    reply: z.object({ public_key: z.string() }),
+  },
   removeBackupTarget: {
     summary: "Stop using a backup target and delete its credentials; the backups are kept",
     params: targetParams,
@@ -258,6 +299,15 @@ export const dataBackupEndpoints = {
     summary: "What one backup contains",
     params: targetParams.extend({ id: backupId }),
     reply: backupContents,
+  },
+  backupFiles: {
+    summary: "List a directory in the backup of a share or file system",
+    params: targetParams,
+    query: z.object({
+      snapshot: backupId.describe("the source's `snapshot` in the contents of a backup"),
+      path: listedDirectory,
+    }),
+    reply: fileList,
   },
   restoreBackup: {
     summary:

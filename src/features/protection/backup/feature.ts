@@ -1,6 +1,9 @@
 import type { Feature } from "../../../node/feature.ts";
 import { restoringEntry } from "./active-restores.ts";
 import { dataBackupEndpoints } from "./contract.ts";
+import { listBackupDisks } from "./disk-choice.ts";
+import { reconcileDiskMounts } from "./disk-mounts.ts";
+import { diskTargetJob, startDiskTarget } from "./disk-target.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { requirePartsFormat } from "./layout.ts";
 import { BackupTurns } from "./operations.ts";
@@ -12,6 +15,7 @@ import { relayJob } from "./relay.ts";
 import {
   listBackups,
   showBackup,
+  showFiles,
   startOperation,
   startPassphraseChange,
   startRestore,
@@ -21,6 +25,7 @@ import { ResticMemory } from "./restic-memory.ts";
 import { reviewConditions, reviewTargets } from "./review-targets.ts";
 import { reconcileBackups } from "./runner.ts";
 import { backupConditions } from "./schedule.ts";
+import { clusterSshKey } from "./ssh-key.ts";
 import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./stored-targets.ts";
 import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from "./targets.ts";
 
@@ -36,9 +41,10 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     restoredEntry,
     partialCopyEntry,
   ],
-  jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
+  jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob, diskTargetJob],
   resident: [BackupTurns, ResticMemory],
   reconcilers: (member) => [
+    ...reconcileDiskMounts(member),
     ...reconcileBackups(member),
     ...probeTargets(member),
     ...reviewTargets(member),
@@ -58,6 +64,9 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     backupTargets: (_, { cluster, daemon }) =>
       targetsIn(cluster).map((one) => targetRow(cluster, one, daemon.now())),
     addBackupTarget: addTarget,
+    backupDisks: (_, call) => listBackupDisks(call),
+    addBackupDisk: startDiskTarget,
+    createBackupKey: async (_, call) => ({ public_key: (await clusterSshKey(call)).public }),
     removeBackupTarget: async ({ name }, call) => {
       await removeTarget(name, call);
       return { name };
@@ -71,6 +80,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     verifyBackup: (request, call) => startOperation("verify", request, call),
     backups: ({ name }, call) => listBackups(name, call),
     backupContents: ({ name, id }, call) => showBackup(name, id, call),
+    backupFiles: showFiles,
     restoreBackup: startRestore,
     restoreRepository: startRestoreFromUrl,
   },

@@ -3,7 +3,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/mic
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import type { JobRecord } from "../../../node/jobs.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
-import { hostOf, readSecrets, removeSecrets, useRepository } from "./access.ts";
+import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
 import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./active-restores.ts";
 import type { Catalog } from "./catalog.ts";
 import { type Slicing, yieldingToBackups } from "./check-slices.ts";
@@ -238,12 +238,7 @@ export const restoreJob = defineJob({
           ),
         );
     } finally {
-      // A stopping daemon resumes the job at its next start.
-      if (isTemporary && !job.signal.aborted) {
-        await removeSecrets(job, secretsId).catch((error: unknown) =>
-          daemon.log.warn({ error: messageOf(error) }, "could not delete the credentials of a restore"),
-        );
-      }
+      if (isTemporary) await removeJobSecrets(job, secretsId);
     }
   },
 });

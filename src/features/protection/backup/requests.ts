@@ -7,6 +7,7 @@ import { type Call, publicJob } from "../../../node/call.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember, readFrom } from "../../../node/member-job.ts";
+import type { SnapshotFiles } from "../../storage/snapshots/contract.ts";
 import {
   checkCredentials,
   hostOf,
@@ -25,7 +26,9 @@ import {
   type Origin,
   type RestoreSelection,
 } from "./contract.ts";
+import { repositoryUrlOf } from "./disk-repository.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
+import { listFiles } from "./list-files.ts";
 import { parseLocation } from "./location.ts";
 import { checkNewPassphrase, passphraseJob } from "./passphrase.ts";
 import { relayJob } from "./relay.ts";
@@ -34,6 +37,7 @@ import { checkSelection } from "./restore-selection.ts";
 import { backupsOf, beganAt, tags } from "./retention.ts";
 import { routes } from "./routes.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
+import { withSshKey } from "./ssh-key.ts";
 import { type Target, targetNamed } from "./stored-targets.ts";
 import { memberName } from "./targets.ts";
 
@@ -146,7 +150,7 @@ export async function startRestoreFromUrl(
 ): Promise<Job> {
   const { url: text, id, sources, path, as, confirmed, ...given } = request;
   const selection = { id, sources, path, as, confirmed };
-  const { kind, url } = parseLocation(text);
+  const { kind, url } = parseLocation(await repositoryUrlOf(text, call.daemon.settings.name));
   const location = { kind, url };
   checkSelection(selection);
   checkCredentials(location, given);
@@ -155,11 +159,13 @@ export async function startRestoreFromUrl(
       hint: "Add disks with `microceph disk add`, and then run the command again.",
     });
   }
-  const secrets = await useEnteredRepository(call, { location, secrets: given }, async (repository, used) => {
-    const wanted = { id, ownHost: hostOf(call.cluster), isEverything: sources.length === 0 };
-    chooseBackup(await repository.snapshots(), wanted);
-    return { ...used, host_keys: kind === "sftp" ? await repository.hostKeys() : undefined };
-  });
+  const secrets = await withSshKey(call, location, given, (entered) =>
+    useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
+      const wanted = { id, ownHost: hostOf(call.cluster), isEverything: sources.length === 0 };
+      chooseBackup(await repository.snapshots(), wanted);
+      return { ...used, host_keys: kind === "sftp" ? await repository.hostKeys() : undefined };
+    }),
+  );
   // A job that has resumed after a crash has credentials under another ID, so `join` would not recognise it.
   const wanted = JSON.stringify([restoreJob.kind, location, selection]);
   const resumed = call.daemon.jobs.list().find(({ kind, state, request: other }) => {
@@ -223,4 +229,18 @@ export async function showBackup(name: string, id: string, call: Request): Promi
     ...(unreadable && { unreadable: unreadable.map(({ keeps: _, ...file }) => file) }),
   }));
   return { id, at: catalog.at, cluster: catalog.cluster, sources, failures: catalog.failures };
+}
+
+export async function showFiles(
+  { name, ...place }: { readonly name: string; readonly snapshot: string; readonly path: string },
+  call: Request,
+): Promise<SnapshotFiles> {
+  const { cluster } = call;
+  const target = targetNamed(cluster, name);
+  if (!isElsewhere(target, cluster))
+    return readTarget(call, target, (repository) => listFiles(repository, place));
+  const path = `${routes.backupFiles.path.replace("{name}", name)}?${new URLSearchParams(place)}`;
+  return dataBackupEndpoints.backupFiles.reply.parse(
+    await readFrom(cluster, onlineRunner(cluster, target), path, call),
+  );
 }

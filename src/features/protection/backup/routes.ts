@@ -4,6 +4,9 @@ import type { dataBackupEndpoints } from "./contract.ts";
 export const routes: Routes<typeof dataBackupEndpoints> = {
   backupTargets: { method: "GET", path: "/1.0/backup/targets" },
   addBackupTarget: { method: "POST", path: "/1.0/backup/targets", deadline: "minutes" },
+  backupDisks: { method: "GET", path: "/1.0/backup/disks", deadline: "ceph" },
+  addBackupDisk: { method: "POST", path: "/1.0/backup/disks", deadline: "minutes" },
+  createBackupKey: { method: "POST", path: "/1.0/backup/ssh-key", deadline: "minutes" },
   removeBackupTarget: { method: "DELETE", path: "/1.0/backup/targets/{name}", deadline: "ceph" },
   setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan" },
   setBackupPassphrase: { method: "POST", path: "/1.0/backup/targets/{name}/passphrase", deadline: "ceph" },
@@ -11,6 +14,7 @@ export const routes: Routes<typeof dataBackupEndpoints> = {
   verifyBackup: { method: "POST", path: "/1.0/backup/targets/{name}/verify" },
   backups: { method: "GET", path: "/1.0/backup/targets/{name}/backups", deadline: "minutes" },
   backupContents: { method: "GET", path: "/1.0/backup/targets/{name}/backups/{id}", deadline: "minutes" },
+  backupFiles: { method: "GET", path: "/1.0/backup/targets/{name}/files", deadline: "minutes" },
   restoreBackup: { method: "POST", path: "/1.0/backup/targets/{name}/restore" },
   restoreRepository: { method: "POST", path: "/1.0/backup/restore", deadline: "minutes" },
 };

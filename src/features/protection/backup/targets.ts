@@ -13,6 +13,7 @@ import {
   useEnteredRepository,
 } from "./access.ts";
 import type { BackupPlan, BackupTarget, Credentials } from "./contract.ts";
+import { fileSystemIn } from "./disk-mounts.ts";
 import { insideClusterReason } from "./inside-cluster.ts";
 import { initialLayout } from "./layout.ts";
 import { type Location, parseLocation } from "./location.ts";
@@ -22,6 +23,7 @@ import { asFullTarget } from "./restic-errors.ts";
 import { extendedRule, longerRule, type Snapshot } from "./retention.ts";
 import { chooseRunner } from "./runner.ts";
 import { nextBackupAt, type OfflineRunner } from "./schedule.ts";
+import { removeSshKey, withSshKey } from "./ssh-key.ts";
 import {
   defaultPlan,
   removedEntry,
@@ -79,10 +81,15 @@ function storeSettings(cluster: Pick<WritesDocument, "document">, target: Target
 }
 
 /** The target that a repeated request refers to. Throws NAME_TAKEN. */
-function sameTarget(cluster: KnowsMembers, name: string, { kind, url }: Location): Target | undefined {
+export function sameTarget(cluster: KnowsMembers, name: string, { kind, url }: Location): Target | undefined {
   const isSamePlace = (one: Target): boolean =>
     one.url === url && (kind !== "directory" || one.runner === cluster.self);
-  const existing = targetsIn(cluster).find((one) => (one.name === name) !== isSamePlace(one));
+  // Each disk that the daemon mounts has a URL of its own.
+  const isSwap = (one: Target): boolean =>
+    one.name === name &&
+    one.runner === cluster.self &&
+    [one.url, url].every((place) => fileSystemIn(place) !== null);
+  const existing = targetsIn(cluster).find((one) => (one.name === name) !== isSamePlace(one) && !isSwap(one));
   if (existing === undefined) return targetsIn(cluster).find((one) => one.name === name);
   const place = existing.kind === "directory" ? ` on ${memberName(cluster, existing.runner)}` : "";
   throw new MicrocephError(
@@ -137,31 +144,34 @@ export async function addTarget(
   sameTarget(cluster, name, location);
   await requireDiskOf(call, location);
   await refuseInsideCluster(call, location);
-  const { created, repositoryId, snapshots, state, secrets } = await useEnteredRepository(
+  const { created, repositoryId, snapshots, state, secrets } = await withSshKey(
     call,
-    { location, secrets: given },
-    async (repository, used) => {
-      const exists = await repository.exists();
-      if (!exists) {
-        checkNewPassphrase(used.passphrase);
-        await repository.create().catch((error: unknown) => {
-          throw asFullTarget(error, location.url);
-        });
-      }
-      const stored = exists ? await repository.snapshots() : [];
-      return {
-        created: !exists,
-        repositoryId: await repository.id(),
-        snapshots: stored,
-        state: await stateFromRepository(repository, stored, hostOf(cluster)),
-        secrets: { ...used, host_keys: location.kind === "sftp" ? await repository.hostKeys() : undefined },
-      };
-    },
+    location,
+    given,
+    (entered) =>
+      useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
+        const exists = await repository.exists();
+        if (!exists) {
+          checkNewPassphrase(used.passphrase);
+          await repository.create().catch((error: unknown) => {
+            throw asFullTarget(error, location.url);
+          });
+        }
+        const stored = exists ? await repository.snapshots() : [];
+        return {
+          created: !exists,
+          repositoryId: await repository.id(),
+          snapshots: stored,
+          state: await stateFromRepository(repository, stored, hostOf(cluster)),
+          secrets: { ...used, host_keys: location.kind === "sftp" ? await repository.hostKeys() : undefined },
+        };
+      }),
   );
   const runner = location.kind === "directory" ? cluster.self : await chooseRunner(cluster, call.signal);
   const before = sameTarget(cluster, name, location);
   // Another repository has none of the backups that the target's state describes.
-  const isReplaced = created || (before?.repositoryId ?? repositoryId) !== repositoryId;
+  const isReplaced =
+    created || before?.url !== location.url || (before.repositoryId ?? repositoryId) !== repositoryId;
   const existing = isReplaced ? undefined : before;
   const id = existing?.id ?? randomBytes(6).toString("hex");
   await storeSecrets(call, id, secrets);
@@ -171,7 +181,8 @@ export async function addTarget(
     const replaced = sameTarget(cluster, name, location);
     // A check of one part would probably miss known damage.
     const removed = removedEntry.get(cluster.document.view().services, repositoryId);
-    stateEntry.put(cluster.document, { ...state, ...removed?.checks }, id);
+    const copied = replaced?.repositoryId === repositoryId ? { damage: replaced.state.damage } : {};
+    stateEntry.put(cluster.document, { ...state, ...removed?.checks, ...copied }, id);
     runnerEntry.put(cluster.document, { node: runner }, id);
     const addedAt = new Date(daemon.now()).toISOString();
     storeSettings(cluster, {
@@ -196,6 +207,8 @@ export async function removeTarget(
 ): Promise<void> {
   const target = targetNamed(call.cluster, name);
   await removeSecrets(call, target.id);
+  const servers = targetsIn(call.cluster).filter(({ kind }) => kind === "sftp");
+  if (target.kind === "sftp" && servers.length === 1) await removeSshKey(call);
   retireRepository(call.cluster, target);
   settingsEntry.remove(call.cluster.document, name);
 }

@@ -33,7 +33,7 @@ export type SnapshotList = Shape<typeof snapshotList>;
 
 export const entryType = z.enum(["file", "directory", "symlink", "other"]);
 
-const fileList = z.object({
+export const fileList = z.object({
   path: z.string(),
   entries: z
     .array(z.object({ name: z.string(), type: entryType, bytes: z.number().nullable(), modified_at: time }))
@@ -41,6 +41,7 @@ const fileList = z.object({
   truncated: z.boolean().describe("true if the directory has more than the 5000 entries that are listed"),
 });
 export type SnapshotFiles = Shape<typeof fileList>;
+export const listedDirectory = filePath.default("");
 
 const restoreRequest = z.strictObject({
   target,
@@ -102,7 +103,7 @@ export const snapshotEndpoints = {
   snapshotFiles: {
     summary: "List a directory in a snapshot of a share or file system",
     params: targetParams,
-    query: z.object({ snapshot: snapshotName, path: filePath.default("") }),
+    query: z.object({ snapshot: snapshotName, path: listedDirectory }),
     reply: fileList,
   },
   createSnapshot: {

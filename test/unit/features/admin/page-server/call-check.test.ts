@@ -16,6 +16,7 @@ it.each([
   ["replaceDisk", { osdid: 3, path: "/dev/sdb", wipe: true }, "replace disk 3 and erase sdb"],
   ["replaceDisk", { osdid: 3, path: "/dev/sdb", without_db: true }, "replace disk 3"],
   ["addDisks", { path: ["/dev/sdb", "/dev/sdc"], wipe: true }, "erase sdb sdc"],
+  ["addBackupDisk", { path: "/dev/sdb", wipe: true, disk_id: "3f9a1c2b" }, "erase 3f9a1c2b"],
   ["removeShare", { name: "photos" }, "remove photos"],
   ["removeShare", { name: "photos", delete_files: true, confirmed: true }, "delete photos"],
   ["removeS3Bucket", { bucket: "logs", purge_data: true }, "delete logs and its objects"],
@@ -62,11 +63,18 @@ it.each([
   ["planDiskReplacement", { osdid: 1, path: "/srv/disk.img" }],
   ["removeDisk", { osdid: 1, bypass_safety_checks: true }],
   ["backup", { path: "/srv/backup", passphrase: "a long passphrase" }],
+  ["addBackupDisk", { name: "usb", path: "/srv/disk.img" }],
   ["share", { name: ".." }],
   ["restoreBackup", { name: "usb", sources: [] }],
   ["restoreBackup", { name: "usb", sources: ["share:*"] }],
 ])("refuses %s %j even to an administrator", (name, input) => {
   expect(() => checkCall({ name, input }, "administrator")).toThrow(refusedWith("PERMISSION_DENIED"));
+});
+
+it("lists the files of a backup only for an administrator", () => {
+  const request = { name: "backupFiles", input: { name: "usb", snapshot: "0123abcd", path: "" } };
+  expect(checkCall(request, "administrator").name).toBe("backupFiles");
+  expect(() => checkCall(request, "viewer")).toThrow(refusedWith("PERMISSION_DENIED"));
 });
 
 it.each(["/dev/disk/by-id/ata-Model_1.0-X", "loop,4G,1"])(

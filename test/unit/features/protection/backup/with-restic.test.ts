@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
 import { deleteExpired } from "../../../../../src/features/protection/backup/delete-expired.ts";
 import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
+import { listFiles } from "../../../../../src/features/protection/backup/list-files.ts";
 import {
   type BackupProgress,
   type BackupSource,
@@ -311,6 +312,32 @@ describe.skipIf(!isInstalled("restic"))(
       ).rejects.toMatchObject({
         code: "BACKUP_DAMAGED",
         message: "a restored sample of fs:a differs from the original",
+      });
+    });
+
+    it("lists one directory of a snapshot, and stops at the limit", async () => {
+      const cwd = join(base, "files");
+      await mkdir(join(cwd, "tax [1]/z-folder"), { recursive: true });
+      for (const name of ["top", "tax [1]/a*", "tax [1]/b", "tax [1]/z-folder/deep"])
+        await writeFile(join(cwd, name), "text");
+      await use(async (repository) => {
+        await repository.run({ argv: repository.restic("backup", "--tag", "listed", "../files") }, { cwd });
+        const snapshot = (await repository.snapshots()).find(({ tags }) => tags.includes("listed"))?.id ?? "";
+        expect(await listFiles(repository, { snapshot, path: "tax [1]" }, 3)).toMatchObject({
+          entries: [
+            { name: "z-folder", type: "directory", bytes: null },
+            { name: "a*", type: "file", bytes: 4 },
+            { name: "b" },
+          ],
+          truncated: false,
+        });
+        expect(await listFiles(repository, { snapshot, path: "" }, 1)).toMatchObject({
+          entries: [{ name: "tax [1]" }],
+          truncated: true,
+        });
+        await expect(listFiles(repository, { snapshot, path: "top" })).rejects.toMatchObject({
+          code: "NOT_FOUND",
+        });
       });
     });
 

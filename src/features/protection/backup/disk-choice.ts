@@ -1,0 +1,56 @@
+import type { InventoryDisk } from "../../../api/contract/disks.ts";
+import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventory.ts";
+import type { Call } from "../../../node/call.ts";
+import type { BackupDisk } from "./contract.ts";
+import { contentsOf, type DiskContents } from "./disk-contents.ts";
+import { fileSystemIn, mountedDisks } from "./disk-mounts.ts";
+import { targetsIn } from "./stored-targets.ts";
+
+/** The label of the file systems that the daemon creates. */
+export const backupLabel = "microceph-backup";
+
+/** Whether the daemon has mounted the disk, or one of its partitions, as a backup disk. */
+export async function isMountedForBackups(
+  disk: BlockDevice,
+  devices: readonly BlockDevice[],
+): Promise<boolean> {
+  const mounted = [...(await mountedDisks()).values()];
+  return devices.some(
+    ({ name, device }) => (name === disk.name || disk.partitions.includes(name)) && mounted.includes(device),
+  );
+}
+
+export function backupDiskRow(
+  { cluster }: Pick<Call, "cluster">,
+  { path, device, model, sizeBytes, type, available, wipeable, reasons }: InventoryDisk,
+  { id, signatures, fileSystem }: DiskContents,
+): BackupDisk {
+  const target = fileSystem && targetsIn(cluster).find(({ url }) => fileSystemIn(url) === fileSystem.uuid);
+  const label = fileSystem?.label ? ` named "${fileSystem.label}"` : "";
+  let contents = reasons.join(", and ");
+  if (fileSystem !== null) contents = `has a file system${label} (${fileSystem.type})`;
+  if (fileSystem?.label === backupLabel) contents = "was prepared for backups, and may hold backups";
+  if (target) contents = `holds the backups of the target ${target.name}`;
+  return {
+    ...{ id, path, device, model, size_bytes: sizeBytes, type },
+    contents: available && signatures.length === 0 ? null : contents,
+    mountable: fileSystem !== null,
+    erasable: (available || wipeable) && !target,
+  };
+}
+
+/** The disks of this member that `disk add` could use or wipe, and those that are already mounted for backups. */
+export async function listBackupDisks(call: Pick<Call, "cluster" | "daemon">): Promise<BackupDisk[]> {
+  const inventory = await call.daemon.disks.scan();
+  const devices = await listBlockDevices();
+  const rows: BackupDisk[] = [];
+  for (const listed of inventory) {
+    const disk = devices.find(({ path }) => path === listed.device);
+    if (disk === undefined) continue;
+    if (!listed.available && !listed.wipeable && !(await isMountedForBackups(disk, devices))) continue;
+    // The disk may have been unplugged since the scan.
+    const contents = await contentsOf(disk, devices).catch(() => null);
+    if (contents !== null) rows.push(backupDiskRow(call, listed, contents));
+  }
+  return rows;
+}

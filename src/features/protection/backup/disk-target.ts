@@ -1,0 +1,173 @@
+import { randomBytes, randomUUID } from "node:crypto";
+import { z } from "zod";
+import type { Job } from "../../../api/contract/jobs.ts";
+import { findDevice } from "../../../ceph/disks/device-guard.ts";
+import { statDisk, wipeDisk } from "../../../ceph/disks/disks.ts";
+import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventory.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { formatBytes } from "../../../ids/byte-size.ts";
+import type { Call } from "../../../node/call.ts";
+import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { isInstalled } from "../../../process/is-installed.ts";
+import { readSecrets, removeJobSecrets, storeSecrets } from "./access.ts";
+import type { BackupDisk, BackupDiskRequest } from "./contract.ts";
+import { backupDiskRow, backupLabel, isMountedForBackups } from "./disk-choice.ts";
+import { contentsOf, type DiskContents, mayErase } from "./disk-contents.ts";
+import { mountPointOf, runOnDisk, unmountUnusedDisks, withDiskMounted } from "./disk-mounts.ts";
+import { repositoryBelow, repositoryName } from "./disk-repository.ts";
+import { requirePrograms } from "./helper.ts";
+import { checkNewPassphrase, checkPassphrase } from "./passphrase.ts";
+import { targetNamed } from "./stored-targets.ts";
+import { addTarget, sameTarget, targetRow } from "./targets.ts";
+
+const formatTimeoutMs = 3_600_000;
+/** From this size on, one inode for each MiB is enough, because restic stores most data in files of 16 MiB. */
+const largeDiskBytes = 64 * 1024 ** 3;
+
+const diskJobRequest = z.object({
+  name: z.string(),
+  secretsId: z.string(),
+  path: z.string(),
+  /** The UUID of the existing file system, or of the file system that the job creates. */
+  uuid: z.string(),
+  /** The disk as it was when its erasure was permitted; null if the job must not erase anything. */
+  erase: z
+    .object({ id: z.string(), signatures: z.array(z.string()), connection: z.string().nullable() })
+    .nullable(),
+});
+
+async function readDisk(path: string): Promise<DiskContents> {
+  const devices = await listBlockDevices();
+  return contentsOf(await findDevice(path, devices), devices);
+}
+
+/** Whether the request formats the disk. Throws DISK_IN_USE, DATA_LOSS_UNCONFIRMED. */
+export function needsFormatting(
+  disk: BackupDisk,
+  { wipe, disk_id: confirmedId }: Pick<BackupDiskRequest, "wipe" | "disk_id">,
+): boolean {
+  const { id, device, model, size_bytes: bytes, contents, mountable, erasable } = disk;
+  if (contents === null) return true;
+  if (!wipe && mountable) return false;
+  const described = `${device} (${[model, formatBytes(bytes)].filter(Boolean).join(", ")}) ${contents}`;
+  if (!erasable) {
+    throw new MicrocephError("DISK_IN_USE", `${described}, so it cannot be erased`, {
+      hint: "To keep the disk's contents, omit --wipe. To erase the disk, first remove its backup target.",
+    });
+  }
+  if (wipe && confirmedId === id) return true;
+  let reason = wipe
+    ? "Erasing the disk destroys all its contents"
+    : "The disk cannot hold backups unless it is erased";
+  if (wipe && confirmedId !== undefined)
+    reason = "It is not the disk whose erasure was confirmed, or its contents have changed since then";
+  const keep = mountable ? "To keep the disk's contents, omit --wipe. " : "";
+  throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `${described}. ${reason}`, {
+    hint: `Nothing was changed. ${keep}To erase the disk, run the command again with --wipe --disk-id ${id} --yes-i-really-mean-it.`,
+    data: { disk_id: id },
+  });
+}
+
+/** Checks everything that could fail later before the job may erase the disk. */
+export async function startDiskTarget(request: BackupDiskRequest, call: Call): Promise<Job> {
+  const { name, path, passphrase } = request;
+  const { cluster, daemon } = call;
+  const node = daemon.settings.name;
+  checkPassphrase(passphrase);
+  await requirePrograms({ kind: "directory" }, { name: node, isSnap: daemon.refresh !== null });
+  await unmountUnusedDisks(cluster);
+  const devices = await listBlockDevices();
+  const disk = await findDevice(path, devices);
+  const isOurs = await isMountedForBackups(disk, devices);
+  // The guard only reads. It refuses the system disk, the disks of OSDs, and any other disk that is in use.
+  if (!isOurs) await cluster.deps.cephNode.deps.guard.toWipe(path);
+  const listed = (await daemon.disks.scan()).find(({ device }) => device === disk.path);
+  if (listed === undefined || !(isOurs || listed.available || listed.wipeable)) {
+    const reasons = listed?.reasons.join("; ") ?? "is not a whole disk";
+    throw new MicrocephError("DISK_IN_USE", `${path} cannot be used: ${reasons}`, {
+      hint: "Choose a disk that `microceph disk list` shows, or mount the device yourself and specify a directory on it.",
+    });
+  }
+  const { fileSystem, ...contents } = await contentsOf(disk, devices);
+  const formats = needsFormatting(backupDiskRow(call, listed, { fileSystem, ...contents }), request);
+  const uuid = formats || fileSystem === null ? randomUUID() : fileSystem.uuid;
+  if (formats) {
+    checkNewPassphrase(passphrase);
+    sameTarget(cluster, name, { kind: "directory", url: `${mountPointOf(uuid)}/${repositoryName}` });
+    if (!isInstalled("mkfs.ext4")) {
+      throw new MicrocephError("MISSING_PROGRAM", `mkfs.ext4 is not installed on ${node}`, {
+        hint: `On ${node}, run: apt-get install e2fsprogs`,
+      });
+    }
+  }
+  const secretsId = `disk-${randomBytes(6).toString("hex")}`;
+  await storeSecrets(call, secretsId, { passphrase });
+  const erase = formats ? { ...contents, signatures: [...contents.signatures] } : null;
+  return call.start(diskTargetJob, { name, secretsId, path: disk.stablePath, uuid, erase });
+}
+
+/** The job's UUID on the disk proves that the formatting has finished, because mkfs writes the superblock last. */
+async function formatOnce(
+  { path, uuid }: { readonly path: string; readonly uuid: string },
+  permitted: Omit<DiskContents, "fileSystem">,
+  work: CephWork,
+): Promise<void> {
+  const { guard } = work.cluster.deps.cephNode.deps;
+  const present = await readDisk(path);
+  if (present.fileSystem?.uuid === uuid) return;
+  if (!mayErase(permitted, present, work.memory === "erasing")) {
+    throw new MicrocephError(
+      "DATA_LOSS_UNCONFIRMED",
+      `${path} was not formatted, because it has changed or was connected again since it was chosen. Add the backup target again`,
+    );
+  }
+  const device = await guard.toWipe(path);
+  work.remember("erasing");
+  work.report(10, "erasing the disk");
+  await wipeDisk(device);
+  work.report(30, "creating the file system");
+  const inodes = device.bytes >= largeDiskBytes ? ["-T", "largefile"] : [];
+  const options = ["-q", "-m", "0", "-E", "nodiscard", "-L", backupLabel, "-U", uuid, ...inodes];
+  await runOnDisk(["mkfs.ext4", ...options, device.path], formatTimeoutMs);
+}
+
+/** The device with the file system; undefined if the disk has got another path, for example in a reboot. */
+async function deviceOf(path: string, uuid: string): Promise<BlockDevice | undefined> {
+  const fileSystem = (await readDisk(path).catch(() => null))?.fileSystem;
+  return fileSystem?.uuid === uuid ? fileSystem.device : undefined;
+}
+
+export const diskTargetJob = defineJob({
+  kind: "backup.add-disk",
+  request: diskJobRequest,
+  needs: "ceph",
+  run: async ({ name, secretsId, path, uuid, erase }, work) => {
+    const { cluster, daemon } = work;
+    try {
+      // The passphrase may have been deleted just before a crash.
+      if (work.memory === "added")
+        return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created: erase !== null };
+      const { passphrase } = await readSecrets(work, secretsId);
+      if (erase !== null && work.memory !== "formatted") {
+        const turn = `disk ${(await statDisk(path)).disk}`;
+        await daemon.diskTurns.run([turn], () => formatOnce({ path, uuid }, erase, work));
+        work.remember("formatted");
+      }
+      work.report(60, "mounting the disk");
+      const point = mountPointOf(uuid);
+      const disk = { url: point, node: daemon.settings.name, device: await deviceOf(path, uuid) };
+      return await withDiskMounted(disk, async () => {
+        work.report(70, "opening the repository");
+        const added = await addTarget({ name, passphrase, url: await repositoryBelow(point) }, work);
+        work.remember("added");
+        return { ...added, created: added.created || erase !== null };
+      });
+    } finally {
+      if (!work.signal.aborted) {
+        await unmountUnusedDisks(cluster);
+        await daemon.disks.refresh();
+      }
+      await removeJobSecrets(work, secretsId);
+    }
+  },
+});
