@@ -64,6 +64,7 @@ export class CephView {
   #health: CephHealth | null = null;
   /** The monitors in quorum, according to the last status. */
   #quorum: readonly string[] = [];
+  #objects = 0;
   #pools: readonly Pool[] = [];
   #tree: OsdTree | null = null;
   #rules: readonly CrushRule[] = [];
@@ -111,6 +112,11 @@ export class CephView {
     this.#stop.abort();
     clearTimeout(this.#timer);
     await this.#polling;
+  }
+
+  /** The number of RADOS objects, according to the last status. */
+  get objects(): number {
+    return this.#objects;
   }
 
   /**
@@ -296,6 +302,7 @@ export class CephView {
       this.#olderKeys = complains ? await olderKeyHealth(ceph, call) : null;
       this.#health = healthOf(status, this.#deps.now());
       this.#quorum = status.quorum;
+      this.#objects = status.pgs.objects;
       this.#stamp = stampOf(status);
       this.#groupStates = Object.keys(status.pgs.states);
       this.#missesMonitor = status.health.checks.some(({ code }) => code === "MON_DOWN");

@@ -118,7 +118,11 @@ function imageBackup(
   };
 }
 
-async function saveFile(paths: CephPaths, spec: string, saving: Saving): Promise<Saved> {
+async function saveFile(
+  paths: Pick<CephPaths, "cephConf" | "adminKeyring">,
+  spec: string,
+  saving: Saving,
+): Promise<Saved> {
   const { repository, restic, onMessage } = saving;
   const path = `/${imageFile}`;
   // Recording the time of the access is a write, which would wait in a full pool.

@@ -82,7 +82,7 @@ export interface BackupWork {
   /** The time of the backup that this one retries. The sources that succeeded in that backup are not read again. */
   readonly retried: string | null;
   /** A snapshot with wrong contents, which its successor must not take over unread. */
-  readonly wrongSnapshot: string | undefined;
+  readonly wrongSnapshot?: string | undefined;
   /** False if a source with unreadable files has to fail, because a member would misread its entry. */
   readonly mayLackFiles: boolean;
   /** The size of the first stage of a large source. */

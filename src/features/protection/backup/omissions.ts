@@ -6,7 +6,7 @@ const omissions = {
   image:
     "A backup of an image omits its snapshots, features, striping, metadata, data pool, mirroring and link to a template. Its snapshot policy is restored only on a rebuilt cluster.",
   bucket:
-    "A backup of a bucket omits earlier versions, object lock, ACLs, tags, and the objects' owners, times and ETags.",
+    "A backup of a bucket omits earlier versions, object lock, the block of public access, ACLs, tags, and the objects' owners, times and ETags.",
 };
 
 /** One sentence for each kind of source in the list. */

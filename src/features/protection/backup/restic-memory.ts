@@ -9,6 +9,10 @@ const defaultCopies = 3;
 const baseBytes = 256 * mib;
 /** restic holds an index of about a million chunks per TiB in memory, at 64 bytes each, and twice that while it prunes. */
 const bytesPerTib = 192 * mib;
+/** A full RADOS object has 4 MiB. Each further object stands for a small file or S3 object, with a chunk of its own. */
+const fullObjectsPerTib = tib / (4 * mib);
+/** This also covers the helper's listing of a bucket. */
+const bytesPerMillionSmallObjects = 224 * mib;
 
 /** The memory that this member sets aside for restic. */
 export class ResticMemory implements Resident {
@@ -24,8 +28,13 @@ export class ResticMemory implements Resident {
    */
   use(cluster: Pick<MemberContext, "self" | "document" | "cephView">): BudgetedDaemon[] {
     this.#usedBytes = cluster.cephView.health?.usage.usedBytes ?? this.#usedBytes;
-    // Whole TiB keep the published budget from changing with every write.
-    const activeBytes = baseBytes + Math.round(this.#usedBytes / defaultCopies / tib) * bytesPerTib;
+    const storedTib = this.#usedBytes / defaultCopies / tib;
+    const smallObjects = Math.max(0, cluster.cephView.objects - storedTib * fullObjectsPerTib);
+    // Rounding keeps the published budget from changing with every write.
+    const activeBytes =
+      baseBytes +
+      Math.round(storedTib) * bytesPerTib +
+      Math.round(smallObjects / 1e6) * bytesPerMillionSmallObjects;
     const targets = targetsIn(cluster)
       .filter(({ runner }) => runner === cluster.self)
       .map(({ state }) => (state.running === null ? baseBytes : activeBytes));

@@ -192,6 +192,7 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
         resumed: null,
         retried: null,
         mayLackFiles: true,
+        layout: "single",
         stageBytes: 2 ** 30,
         onInterim() {},
         remember() {},

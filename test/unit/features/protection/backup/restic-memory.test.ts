@@ -14,17 +14,26 @@ const running = { operation: "backup", node: self, job: "1", since };
 const backingUp = { ...idle, "backup.state.0123456789ab": { running } };
 const restoring = { [`backup.restoring.${self.toLowerCase()}`]: { url: "", since } };
 
-function mibFor(services: object, memory = new ResticMemory(), isHealthKnown = true): number[] {
+function mibFor(
+  services: object,
+  memory = new ResticMemory(),
+  isHealthKnown = true,
+  objects = 5e6,
+): number[] {
   const member = partialMember({
     self,
     document: { view: () => ({ services }) },
-    cephView: { health: isHealthKnown ? { usage: { usedBytes: 60 * 2 ** 40 } } : null },
+    cephView: { objects, health: isHealthKnown ? { usage: { usedBytes: 60 * 2 ** 40 } } : null },
   });
   return memory.use(member).map(({ fixedBytes = 0 }) => fixedBytes / 2 ** 20);
 }
 
 it("sets memory aside for restic's index only during a backup or a restore", () => {
   expect([mibFor(idle), mibFor(backingUp), mibFor(restoring)]).toEqual([[256], [4096], [4096]]);
+});
+
+it("sets more memory aside for millions of small objects", () => {
+  expect(mibFor(backingUp, undefined, true, 7.2e6)).toEqual([4096 + 2 * 224]);
 });
 
 it("keeps restic's memory while Ceph's health is unknown", () => {

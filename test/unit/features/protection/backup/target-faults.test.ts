@@ -84,7 +84,13 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
     await use(original, (repository) =>
       makeBackup({
         ...{ repository, host, clusterName: "home", keep: "7d", resumed: null, now: Date.now, signal },
-        ...{ retried: null, mayLackFiles: true, stageBytes: 2 ** 30, onInterim() {} },
+        ...{
+          retried: null,
+          mayLackFiles: true,
+          layout: "single" as const,
+          stageBytes: 2 ** 30,
+          onInterim() {},
+        },
         inventory: async () => inventory,
         remember() {},
         report() {},

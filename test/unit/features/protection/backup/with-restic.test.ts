@@ -90,6 +90,7 @@ describe.skipIf(!isInstalled("restic"))(
           },
           retried: null,
           mayLackFiles: true,
+          layout: "single",
           stageBytes: 2 ** 30,
           onInterim() {},
           report() {},
