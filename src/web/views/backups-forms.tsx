@@ -192,6 +192,7 @@ export function ChangePlan({ target: { name, plan } }: { readonly target: Backup
       every_seconds: Number(fields.text("every")) || null,
       at: fields.text("at").padStart(5, "0"),
       ...(limit !== limitText && { limit_bytes: Math.round(Number(limit) * mebibyte) || null }),
+      ...(fields.checked("parts") && { layout: "parts" }),
     });
     return `Saved the plan of ${name}.`;
   };
@@ -210,6 +211,13 @@ export function ChangePlan({ target: { name, plan } }: { readonly target: Backup
         hint="For example 02:00, in the time zone of the nodes."
       />
       <Field label="Speed limit in MiB/s" name="limit" inputMode="decimal" value={limitText} optional />
+      {plan.layout !== "parts" && (
+        <Check
+          label="Read only the changes of virtual disks and buckets"
+          name="parts"
+          hint="The next backup stores most of their data again, and needs space for it."
+        />
+      )}
     </FormDialog>
   );
 }

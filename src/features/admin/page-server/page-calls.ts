@@ -200,7 +200,7 @@ export const pageCalls = {
   }),
   createBackupKey: change([]),
   removeBackupTarget: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
-  setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes"], {
+  setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes", "layout"], {
     confirm: ({ keep }) => (keep === undefined ? null : "keep only these"),
   }),
   runBackup: change(["name"]),

@@ -206,7 +206,8 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
       const member = partialMember({
         self,
         options: { cluster: { id: "12345678" } },
-        journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]) },
+        journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]), entries: () => [] },
+        deps: { store: { requiredFormat: () => 4 } },
         document: {
           view: () => ({ services, labels: {}, nodes: {} }),
           setService: (key, value) =>

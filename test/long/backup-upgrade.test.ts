@@ -1,0 +1,89 @@
+// The last release makes a backup, and the current version takes the cluster over. The tests run in order.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { S3User } from "../../src/features/access/s3/contract.ts";
+import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
+import { newestFormat } from "../../src/version/formats.ts";
+import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
+import { minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { rootSuite } from "../lab/support/lab-suite.ts";
+import { latestRelease, useVersion } from "../lab/support/released.ts";
+
+const repository = "/mnt/usb/backup";
+
+rootSuite(`a backup target of the release ${latestRelease}`, "mounts", () => {
+  let lab: Lab;
+  let host: BackupHost;
+  let curl: string;
+  let url: string;
+  let released: BackupResult;
+
+  const dumped = (tag: string, path: string): string =>
+    `restic -r ${repository} dump latest --tag ${tag} ${path}`;
+
+  beforeAll(async () => {
+    useVersion(latestRelease);
+    lab = await Lab.up("bkupgr", { nodes: 1 });
+    host = new BackupHost(lab, "n1");
+    await host.attachDisk("200M");
+    await host.sh(`
+      microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
+      microceph pool create vms --pg-num 4; head -c 9M /dev/urandom >/mnt/disk; truncate -s 16M /mnt/disk
+      rbd import --no-progress /mnt/disk vms/disk; microceph backup target add usb ${repository}
+      microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
+    await host.useCheapKey(repository);
+    await host.inFiles(
+      "photos",
+      "mkdir in; cp /mnt/disk in/large; setfattr -n user.note -v kept in; sync in/large",
+    );
+    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+    [curl, url] = [keys.map(signedCurl).join(), endpoints[0] ?? ""];
+    await host.sh(`microceph s3 bucket create docs --owner app; ${curl} -T /mnt/disk ${url}/docs/large`);
+    released = await host.json<BackupResult>("backup run");
+    expect(await host.sh(`restic -r ${repository} snapshots`)).not.toContain("checksums:");
+    await lab.kill("n1", "daemon");
+    useVersion("current");
+    await lab.start("n1");
+    await lab.waitFor("the new version to serve", () => host.sh("microceph backup list"), minutes(2));
+  });
+  afterAll(async () => {
+    useVersion("current");
+    await lab?.down();
+  });
+
+  it("keeps its layout, also when it is added again", async () => {
+    const isSwitched = async () => (await lab.mesh("n1")).cluster?.format?.inForce === newestFormat;
+    await lab.waitFor("the switch of the format", isSwitched, minutes(2));
+    await host.sh(`
+      microceph backup target remove usb; microceph backup target add usb ${repository}; microceph backup run
+      ${dumped("image:vms/disk", "/disk.img")} | cmp - /mnt/disk
+      ${dumped("bucket:docs", "/objects.tar")} | tar -xO | cmp - /mnt/disk`);
+  });
+
+  it("restores the release's backup whole after a switch of the layout", async () => {
+    await host.sh(`
+      microceph backup target set --layout parts; microceph backup run
+      ${dumped("image:vms/disk", "/disk")} | tar -xO | cmp - /mnt/disk
+      for source in image:vms/disk bucket:docs share:photos; do
+        microceph backup restore $source --backup ${released.id} --as earlier
+      done
+      rbd export --no-progress vms/earlier - | cmp - /mnt/disk; ${curl} ${url}/earlier/large | cmp - /mnt/disk`);
+    expect(await host.describeFiles("earlier")).toBe(await host.describeFiles("photos"));
+  });
+
+  it("is not restored by the release once it has parts", async () => {
+    const archive = await host.sh(
+      `cd ${repository}; tar -c config keys index snapshots $(find data -size -200k -type f) | base64`,
+    );
+    useVersion(latestRelease);
+    await lab.down();
+    lab = await Lab.up("bkupgr-old", { nodes: 1 });
+    host = new BackupHost(lab, "n1");
+    await host.attachDisk("50M");
+    await lab.run("n1", ["sh", "-c", "base64 -d | tar -x -C /mnt/usb"], { input: archive });
+    await host.sh("microceph cluster bootstrap");
+    expect(await host.refusal("microceph backup restore image:vms/disk --from /mnt/usb")).toContain(
+      "was written by a later version",
+    );
+  });
+});
