@@ -81,6 +81,7 @@ async function backUp(on: OnTarget, work: CephWork, retried: string | null): Pro
     wrongSnapshot: target.state.wrongSnapshot,
     mayLackFiles: formatOf(cluster) >= incompleteCopiesFormat,
     stageBytes,
+    intervalMs: 1000 * (target.plan.every_seconds ?? Number.POSITIVE_INFINITY),
     onInterim: recordCatalog,
     report,
     confirm: on.confirm,

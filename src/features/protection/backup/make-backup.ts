@@ -36,6 +36,8 @@ export interface Saving {
 export interface Saved extends Pick<Entry, "path" | "layout" | "samples" | "unreadable" | "bucketRules"> {
   /** The last path in the snapshot, if the snapshot is only a stage. */
   readonly stageEnd?: string;
+  /** True if the stage has reached the end of the source, and the next one only tries some objects again. */
+  readonly isRepetition?: true;
 }
 
 export interface BackupSource extends Pick<Entry, "layout"> {
@@ -87,6 +89,8 @@ export interface BackupWork {
   readonly mayLackFiles: boolean;
   /** The size of the first stage of a large source. */
   readonly stageBytes: number;
+  /** After this time, the other sources are backed up again between two stages of a large source. */
+  readonly intervalMs?: number | undefined;
   /** Receives each catalog that is stored in the middle of the backup. */
   readonly onInterim: (catalog: Catalog) => void;
   /** `bytes` counts the finished sources, and what has been read of the current source. */
@@ -130,6 +134,23 @@ interface StoredCatalog {
  * catalog lists the failure and repeats the source's last good copy. Throws if the target itself fails.
  */
 export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
+  let outcome = await runOnce(work, true);
+  while ("next" in outcome) {
+    work.remember(outcome.next);
+    outcome = await runOnce({ ...work, resumed: outcome.next }, false);
+  }
+  return outcome;
+}
+
+/** A run that has lasted for the plan's interval gives way to another, which begins with the other sources. */
+type RunOutcome = StoredBackup | { readonly next: BackupProgress };
+
+function newProgress(at: string, addedBytes: number): BackupProgress {
+  return { run: randomBytes(4).toString("hex"), at, saved: [], addedBytes };
+}
+
+/** @param mayReuse false if the sources that earlier runs have finished are to be backed up again */
+async function runOnce(work: BackupWork, mayReuse: boolean): Promise<RunOutcome> {
   const { repository, report } = work;
   report(0, `opening ${repository.url}`);
   const open = async () => {
@@ -141,7 +162,8 @@ export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
   const committed = catalogsOf(snapshots).find(
     (one) => resumed !== null && one.tags.includes(tags.run(resumed.run)) && !isInterim(one),
   );
-  if (committed === undefined) return new BackupRun(work, inventory, snapshots, previous).finish();
+  const reusable = mayReuse ? reusableEntries(previous?.catalog, snapshots, work) : [];
+  if (committed === undefined) return new BackupRun(work, inventory, snapshots, previous, reusable).finish();
   const { id } = committed;
   const catalog = await readCatalog(repository, id);
   return { id, catalog, addedBytes: resumed?.addedBytes ?? 0, isContinued: false, snapshots };
@@ -195,7 +217,13 @@ class BackupRun {
   #progress: BackupProgress;
   #catalogStoredAt: number;
 
-  constructor(work: BackupWork, inventory: Inventory, snapshots: Snapshot[], previous: StoredCatalog | null) {
+  constructor(
+    work: BackupWork,
+    inventory: Inventory,
+    snapshots: Snapshot[],
+    previous: StoredCatalog | null,
+    reusableIfPresent: readonly Entry[],
+  ) {
     this.#work = work;
     this.#inventory = inventory;
     this.#snapshots = snapshots;
@@ -207,9 +235,14 @@ class BackupRun {
       this.#previousEntry(source)?.removed === false;
     this.#failures = [...inventory.failures, ...(inventory.absent ?? []).filter(wasIncluded)];
     this.#stages = new Map(previous?.catalog.stages?.filter(exists).map((one) => [one.source, one]));
-    const reusable = reusableEntries(previous?.catalog, snapshots, work).filter(exists);
+    const reusable = reusableIfPresent.filter(exists);
     const finished = [...(work.resumed?.saved.filter(exists) ?? []), ...reusable];
-    const rank = ({ definition }: BackupSource): number => (definition.kind === "cluster" ? 0 : 1);
+    // The keys come first, and the sources that may take weeks come last.
+    const rank = ({ definition, source }: BackupSource): number => {
+      if (definition.kind === "cluster") return 0;
+      if (this.#stages.has(source)) return 3;
+      return this.#previousEntry(source) === undefined ? 2 : 1;
+    };
     for (const one of inventory.sources.toSorted((a, b) => rank(a) - rank(b))) {
       const saved = finished.find(({ source }) => source === one.source);
       if (saved === undefined) this.#pending.push(one);
@@ -217,11 +250,11 @@ class BackupRun {
     }
     this.#isContinued = reusable.length > 0;
     const at = (this.#isContinued ? previous?.catalog.at : undefined) ?? new Date(work.now()).toISOString();
-    this.#progress = work.resumed ?? { run: randomBytes(4).toString("hex"), at, saved: [], addedBytes: 0 };
+    this.#progress = work.resumed ?? newProgress(at, 0);
   }
 
-  async finish(): Promise<StoredBackup> {
-    const { report, repository, signal } = this.#work;
+  async finish(): Promise<RunOutcome> {
+    const { report, repository, signal, now } = this.#work;
     const count = this.#inventory.sources.length;
     for (const one of [...this.#pending]) {
       const { source } = one;
@@ -236,8 +269,8 @@ class BackupRun {
       let isSaved = false;
       try {
         show(0, "");
-        await this.#saveInStages(one, show);
-        isSaved = true;
+        isSaved = await this.#saveInStages(one, show);
+        if (!isSaved) return { next: newProgress(new Date(now()).toISOString(), this.#progress.addedBytes) };
       } catch (thrown) {
         signal.throwIfAborted();
         const error = asFullTarget(thrown, repository.url);
@@ -268,7 +301,8 @@ class BackupRun {
     );
   }
 
-  async #saveInStages(one: BackupSource, show: Show): Promise<void> {
+  /** Returns false if it has stopped after a stage, because the other sources are due again. */
+  async #saveInStages(one: BackupSource, show: Show): Promise<boolean> {
     const { source, definition } = one;
     const { now, host, confirm, remember } = this.#work;
     const old = this.#previousEntry(source);
@@ -284,7 +318,7 @@ class BackupRun {
       };
       const request = { parent: (last ?? good)?.snapshot, stage, run: this.#progress.run, show };
       const startedAt = now();
-      const { addedBytes, stageEnd, ...stored } = await saveSource(one, request, this.#work);
+      const { addedBytes, stageEnd, isRepetition, ...stored } = await saveSource(one, request, this.#work);
       await confirm();
       this.#snapshots.push({ id: stored.snapshot, time: now(), host, tags: [tags.run(this.#progress.run)] });
       this.#progress = { ...this.#progress, addedBytes: this.#progress.addedBytes + addedBytes };
@@ -294,7 +328,7 @@ class BackupRun {
         const others = this.#progress.saved.filter((other) => other.source !== source);
         this.#progress = { ...this.#progress, saved: [...others, saved] };
         remember(this.#progress);
-        return;
+        return true;
       }
       this.#stages.set(source, {
         source,
@@ -303,6 +337,10 @@ class BackupRun {
         end: stageEnd,
       });
       await this.#storeCatalog();
+      const isDue =
+        now() - Date.parse(this.#progress.at) >= (this.#work.intervalMs ?? Number.POSITIVE_INFINITY);
+      // A new run would forget that it is repeating the source, and could do so forever.
+      if (isDue && !isRepetition) return false;
       if (now() - startedAt < shortStageMs) bytes *= 2;
     }
   }

@@ -40,7 +40,7 @@ export function bucketSaver({ layout, hasReader, access }: ReadBucket): BackupSo
     // As a stage, the snapshot is the parent of another attempt, which reads only the objects that it lacks.
     if (needsReader || (unreadable.length > 0 && !hasRepeated)) {
       hasRepeated = !needsReader;
-      return { ...saved, stageEnd: end };
+      return { ...saved, stageEnd: end, isRepetition: true };
     }
     if (unreadable.length > mostUnreadable)
       throw new MicrocephError("BACKUP_INCOMPLETE", unreadableText(unreadable));

@@ -166,6 +166,28 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
     expect(await contents(await catalogOf(host), "/a/note")).toBe("in a");
   });
 
+  it("backs up the other sources again between the stages of a source that takes days", async () => {
+    await write({
+      "slow/1": "0123456789",
+      "slow/2": "0123456789",
+      "slow/3": "0123456789",
+      "daily/note": "day 1",
+    });
+    let time = Date.now();
+    const slow: BackupSource = {
+      ...directory("slow"),
+      save: async (saving) => {
+        if (reads.includes("slow 1")) await write({ "daily/note": "day 2" });
+        time += 13 * 3_600_000;
+        return directory("slow").save(saving);
+      },
+    };
+    const plan = { stageBytes: 10, intervalMs: 86_400_000, now: () => time };
+    const { catalog } = await backUp("weeks", [slow, directory("daily")], plan);
+    expect(reads).toEqual(["slow 1", "slow 1", "daily 1", "slow 1"]);
+    expect([catalog.failures, await contents(catalog, "/daily/note")]).toEqual([[], "day 2"]);
+  });
+
   it("keeps the finished stages of a large directory, and reads each file once", async () => {
     const host = "staged";
     const names = ["a.b/1", "a.b/[x]*", "a.b/[x]*2", "a.c", "z/ü/1", "z/ü/2", "zz"];
