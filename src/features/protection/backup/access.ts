@@ -7,7 +7,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { requireBackupDisk } from "./backup-disk.ts";
 import type { Credentials } from "./contract.ts";
-import { withDiskMounted } from "./disk-mounts.ts";
+import { requireConnected, withDiskMounted } from "./disk-mounts.ts";
 import { requirePrograms } from "./helper.ts";
 import type { Location } from "./location.ts";
 import { Repository, type Secrets, secrets } from "./repository.ts";
@@ -86,8 +86,8 @@ export async function useRepository<T>(
   work: (repository: Repository) => Promise<T>,
 ): Promise<T> {
   await requirePrograms(access.location, { name: daemon.settings.name, isSnap: daemon.refresh !== null });
-  return withDiskMounted({ url: access.location.url, node: daemon.settings.name }, () =>
-    Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal }, work),
+  return withDiskMounted({ url: access.location.url, node: daemon.settings.name, signal }, (onDisk) =>
+    Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal: onDisk }, work),
   );
 }
 
@@ -120,7 +120,12 @@ export async function requireDiskOf(
   { kind, url }: Pick<Location, "kind" | "url">,
 ): Promise<() => Promise<void>> {
   if (kind !== "directory") return async () => undefined;
-  return withDiskMounted({ url, node: settings.name }, () =>
+  const place = { url, node: settings.name };
+  const requireMounted = await withDiskMounted(place, () =>
     requireBackupDisk(url, { name: settings.name, stateDirectory: settings.stateDir }),
   );
+  return async () => {
+    await requireMounted();
+    await requireConnected(place);
+  };
 }

@@ -17,6 +17,7 @@ import {
   verifiedText,
 } from "./backup-text.ts";
 import type { Layout } from "./contract.ts";
+import { needsFormatting } from "./disk-consent.ts";
 
 const targetHelp = "backup target (default: the only one)";
 const sourceHelp = "share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME; a trailing * is a wildcard";
@@ -49,11 +50,13 @@ export const commands: CliCommand[] = [
       throw new MicrocephError("USAGE", "--wipe and --disk-id apply only to a disk such as /dev/sdb");
     if (isDisk && (accessKey ?? secretKeyFile ?? region ?? sshKeyFile) !== undefined)
       throw new MicrocephError("USAGE", "the options for S3 and SFTP do not apply to a disk");
+    const consent = { path: url, wipe, disk_id: yesIReallyMeanIt ? diskId : undefined };
+    // A refusal, which contains the disk's ID, comes before the question for the passphrase.
+    for (const disk of isDisk ? await client.backupDisks({ path: url }) : []) needsFormatting(disk, consent);
     const credentials = await askCredentials(session, url, options, true);
     if (!isDisk) return session.print(client.addBackupTarget({ name, url, ...credentials }), addedText);
     const { passphrase } = credentials;
-    const request = { name, path: url, passphrase, wipe, disk_id: yesIReallyMeanIt ? diskId : undefined };
-    await session.printResult(client.addBackupDisk(request), addedText);
+    await session.printResult(client.addBackupDisk({ name, passphrase, ...consent }), addedText);
   }),
 
   command("backup target list", "List the backup targets and their last results").list(({ client, print }) =>

@@ -251,6 +251,11 @@ export const dataBackupEndpoints = {
   },
   backupDisks: {
     summary: "The disks of this member that can become a backup target",
+    query: z.object({
+      path: backupDiskRequest.shape.path
+        .optional()
+        .describe("list only this disk, or fail with the reason why it cannot be used"),
+    }),
     reply: z.array(backupDisk),
   },
   addBackupDisk: {

@@ -23,19 +23,26 @@ export interface DiskContents {
   readonly connection: string | null;
   /** The file system that can hold the backups; null if there is none. */
   readonly fileSystem: FileSystem | null;
+  /** Every partition but the one with that file system, such as `sdb2 (crypto_LUKS)`. */
+  readonly otherPartitions: readonly string[];
 }
+export type DiskIdentity = Pick<DiskContents, "id" | "signatures" | "connection">;
 
 const usableTypes = ["ext2", "ext3", "ext4", "xfs", "btrfs", "exfat", "ntfs", "vfat"];
 /** This range contains the superblocks of ext4 and btrfs, which change with every mount. */
 const sampleBytes = 128 * 1024;
-export const uuidPattern = "[0-9A-Fa-f-]{8,36}";
+/** The forms of a UUID in Linux's file systems, in FAT and exFAT, and in NTFS, as blkid prints them. */
+export const uuidPattern =
+  "(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9A-F]{4}-[0-9A-F]{4}|[0-9A-F]{16})";
 
 /** The tags that blkid finds on the device itself. blkid exits with 2 if it finds none, and with 8 if they conflict. */
 export async function tagsOf({ path }: BlockDevice): Promise<Readonly<Record<string, string>>> {
-  const { stdout } = await runProgram("blkid", ["--probe", "--output", "export", path], {
-    deadlineMs: diskTimeoutMs,
-    okCodes: [0, 2, 8],
-  });
+  const { stdout } = await readInTurn(path, () =>
+    runProgram("blkid", ["--probe", "--output", "export", path], {
+      deadlineMs: diskTimeoutMs,
+      okCodes: [0, 2, 8],
+    }),
+  );
   const tags = [...stdout.matchAll(/^(\w+)=(.*)$/gm)];
   return Object.fromEntries(tags.map(([, name, value = ""]) => [name, value.replace(/\\(.)/g, "$1")]));
 }
@@ -64,6 +71,7 @@ export async function contentsOf(disk: BlockDevice, devices: readonly BlockDevic
     JSON.stringify([disk.backingFile ?? disk.stablePath, disk.model, disk.bytes]),
   );
   const signatures: string[] = [];
+  const otherPartitions: string[] = [];
   let fileSystem: FileSystem | null = null;
   for (const device of [disk, ...partitions]) {
     const { TYPE: type = "", UUID: uuid = "", LABEL: label = "", PTTYPE, PTUUID } = await tagsOf(device);
@@ -72,20 +80,17 @@ export async function contentsOf(disk: BlockDevice, devices: readonly BlockDevic
     hash.update(await sampleOf(device));
     if (device === largest && usableTypes.includes(type) && new RegExp(`^${uuidPattern}$`).test(uuid))
       fileSystem = { device, uuid, type, label: label.replace(/[^\x20-\x7e]/g, "?").slice(0, 40) };
+    else if (device !== disk) otherPartitions.push(`${device.name} (${type || "unknown contents"})`);
   }
   const id = hash.update(signatures.join()).digest("hex").slice(0, 8);
-  return { id, signatures, connection: await connectionOf(disk), fileSystem };
+  return { id, signatures, connection: await connectionOf(disk), fileSystem, otherPartitions };
 }
 
 /**
  * Whether an erasure that was permitted for the disk `permitted` may be carried out on the disk `present`.
  * @param hasBegun whether an interrupted attempt may already have changed the contents
  */
-export function mayErase(
-  permitted: Omit<DiskContents, "fileSystem">,
-  present: Omit<DiskContents, "fileSystem">,
-  hasBegun: boolean,
-): boolean {
+export function mayErase(permitted: DiskIdentity, present: DiskIdentity, hasBegun: boolean): boolean {
   if (present.id === permitted.id) return true;
   const hasStayedConnected = permitted.connection !== null && present.connection === permitted.connection;
   return (

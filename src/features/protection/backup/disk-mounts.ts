@@ -2,7 +2,7 @@ import { mkdir, readFile, realpath, rmdir } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { isOnRbd } from "../../../ceph/disks/device-kinds.ts";
 import { deviceAt, relativesOf } from "../../../ceph/disks/device-owners.ts";
-import { diskTimeoutMs } from "../../../ceph/disks/device-reads.ts";
+import { diskTimeoutMs, readInTurn } from "../../../ceph/disks/device-reads.ts";
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { type BlockDevice, isClaimed, listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
@@ -14,6 +14,7 @@ import { retryWhile } from "../../../process/wait-until.ts";
 import { mountsIn } from "./backup-disk.ts";
 import { tagsOf, uuidPattern } from "./disk-contents.ts";
 import { targetsIn } from "./stored-targets.ts";
+import { watched } from "./watched.ts";
 
 // The daemon mounts a backup disk at /mnt/microceph/UUID. A target's URL therefore names its file system, and nothing else
 // has to be stored. The host's configuration is not changed, so a missing disk cannot delay the boot.
@@ -71,49 +72,81 @@ async function unmount(uuid: string, ...options: readonly string[]): Promise<voi
   await rmdir(mountPointOf(uuid)).catch(() => undefined);
 }
 
-async function mount(uuid: string, known: BlockDevice | undefined): Promise<void> {
-  const mounted = (await mountedDisks()).get(uuid);
-  if (typeof mounted === "string") return;
-  // The kernel keeps the mount of an unplugged disk, and gives the disk another name when it returns.
-  if (mounted === null) await unmount(uuid, "--lazy");
+async function attach(uuid: string, known: BlockDevice | undefined): Promise<void> {
   const devices = await listBlockDevices();
   const device = known ?? (await deviceWith(uuid, devices));
   if (device === undefined) throw new Error("the disk is not connected, or is in use");
   const [use] = [device, ...relativesOf(device, devices).beneath].flatMap(({ usedBy }) => usedBy);
   if (use !== undefined) throw new Error(`${device.path} is in use (${use})`);
-  if (await isClaimed(device.path)) throw new Error(`${device.path} is in use by another program`);
+  if (await readInTurn(device.path, () => isClaimed(device.path)))
+    throw new Error(`${device.path} is in use by another program`);
   await mkdir(mountPointOf(uuid), { recursive: true, mode: 0o700 });
   await runOnDisk(["mount", "-o", "nosuid,nodev,noexec,noatime", device.path, mountPointOf(uuid)]);
 }
 
+const hostMounts = { list: mountedDisks, attach, unmount };
+const unplugged = "the disk was disconnected while it was in use";
+
+async function mount(uuid: string, known: BlockDevice | undefined, host = hostMounts): Promise<void> {
+  const mounted = (await host.list()).get(uuid);
+  if (typeof mounted === "string") {
+    if (known === undefined || known.device === mounted) return;
+    throw new Error(
+      `another disk with the same UUID as ${known.path} is mounted there, so one disk is a copy of the other; disconnect the other disk`,
+    );
+  }
+  // The kernel keeps the mount of an unplugged disk, and gives the disk another name when it returns.
+  if (mounted === null) {
+    // Without the dead mount, a running restic would create its directories again, on the system disk.
+    if (users.has(uuid)) throw new Error(unplugged);
+    await host.unmount(uuid, "--lazy");
+  }
+  await host.attach(uuid, known);
+}
+
+interface DiskPlace {
+  readonly url: string;
+  readonly node: string;
+  /** The device with the file system, if the user has named it, or if udev may not have noticed it yet. */
+  readonly device?: BlockDevice | undefined;
+}
+
+function unreachable(uuid: string, node: string, reason: string): MicrocephError {
+  return new MicrocephError(
+    "BACKUP_TARGET_UNREACHABLE",
+    `cannot use the backup disk at ${mountPointOf(uuid)} on ${node}: ${reason}`,
+    {
+      hint: `Connect the disk to ${node}. To use another disk, run \`microceph backup target add NAME DEVICE\`.`,
+    },
+  );
+}
+
+/** Throws BACKUP_TARGET_UNREACHABLE if the URL is on a disk that the daemon has mounted, and that disk is gone. */
+export async function requireConnected({ url, node }: DiskPlace, host = hostMounts): Promise<void> {
+  const uuid = fileSystemIn(url);
+  if (uuid !== null && typeof (await host.list()).get(uuid) !== "string")
+    throw unreachable(uuid, node, unplugged);
+}
+
 /**
- * If the URL is on a disk that the daemon mounts, keeps that disk mounted during `work`. Throws BACKUP_TARGET_UNREACHABLE.
- * @param device the device with the file system, if udev may not have noticed that file system yet
+ * If the URL is on a disk that the daemon mounts, keeps that disk mounted during `work`, and aborts `work` when the disk is
+ * unplugged. Throws BACKUP_TARGET_UNREACHABLE.
  */
 export async function withDiskMounted<T>(
-  {
-    url,
-    node,
-    device,
-  }: { readonly url: string; readonly node: string; readonly device?: BlockDevice | undefined },
-  work: () => Promise<T>,
+  { signal = new AbortController().signal, ...place }: DiskPlace & { readonly signal?: AbortSignal },
+  work: (signal: AbortSignal) => Promise<T>,
+  host = hostMounts,
 ): Promise<T> {
-  const uuid = fileSystemIn(url);
-  if (uuid === null) return work();
-  users.set(uuid, (users.get(uuid) ?? 0) + 1);
+  const uuid = fileSystemIn(place.url);
+  if (uuid === null) return work(signal);
+  await turns.run([uuid], async () => {
+    await mount(uuid, place.device, host).catch((error: unknown) => {
+      throw unreachable(uuid, place.node, messageOf(error));
+    });
+    users.set(uuid, (users.get(uuid) ?? 0) + 1);
+  });
   try {
-    await turns
-      .run([uuid], () => mount(uuid, device))
-      .catch((error: unknown) => {
-        throw new MicrocephError(
-          "BACKUP_TARGET_UNREACHABLE",
-          `cannot mount the backup disk at ${mountPointOf(uuid)} on ${node}: ${messageOf(error)}`,
-          {
-            hint: `Connect the disk to ${node}. To use another disk, run \`microceph backup target add NAME DEVICE\`.`,
-          },
-        );
-      });
-    return await work();
+    return await watched({ signal }, () => requireConnected(place, host), work);
   } finally {
     const left = (users.get(uuid) ?? 1) - 1;
     if (left === 0) users.delete(uuid);

@@ -5,14 +5,14 @@ import { findDevice } from "../../../ceph/disks/device-guard.ts";
 import { statDisk, wipeDisk } from "../../../ceph/disks/disks.ts";
 import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import { readSecrets, removeJobSecrets, storeSecrets } from "./access.ts";
-import type { BackupDisk, BackupDiskRequest } from "./contract.ts";
-import { backupDiskRow, backupLabel, isMountedForBackups } from "./disk-choice.ts";
-import { contentsOf, type DiskContents, mayErase } from "./disk-contents.ts";
+import type { BackupDiskRequest } from "./contract.ts";
+import { backupLabel, examineDisk } from "./disk-choice.ts";
+import { needsFormatting } from "./disk-consent.ts";
+import { contentsOf, type DiskContents, type DiskIdentity, mayErase } from "./disk-contents.ts";
 import { mountPointOf, runOnDisk, unmountUnusedDisks, withDiskMounted } from "./disk-mounts.ts";
 import { repositoryBelow, repositoryName } from "./disk-repository.ts";
 import { requirePrograms } from "./helper.ts";
@@ -41,33 +41,6 @@ async function readDisk(path: string): Promise<DiskContents> {
   return contentsOf(await findDevice(path, devices), devices);
 }
 
-/** Whether the request formats the disk. Throws DISK_IN_USE, DATA_LOSS_UNCONFIRMED. */
-export function needsFormatting(
-  disk: BackupDisk,
-  { wipe, disk_id: confirmedId }: Pick<BackupDiskRequest, "wipe" | "disk_id">,
-): boolean {
-  const { id, device, model, size_bytes: bytes, contents, mountable, erasable } = disk;
-  if (contents === null) return true;
-  if (!wipe && mountable) return false;
-  const described = `${device} (${[model, formatBytes(bytes)].filter(Boolean).join(", ")}) ${contents}`;
-  if (!erasable) {
-    throw new MicrocephError("DISK_IN_USE", `${described}, so it cannot be erased`, {
-      hint: "To keep the disk's contents, omit --wipe. To erase the disk, first remove its backup target.",
-    });
-  }
-  if (wipe && confirmedId === id) return true;
-  let reason = wipe
-    ? "Erasing the disk destroys all its contents"
-    : "The disk cannot hold backups unless it is erased";
-  if (wipe && confirmedId !== undefined)
-    reason = "It is not the disk whose erasure was confirmed, or its contents have changed since then";
-  const keep = mountable ? "To keep the disk's contents, omit --wipe. " : "";
-  throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `${described}. ${reason}`, {
-    hint: `Nothing was changed. ${keep}To erase the disk, run the command again with --wipe --disk-id ${id} --yes-i-really-mean-it.`,
-    data: { disk_id: id },
-  });
-}
-
 /** Checks everything that could fail later before the job may erase the disk. */
 export async function startDiskTarget(request: BackupDiskRequest, call: Call): Promise<Job> {
   const { name, path, passphrase } = request;
@@ -75,21 +48,9 @@ export async function startDiskTarget(request: BackupDiskRequest, call: Call): P
   const node = daemon.settings.name;
   checkPassphrase(passphrase);
   await requirePrograms({ kind: "directory" }, { name: node, isSnap: daemon.refresh !== null });
-  await unmountUnusedDisks(cluster);
-  const devices = await listBlockDevices();
-  const disk = await findDevice(path, devices);
-  const isOurs = await isMountedForBackups(disk, devices);
-  // The guard only reads. It refuses the system disk, the disks of OSDs, and any other disk that is in use.
-  if (!isOurs) await cluster.deps.cephNode.deps.guard.toWipe(path);
-  const listed = (await daemon.disks.scan()).find(({ device }) => device === disk.path);
-  if (listed === undefined || !(isOurs || listed.available || listed.wipeable)) {
-    const reasons = listed?.reasons.join("; ") ?? "is not a whole disk";
-    throw new MicrocephError("DISK_IN_USE", `${path} cannot be used: ${reasons}`, {
-      hint: "Choose a disk that `microceph disk list` shows, or mount the device yourself and specify a directory on it.",
-    });
-  }
-  const { fileSystem, ...contents } = await contentsOf(disk, devices);
-  const formats = needsFormatting(backupDiskRow(call, listed, { fileSystem, ...contents }), request);
+  const { disk, row, contents } = await examineDisk(path, call);
+  const { fileSystem, id, signatures, connection } = contents;
+  const formats = needsFormatting(row, request);
   const uuid = formats || fileSystem === null ? randomUUID() : fileSystem.uuid;
   if (formats) {
     checkNewPassphrase(passphrase);
@@ -102,14 +63,14 @@ export async function startDiskTarget(request: BackupDiskRequest, call: Call): P
   }
   const secretsId = `disk-${randomBytes(6).toString("hex")}`;
   await storeSecrets(call, secretsId, { passphrase });
-  const erase = formats ? { ...contents, signatures: [...contents.signatures] } : null;
+  const erase = formats ? { id, signatures: [...signatures], connection } : null;
   return call.start(diskTargetJob, { name, secretsId, path: disk.stablePath, uuid, erase });
 }
 
 /** The job's UUID on the disk proves that the formatting has finished, because mkfs writes the superblock last. */
 async function formatOnce(
   { path, uuid }: { readonly path: string; readonly uuid: string },
-  permitted: Omit<DiskContents, "fileSystem">,
+  permitted: DiskIdentity,
   work: CephWork,
 ): Promise<void> {
   const { guard } = work.cluster.deps.cephNode.deps;

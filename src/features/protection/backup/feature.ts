@@ -1,7 +1,7 @@
 import type { Feature } from "../../../node/feature.ts";
 import { restoringEntry } from "./active-restores.ts";
 import { dataBackupEndpoints } from "./contract.ts";
-import { listBackupDisks } from "./disk-choice.ts";
+import { examineDisk, listBackupDisks } from "./disk-choice.ts";
 import { reconcileDiskMounts } from "./disk-mounts.ts";
 import { diskTargetJob, startDiskTarget } from "./disk-target.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
@@ -64,7 +64,8 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     backupTargets: (_, { cluster, daemon }) =>
       targetsIn(cluster).map((one) => targetRow(cluster, one, daemon.now())),
     addBackupTarget: addTarget,
-    backupDisks: (_, call) => listBackupDisks(call),
+    backupDisks: async ({ path }, call) =>
+      path === undefined ? listBackupDisks(call) : [(await examineDisk(path, call)).row],
     addBackupDisk: startDiskTarget,
     createBackupKey: async (_, call) => ({ public_key: (await clusterSshKey(call)).public }),
     removeBackupTarget: async ({ name }, call) => {

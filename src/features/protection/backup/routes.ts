@@ -4,7 +4,7 @@ import type { dataBackupEndpoints } from "./contract.ts";
 export const routes: Routes<typeof dataBackupEndpoints> = {
   backupTargets: { method: "GET", path: "/1.0/backup/targets" },
   addBackupTarget: { method: "POST", path: "/1.0/backup/targets", deadline: "minutes" },
-  backupDisks: { method: "GET", path: "/1.0/backup/disks", deadline: "ceph" },
+  backupDisks: { method: "GET", path: "/1.0/backup/disks", deadline: "minutes" },
   addBackupDisk: { method: "POST", path: "/1.0/backup/disks", deadline: "minutes" },
   createBackupKey: { method: "POST", path: "/1.0/backup/ssh-key", deadline: "minutes" },
   removeBackupTarget: { method: "DELETE", path: "/1.0/backup/targets/{name}", deadline: "ceph" },

@@ -4,12 +4,15 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { withTemporaryFile } from "../../../files/temporary-file.ts";
 import { jsonIn } from "../../../ids/json.ts";
 import type { Call } from "../../../node/call.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { askMember } from "../../../node/member-job.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { hostOf } from "./access.ts";
 import type { Credentials } from "./contract.ts";
 import { requirePrograms } from "./helper.ts";
 import type { Location } from "./location.ts";
 import { BackupTurns } from "./operations.ts";
+import { routes } from "./routes.ts";
 
 // The cluster has one SSH key for all SFTP servers. Each target stores a copy with its credentials, as it does for a key
 // from the owner, so a member of an earlier version can run the backups.
@@ -34,13 +37,30 @@ async function newKey({ cluster, daemon }: KeyAccess): Promise<KeyPair> {
   });
 }
 
-/** The cluster's key, which is created at the first call. */
-export function clusterSshKey(call: KeyAccess): Promise<KeyPair> {
-  return call.daemon.resident(BackupTurns).run([storeKey], async () => {
+/**
+ * The key store has no conditional write, so all members leave the creation to the same member: the one with the lowest ID
+ * that succeeds. A member asks only members with a lower ID than its own, so no two members wait for each other.
+ */
+async function keyFromOtherMember(call: KeyAccess): Promise<KeyPair | undefined> {
+  const { cluster, signal } = call;
+  const peers = namedMembers(cluster).flatMap(({ id, alive }) => (alive && id < cluster.self ? id : []));
+  const request = { method: "POST", path: routes.createBackupKey.path, body: {} } as const;
+  for (const peer of peers.sort()) {
+    // The member may run an earlier version, or lack OpenSSH.
+    await askMember(cluster, peer, request, { deadlineMs: 4 * callTimeoutMs, signal }).catch(() => undefined);
     const stored = await storedKey(call);
     if (stored !== undefined) return stored;
-    const created = await newKey(call);
-    // The key store has no conditional write, so another member's key is looked for just before and after the write.
+  }
+  return undefined;
+}
+
+/** The cluster's key, which is created at the first call. */
+export function clusterSshKey(call: KeyAccess, create = newKey): Promise<KeyPair> {
+  return call.daemon.resident(BackupTurns).run([storeKey], async () => {
+    const stored = (await storedKey(call)) ?? (await keyFromOtherMember(call));
+    if (stored !== undefined) return stored;
+    const created = await create(call);
+    // A member that cannot reach this member may have created a key in the meantime.
     if ((await storedKey(call)) === undefined) {
       const encoded = Buffer.from(JSON.stringify(created)).toString("base64");
       await call.ceph.setSecret(storeKey, encoded, { deadlineMs: callTimeoutMs, signal: call.signal });

@@ -2,13 +2,18 @@ import { mkdir, mkdtemp, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { readInTurn } from "../../../../../src/ceph/disks/device-reads.ts";
 import type { BlockDevice } from "../../../../../src/ceph/disks/inventory.ts";
 import type { BackupDisk } from "../../../../../src/features/protection/backup/contract.ts";
-import { contentsOf, mayErase } from "../../../../../src/features/protection/backup/disk-contents.ts";
+import { backupDiskRow } from "../../../../../src/features/protection/backup/disk-choice.ts";
+import { needsFormatting } from "../../../../../src/features/protection/backup/disk-consent.ts";
+import { contentsOf, mayErase, tagsOf } from "../../../../../src/features/protection/backup/disk-contents.ts";
+import { fileSystemIn, withDiskMounted } from "../../../../../src/features/protection/backup/disk-mounts.ts";
 import { repositoryBelow } from "../../../../../src/features/protection/backup/disk-repository.ts";
-import { needsFormatting } from "../../../../../src/features/protection/backup/disk-target.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { runServer } from "../../../api/running-server.ts";
+import { microceph, TestIo } from "../../../cli/run-in-process.ts";
 
 let base: string;
 beforeAll(async () => {
@@ -43,6 +48,13 @@ describe("the consent to an erasure", () => {
     ["the disk of a target", { erasable: false }, confirmed, "DISK_IN_USE"],
   ])("refuses %s", (_, state, request, code) => {
     expect(() => needsFormatting({ ...disk, ...state }, request)).toThrow(expect.objectContaining({ code }));
+  });
+
+  it("prints the disk's ID without asking for a passphrase", async () => {
+    await using api = await runServer();
+    Object.assign(api.operations, { backupDisks: async ({ path }: { path: string }) => [{ ...disk, path }] });
+    const { stderr } = await microceph(api.stateDir, "backup target add usb /dev/sdb --wipe", new TestIo());
+    expect(stderr).toMatch(/--disk-id\s+3f9a1c2b/);
   });
 
   it.each([
@@ -95,6 +107,84 @@ describe.skipIf(!isInstalled("mkfs.ext4") || !isInstalled("blkid"))("the content
     expect((await contentsOf(disk, [boot, data])).fileSystem).toBeNull();
     await execa("mkfs.ext4", ["-q", data.path]);
     expect((await contentsOf(disk, [boot, data])).fileSystem?.device).toBe(data);
+  });
+
+  it("describes every partition that an erasure would destroy", async () => {
+    const disk = await image("sdc", 16, ["sdc1", "sdc2"]);
+    const parts = [await image("sdc1", 4), await image("sdc2", 8)];
+    for (const { path } of parts) await execa("mkfs.ext4", ["-q", path]);
+    const call = { cluster: { document: { view: () => ({ services: {} }) } } };
+    const listed = { reasons: [], wipeable: true };
+    expect(backupDiskRow(call as never, listed as never, await contentsOf(disk, parts)).contents).toBe(
+      "has a file system (ext4), and also has the partition sdc1 (ext4)",
+    );
+  });
+
+  it("does not probe a disk while another read of it hangs", async () => {
+    const disk = await image("hung", 4);
+    const hung = Promise.withResolvers<void>();
+    await new Promise<void>(
+      (begun) =>
+        void readInTurn(disk.path, () => {
+          begun();
+          return hung.promise;
+        }),
+    );
+    const tags = tagsOf(disk);
+    await rm(disk.path);
+    await execa("mkfs.ext4", ["-q", "-L", "later", disk.path, "4M"]);
+    hung.resolve();
+    expect((await tags).LABEL).toBe("later");
+  });
+});
+
+describe("the mount of a backup disk", () => {
+  const uuid = "1A2B-3C4D";
+  const place = { url: `/mnt/microceph/${uuid}/microceph-backup`, node: "n1" };
+  function hostWith(device: string) {
+    const mounts = new Map<string, string | null>([[uuid, device]]);
+    return {
+      mounts,
+      list: async () => mounts,
+      attach: async () => void mounts.set(uuid, "8:32"),
+      unmount: async () => void mounts.delete(uuid),
+    };
+  }
+
+  it("stops the work on an unplugged disk, and only then replaces the dead mount", async () => {
+    const host = hostWith("8:16");
+    const use = (): Promise<void> => withDiskMounted(place, async () => undefined, host);
+    const work = async (signal: AbortSignal): Promise<void> => {
+      host.mounts.set(uuid, null);
+      await use().catch(() => undefined);
+      expect(host.mounts.get(uuid)).toBeNull();
+      await vi.waitUntil(() => signal.aborted, 5000);
+      throw new Error("restic was cancelled");
+    };
+    await expect(withDiskMounted(place, work, host)).rejects.toThrow("the disk was disconnected");
+    expect(host.mounts.get(uuid)).toBeNull();
+    await use();
+    expect(host.mounts.get(uuid)).toBe("8:32");
+  });
+
+  it("does not use a mounted disk in place of its clone", async () => {
+    const use = (device: string): Promise<string> =>
+      withDiskMounted(
+        { ...place, device: { device, path: "/dev/sdc" } as BlockDevice },
+        async () => "used",
+        hostWith("8:16"),
+      );
+    expect(await use("8:16")).toBe("used");
+    await expect(use("8:32")).rejects.toThrow("the same UUID as /dev/sdc");
+  });
+
+  it.each([
+    ["2026-12-30", false],
+    ["20261230", false],
+    ["01D9F2A4B6C8E0F1", true],
+    ["0b7e6a52-3c1d-4f8e-9a20-5d6c7b8a9f01", true],
+  ])("decides whether the daemon owns the mount at /mnt/microceph/%s", (name, isOwned) => {
+    expect(fileSystemIn(`/mnt/microceph/${name}/backup`)).toBe(isOwned ? name : null);
   });
 });
 
