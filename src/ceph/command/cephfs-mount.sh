@@ -41,10 +41,11 @@ mkdir "$base/root" "$base/files"
 printf '%s' "$key" >"$base/key"
 
 # On SIGTERM, ceph-fuse closes its session. A session that is left open would block other clients' files for a minute.
+# Only root uses the mount, so ceph-fuse need not read the caller's groups from /proc for each request.
 setpriv --pdeathsig TERM ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
   --client_mountpoint "$root" --client_snapdir .snap --client_acl_type posix_acl --fuse_default_permissions=false \
-  --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" --pid_file "$base/pid" \
-  "$base/root" >"$base/log" 2>&1 &
+  --fuse_set_user_groups=false --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" \
+  --pid_file "$base/pid" "$base/root" >"$base/log" 2>&1 &
 fuse=$!
 polls=0
 until mountpoint -q "$base/root"; do

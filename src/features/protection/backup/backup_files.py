@@ -13,7 +13,7 @@ from backup_contents import Contents
 from backup_file_sizes import mark_damaged, original_sizes
 from backup_lost_files import lost_file_arguments
 from backup_placement import DIRECTORY, VOLUMES, changed_permissions, is_directory, is_vacant, lacks_anything, merge
-from backup_stages import stage_arguments
+from backup_stages import estimated_bytes, stage_arguments
 from backup_stored import report_loss, stored_bytes
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
@@ -72,7 +72,11 @@ def save(request: Request) -> None:
         sampled.add(path)
         if len(sampled) == SAMPLE_COUNT:
             break
-    os.execvp(request["restic"][0], [*request["restic"], *lost_file_arguments(request), *stage_arguments(request)])
+    total = estimated_bytes(request["excluded"])
+    report("estimate", total_bytes=total)
+    # Without this option, restic walks all directories a second time, only to learn the total for its progress.
+    restic = [*request["restic"], "--no-scan"]
+    os.execvp(restic[0], [*restic, *lost_file_arguments(request), *stage_arguments(request, total)])
 
 
 def open_staging(name: str) -> tuple[int, int]:

@@ -65,15 +65,18 @@ def patterns_after(end: str) -> Iterator[str]:
         yield literal(directory) + "?*"
 
 
-def stage_arguments(request: Request) -> list[str]:
+def estimated_bytes(excluded: list[str]) -> int:
+    return max(0, recursive_bytes(".") - sum(map(recursive_bytes, excluded)))
+
+
+def stage_arguments(request: Request, total: int) -> list[str]:
     """Reports the end of the next stage, and returns restic's arguments for it. The last stage has neither."""
     stage = request["stage"]
-    total = max(0, recursive_bytes(".") - sum(map(recursive_bytes, request["excluded"])))
     # A stage would read the stored files after its end again, which pays only if most of the data is new.
     if stage["storedBytes"] is not None and total <= 2 * stage["storedBytes"] + stage["bytes"]:
         return []
     end = end_of_stage(stage["after"], stage["bytes"], request["excluded"])
     if end is None:
         return []
-    report("stage", end=end, total_bytes=total)
+    report("stage", end=end)
     return [f"--exclude={pattern}" for pattern in patterns_after(end)]

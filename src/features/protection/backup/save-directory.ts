@@ -11,7 +11,7 @@ import { mostUnreadable } from "./unreadable-files.ts";
 /** These errors concern the mount, so that restic cannot even name the files that it has missed. */
 const lostMount = /transport endpoint|connection abort/i;
 
-const stageEnd = z.object({ end: z.string(), total_bytes: z.number() });
+const stageEnd = z.object({ end: z.string() });
 
 export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd"> {
   /** The absolute path under which restic sees the directory. */
@@ -34,6 +34,7 @@ export async function saveDirectory(
   const samples: Sample[] = [];
   const errors = new Map<string, string>();
   let staged: z.output<typeof stageEnd> | undefined;
+  let totalBytes = 0;
   let hasLostMount = false;
   const onError = ({ item, error, during }: Message): void => {
     if (during !== "archival") return;
@@ -54,8 +55,8 @@ export async function saveDirectory(
           samples.push(...(sample.array().safeParse([message]).data ?? []));
         else if (message.message_type === "lost") errors.set(message.item ?? "", message.message ?? "");
         else if (message.message_type === "stage") staged = stageEnd.safeParse(message).data;
-        // restic counts only the files of this stage.
-        else onMessage(staged?.total_bytes ? { ...message, total_bytes: staged.total_bytes } : message);
+        else if (message.message_type === "estimate") totalBytes = Number(message.total_bytes);
+        else onMessage({ ...message, total_bytes: totalBytes });
       },
     });
   } catch (error) {
