@@ -10,7 +10,9 @@ import { watchStolen } from "./stolen.ts";
 
 /** Loaded when asked for: a benchmark of the CLI does not load libp2p. */
 const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>> = {
-  backup: () => import("./backup.ts"),
+  "backup-changes": () => import("./backup-changes.ts"),
+  "backup-restic": () => import("./backup-restic.ts"),
+  "backup-scan": () => import("./backup-scan.ts"),
   bootstrap: () => import("./bootstrap.ts"),
   cli: () => import("./cli.ts"),
   decade: () => import("./decade.ts"),
@@ -89,7 +91,7 @@ async function main(): Promise<void> {
   if (values.list || positionals.length === 0) {
     for (const load of Object.values(benches)) {
       const { bench } = await load();
-      console.log(`${bench.name.padEnd(12)} ${bench.about}`);
+      console.log(`${bench.name.padEnd(14)} ${bench.about}`);
     }
     return;
   }
@@ -97,7 +99,8 @@ async function main(): Promise<void> {
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => stop.abort());
   const stolen = watchStolen();
   const results: Record<string, Figures[]> = {};
-  for (const name of positionals) {
+  const partsOf = (name: string): string[] => names.filter((one) => one.startsWith(`${name}-`));
+  for (const name of positionals.flatMap((one) => (partsOf(one).length > 0 ? partsOf(one) : one))) {
     const load = benches[name];
     if (load === undefined) {
       console.error(`Error: there is no benchmark "${name}"; there are: ${names.join(", ")} [USAGE]`);

@@ -21,7 +21,7 @@ const emptyRepositories = `
   microceph backup plan --every off --verify-every off --exclude 'fs:*' --exclude cluster`;
 
 export const bench: Bench = {
-  name: "backup",
+  name: "backup-restic",
   about: "a full and an incremental backup of a share, against restic by hand, and the daemon's memory",
   runs: 3,
   warmUps: 0,
