@@ -96,7 +96,7 @@ rootSuite("images and buckets in the layout parts", "mounts", () => {
     expect(await host.sh(`${curl} -I ${copy}/small3`)).toContain("x-amz-meta-note: new");
     expect((await host.sh(`${curl} ${copy}`)).match(/<Key>/g)).toHaveLength(20);
     expect(await host.sh(`${curl} ${url.replace(/docs$/, "one")}`)).toMatch(/<Key>restored-[\d-]+\/small1</);
-    const extract = `restic -r ${repository} dump latest --tag bucket:docs /objects | tar -xO | tar -xi`;
+    const extract = `restic -r ${repository} dump latest --tag bucket:docs /objects | tar -xO | tar -xi --backup=numbered`;
     await host.sh(`mkdir /mnt/out; cd /mnt/out; ${extract}; cmp in/large /mnt/disk; cmp small1 /etc/group
       rbd rm --no-progress vms/whole; microceph backup target set --exclude bucket:copy --exclude bucket:one`);
   });

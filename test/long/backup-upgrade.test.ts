@@ -81,7 +81,7 @@ rootSuite(`a backup target of the release ${latestRelease}`, "mounts", () => {
     host = new BackupHost(lab, "n1");
     await host.attachDisk("50M");
     await lab.run("n1", ["sh", "-c", "base64 -d | tar -x -C /mnt/usb"], { input: archive });
-    await host.sh("microceph cluster bootstrap");
+    await host.sh("microceph cluster bootstrap; microceph disk add loop,1G,3");
     expect(await host.refusal("microceph backup restore image:vms/disk --from /mnt/usb")).toContain(
       "was written by a later version",
     );

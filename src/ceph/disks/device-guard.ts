@@ -160,7 +160,9 @@ export async function findDevice(path: string, devices: readonly BlockDevice[]):
   const real = await realpath(path).catch(() => undefined);
   const found = real === undefined ? undefined : await stat(real).catch(() => undefined);
   if (found === undefined) {
-    throw new MicrocephError("NOT_FOUND", `${path.slice(0, 200)} does not exist on this node`);
+    throw new MicrocephError("NOT_FOUND", `${path.slice(0, 200)} does not exist on this node`, {
+      hint: "Run `microceph disk list` to see the disks of this node.",
+    });
   }
   if (!found.isBlockDevice()) {
     throw new MicrocephError("USAGE", `${path.slice(0, 200)} is not a block device`);

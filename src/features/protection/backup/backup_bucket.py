@@ -265,6 +265,13 @@ def import_damaged(request: Request, stored: int) -> None:
     report_loss(request, lost, is_exact=is_exact)
 
 
+def missing_object(key: str) -> FileNotFoundError:
+    return FileNotFoundError(
+        f"the backup does not contain {key} as an object. --path takes one object's whole key; "
+        "for several objects, restore the whole bucket with --as"
+    )
+
+
 def import_bucket(request: Request) -> None:
     """Restores all objects, or the one with the request's `key` under its `new_key`."""
     stored = stored_bytes(request)
@@ -273,4 +280,4 @@ def import_bucket(request: Request) -> None:
     elif request["key"] is None:
         import_intact(request)
     elif not import_one(request):
-        raise FileNotFoundError(f"the backup does not contain {request['key']}")
+        raise missing_object(request["key"])

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from urllib.parse import unquote
 
 from backup_archive import END, LONGEST_HEADER, Member, padded, read_member
-from backup_bucket import CHECKPOINT_SECONDS, PART_BYTES, Importer, fetched_member
+from backup_bucket import CHECKPOINT_SECONDS, PART_BYTES, Importer, fetched_member, missing_object
 from backup_bucket_rules import read_rules
 from backup_fuse import Part, Unreadable, unshare_mounts
 from backup_parts import StoredPart, Totals, save_parts, stamp_of, stored_parts
@@ -44,12 +44,13 @@ def directory_of(key: str) -> str:
 
 def name_of(key: str) -> str:
     """The name also shows the end of the key, by which the owner can find the object with restic alone."""
-    escaped = re.sub(r"[\0-\x1f%/\\\x7f]", lambda found: f"%{ord(found[0]):02X}", key)
+    # `restic find` garbles a name that contains a percent sign.
+    escaped = re.sub(r"[\0-\x1f%/=\\\x7f]", lambda found: f"={ord(found[0]):02X}", key)
     return f"{digest_of(key)}-{escaped.encode()[-SHOWN_KEY_BYTES:].decode(errors='ignore')}.tar"
 
 
 def key_in(name: str) -> str:
-    key = unquote(name[DIGEST_DIGITS + 1 :].removesuffix(".tar"))
+    key = unquote(name[DIGEST_DIGITS + 1 :].removesuffix(".tar").replace("=", "%"))
     return key if name.startswith(digest_of(key)) else f"…{key}"
 
 
@@ -163,7 +164,7 @@ def restore_object(request: Request) -> None:
                 importer.put(*found)
                 importer.wait()
                 return
-    raise FileNotFoundError(f"the backup does not contain {key}")
+    raise missing_object(key)
 
 
 def stored_listing(request: Request) -> tuple[Totals, list[str]]:

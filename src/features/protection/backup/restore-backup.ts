@@ -127,7 +127,7 @@ export async function restoreBackup(
       "BACKUP_INCOMPLETE",
       `could not restore ${failureText(failures)}${done}${grantedText(progress)}`,
       {
-        hint: `Correct the cause, and run the command again for the failed sources with --backup ${id}, so that it continues. If you gave --path, check its spelling; the path is relative to the share.${lost}`,
+        hint: `Correct the cause, and run the command again for the failed sources with --backup ${id}, so that it continues. If you gave --path, check its spelling; the path is relative to the source.${lost}`,
       },
     );
   }

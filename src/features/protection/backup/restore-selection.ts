@@ -56,9 +56,16 @@ export function selectEntries(
   ];
   const unknown = sources.find((pattern) => !names.some((name) => matches(name, pattern)));
   if (unknown !== undefined) {
+    const withoutKind = (source: string): string => source.slice(source.indexOf(":") + 1);
+    const similar = names.filter((name) => withoutKind(name) === withoutKind(unknown));
+    const hint =
+      similar.length > 0
+        ? `Did you mean ${similar.join(" or ")}? A name without a kind stands for a share.`
+        : "Name a source as share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME.";
     throw new MicrocephError(
       "NOT_FOUND",
       `the backup does not contain ${unknown}; \`microceph backup list --backup ID\` shows what it contains`,
+      { hint },
     );
   }
   // A deleted source comes back only if it is named exactly.

@@ -166,6 +166,8 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
     await mkdir(join(base, "out"));
     await sh("cd out; restic dump latest --tag bucket:docs /objects | tar -xO | tar -xi key1");
     expect(await readFile(join(base, "out/key1"))).toEqual(s3.objects.get("key1"));
+    const path = "$(restic find --tag bucket:docs '*up.tar' | grep ^/objects)";
+    expect(await sh(`restic dump latest --tag bucket:docs "${path}" | tar -xOP`)).toBe("../up");
   });
 
   it("does not take an object that changed after the listing for the listed version", async () => {
@@ -227,7 +229,7 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
       const { nodes } = JSON.parse(await sh(`restic cat tree ${catalog.entries[0]?.snapshot}:${directory}`));
       return nodes.find((node: { name: string }) => node.name.endsWith(`-${name}.tar`)).content;
     };
-    const lost = [(await chunksOf("films%2Flarge"))[1] ?? "", ...(await chunksOf("key7"))];
+    const lost = [(await chunksOf("films=2Flarge"))[1] ?? "", ...(await chunksOf("key7"))];
     await damageAndRepair(join(base, "repository"), lost, (...args) => sh(`restic ${args.join(" ")}`));
     expect((await differences(catalog)).sort()).toEqual(["films/large", "key7"]);
     expect((await restore(catalog)).loss).toMatch(/films\/large.*key7|key7.*films\/large/);
