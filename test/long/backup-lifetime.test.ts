@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupRow, RestoreResult } from "../../src/features/protection/backup/contract.ts";
@@ -24,12 +25,20 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     return (job.result as unknown as RestoreResult).restored.map(({ to }) => to);
   };
 
-  /** Lets the process with this argument finish its work, and kills the daemon before it learns of that. */
+  /** Lets the process with this argument or helper task finish its work, and kills the daemon before it learns of that. */
   async function killAfter(argument: string): Promise<void> {
     const find = (isIt: (word: string) => boolean) => lab.processes("n1").find(({ args }) => args.some(isIt));
     const daemon = find((word) => /microcephd(?:\.cjs)?$/.test(word));
     if (daemon === undefined) throw new Error("the daemon is not running");
-    const isRunning = (): boolean => find((word) => word === argument) !== undefined;
+    const hasTask = (pid: number): boolean => {
+      try {
+        return readFileSync(`/proc/${pid}/environ`, "utf8").includes(`MICROCEPH_BACKUP_TASK=${argument}\0`);
+      } catch {
+        return false;
+      }
+    };
+    const isRunning = (): boolean =>
+      lab.processes("n1").some(({ pid, args }) => args.includes(argument) || hasTask(pid));
     await lab.waitFor(`${argument} to start`, async () => isRunning(), { ...minutes(2), everyMs: 5 });
     process.kill(daemon.pid, "SIGSTOP");
     await lab.waitFor(`${argument} to end`, async () => !isRunning(), minutes(1));
