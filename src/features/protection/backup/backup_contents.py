@@ -100,6 +100,10 @@ def identity_of(node: Node) -> tuple[int, int]:
 
 def measure_stream(request: Request) -> None:
     """Reports whether an image fits into a pool."""
+    if request["layout"] != "parts":
+        report("result", shortage=Contents(request).shortage([request["root"]], None, request["pool"]))
+        return
+    # Parts lie in too many directories to list each one.
     size = request["bytes"]
     if pool_shortage(request["pool"], size, request["writable"]):
         # restic prints one JSON object, and no other brace, for each occurrence of the chunk.

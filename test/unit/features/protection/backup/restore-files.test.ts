@@ -125,7 +125,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
     expect(announced).toEqual(["fs:docs", expect.stringMatching(changed), "700"]);
   });
 
-  it("counts neither holes nor further hard links towards the pool", async () => {
+  async function measure(layout: string): Promise<unknown[]> {
     const results: unknown[] = [];
     await use((repository) => {
       const request = {
@@ -133,6 +133,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
         snapshot: entry.snapshot,
         root: "/files",
         bytes: entry.bytes,
+        layout,
       };
       return repository.run(
         helperCommand("measure-stream", { ...request, pool: "data", writable: { data: mib } }),
@@ -141,7 +142,16 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
         },
       );
     });
+    return results;
+  }
+
+  it("counts neither holes nor further hard links towards the pool", async () => {
     const needed = expect.toSatisfy((bytes: number) => bytes >= 2 * mib && bytes <= 3 * mib);
-    expect(results).toMatchObject([{ shortage: { limit: "pool", free: mib, needed } }]);
+    expect(await measure("single")).toMatchObject([{ shortage: { limit: "pool", free: mib, needed } }]);
+  });
+
+  it("counts no holes of an image in parts, where every file counts", async () => {
+    const needed = expect.toSatisfy((bytes: number) => bytes >= 4 * mib && bytes <= 6 * mib);
+    expect(await measure("parts")).toMatchObject([{ shortage: { needed } }]);
   });
 });
