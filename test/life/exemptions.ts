@@ -118,5 +118,6 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
   "needs a replacement with a larger disk, and a life replaces a disk with one of the same size": [
     "growDisks",
   ],
+  "prepares a disk or a key outside Ceph for addBackupTarget": ["addBackupDisk", "createBackupKey"],
   "is the first half of replaceDisk, or erases a disk that is no OSD": ["vacateDisk", "wipeDisk"],
 };
