@@ -115,7 +115,7 @@ labSuite("shares on one host", () => {
   // Gate: backup
   rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
     const host = new BackupHost(lab, "n1");
-    const device = await host.attachDisk("100M");
+    const device = await host.attachDisk("600M");
     await host.sh("umount /mnt/usb");
     const shown = (heading: string): string[] =>
       shownLines("backup.md", heading).map(({ text }) => text.replace("/dev/sdb", device));
