@@ -22,11 +22,11 @@ async function isMountedForBackups(disk: BlockDevice, devices: readonly BlockDev
 export function backupDiskRow(
   { cluster }: Pick<Call, "cluster">,
   { path, device, model, sizeBytes, type, available, wipeable, reasons }: InventoryDisk,
-  { id, signatures, fileSystem, otherPartitions, beginsWithZeros }: DiskContents,
+  { id, signatures, fileSystem, otherPartitions }: DiskContents,
 ): BackupDisk {
   const target = fileSystem && targetsIn(cluster).find(({ url }) => fileSystemIn(url) === fileSystem.uuid);
   const label = fileSystem?.label ? ` named "${fileSystem.label}"` : "";
-  let contents = reasons.join(", and ") || "holds data of an unknown kind, which may be encrypted";
+  let contents = reasons.join(", and ");
   if (fileSystem !== null) contents = `has a file system${label} (${fileSystem.type})`;
   if (fileSystem?.label === backupLabel) contents = "was prepared for backups, and may hold backups";
   // An erasure destroys every partition, so the owner has to see what each one holds.
@@ -35,7 +35,7 @@ export function backupDiskRow(
   if (target) contents = `holds the backups of the target ${target.name}`;
   return {
     ...{ id, path, device, model, size_bytes: sizeBytes, type },
-    contents: available && signatures.length === 0 && beginsWithZeros ? null : contents,
+    contents: available && signatures.length === 0 ? null : contents,
     mountable: fileSystem !== null,
     erasable: (available || wipeable) && !target,
   };

@@ -25,8 +25,6 @@ export interface DiskContents {
   readonly fileSystem: FileSystem | null;
   /** Every partition but the one with that file system, such as `sdb2 (crypto_LUKS)`. */
   readonly otherPartitions: readonly string[];
-  /** False if the disk begins with data. Some encrypted disks, such as VeraCrypt's, have no signature. */
-  readonly beginsWithZeros: boolean;
 }
 export type DiskIdentity = Pick<DiskContents, "id" | "signatures" | "connection">;
 
@@ -75,27 +73,17 @@ export async function contentsOf(disk: BlockDevice, devices: readonly BlockDevic
   const signatures: string[] = [];
   const otherPartitions: string[] = [];
   let fileSystem: FileSystem | null = null;
-  let beginsWithZeros = true;
   for (const device of [disk, ...partitions]) {
     const { TYPE: type = "", UUID: uuid = "", LABEL: label = "", PTTYPE, PTUUID } = await tagsOf(device);
     if (type !== "") signatures.push(`${type} ${uuid}`);
     if (PTTYPE !== undefined) signatures.push(`${PTTYPE} ${PTUUID}`);
-    const sample = await sampleOf(device);
-    hash.update(sample);
-    beginsWithZeros &&= sample.every((byte) => byte === 0);
+    hash.update(await sampleOf(device));
     if (device === largest && usableTypes.includes(type) && new RegExp(`^${uuidPattern}$`).test(uuid))
       fileSystem = { device, uuid, type, label: label.replace(/[^\x20-\x7e]/g, "?").slice(0, 40) };
     else if (device !== disk) otherPartitions.push(`${device.name} (${type || "unknown contents"})`);
   }
   const id = hash.update(signatures.join()).digest("hex").slice(0, 8);
-  return {
-    id,
-    signatures,
-    connection: await connectionOf(disk),
-    fileSystem,
-    otherPartitions,
-    beginsWithZeros,
-  };
+  return { id, signatures, connection: await connectionOf(disk), fileSystem, otherPartitions };
 }
 
 /**

@@ -120,19 +120,6 @@ describe.skipIf(!isInstalled("mkfs.ext4") || !isInstalled("blkid"))("the content
     );
   });
 
-  it("does not take a disk with data but no signature for empty", async () => {
-    const disk = await image("sdd", 4);
-    const call = { cluster: { document: { view: () => ({ services: {} }) } } };
-    const listed = { reasons: [], available: true };
-    const row = async () => backupDiskRow(call as never, listed as never, await contentsOf(disk, []));
-    expect(needsFormatting(await row(), { wipe: false })).toBe(true);
-    await writeFile(disk.path, Buffer.alloc(512, "ciphertext"), { flag: "r+" });
-    const used = await row();
-    expect(() => needsFormatting({ ...used, size_bytes: disk.bytes }, { wipe: false })).toThrow(
-      "may be encrypted",
-    );
-  });
-
   it("does not probe a disk while another read of it hangs", async () => {
     const disk = await image("hung", 4);
     const hung = Promise.withResolvers<void>();
