@@ -19,6 +19,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 from backup_fuse import Part, PartsMount
+from backup_stages import needs_stages
 from backup_stored import Stream, mounted_source
 from backup_streams import (
     BLOCK_BYTES,
@@ -48,10 +49,9 @@ def stamp_of(*facts: object) -> int:
 
 
 def directories_of_stage(directories: dict[str, Totals], stage: Request) -> list[str]:
-    """The directories of this stage and of all earlier ones. The rules are those of `backup_stages.py`."""
+    """The directories of this stage and of all earlier ones."""
     names, remaining = sorted(directories), stage["bytes"]
-    total = sum(one.size for one in directories.values())
-    if stage["storedBytes"] is not None and total <= 2 * stage["storedBytes"] + remaining:
+    if not needs_stages(stage, sum(one.size for one in directories.values())):
         return names
     for count, name in enumerate(names, 1):
         if name > stage["after"]:

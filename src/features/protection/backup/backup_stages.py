@@ -69,11 +69,15 @@ def estimated_bytes(excluded: list[str]) -> int:
     return max(0, recursive_bytes(".") - sum(map(recursive_bytes, excluded)))
 
 
+def needs_stages(stage: Request, total: int) -> bool:
+    """A stage makes restic read the stored files after its end again, which pays only if most of the data is new."""
+    return stage["storedBytes"] is None or total > 2 * stage["storedBytes"] + stage["bytes"]
+
+
 def stage_arguments(request: Request, total: int) -> list[str]:
     """Reports the end of the next stage, and returns restic's arguments for it. The last stage has neither."""
     stage = request["stage"]
-    # A stage would read the stored files after its end again, which pays only if most of the data is new.
-    if stage["storedBytes"] is not None and total <= 2 * stage["storedBytes"] + stage["bytes"]:
+    if not needs_stages(stage, total):
         return []
     end = end_of_stage(stage["after"], stage["bytes"], request["excluded"])
     if end is None:

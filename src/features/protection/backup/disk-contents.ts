@@ -87,7 +87,7 @@ export async function contentsOf(disk: BlockDevice, devices: readonly BlockDevic
 }
 
 /**
- * Whether an erasure that was permitted for the disk `permitted` may be carried out on the disk `present`.
+ * Whether the disk that is connected now is still the disk that the owner agreed to erase.
  * @param hasBegun whether an interrupted attempt may already have changed the contents
  */
 export function mayErase(permitted: DiskIdentity, present: DiskIdentity, hasBegun: boolean): boolean {

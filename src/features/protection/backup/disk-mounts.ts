@@ -129,8 +129,8 @@ export async function requireConnected({ url, node }: DiskPlace, host = hostMoun
 }
 
 /**
- * If the URL is on a disk that the daemon mounts, keeps that disk mounted during `work`, and aborts `work` when the disk is
- * unplugged. Throws BACKUP_TARGET_UNREACHABLE.
+ * Runs `work` with the backup disk mounted, and aborts `work` if the disk is unplugged. For any URL that is not on a disk
+ * that the daemon mounts, it only runs `work`. Throws BACKUP_TARGET_UNREACHABLE.
  */
 export async function withDiskMounted<T>(
   { signal = new AbortController().signal, ...place }: DiskPlace & { readonly signal?: AbortSignal },
