@@ -13,8 +13,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
+import { buildFile } from "../src/version/build.ts";
 import { bundlePage, bundleProgram, bundleStart } from "./build/bundle.ts";
 import { makeCache } from "./build/cache.ts";
+import { checkoutBuild } from "./build/checkout-build.ts";
 import { helperScripts } from "./build/helper-scripts.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -43,6 +45,8 @@ try {
   for (const asset of assets()) copyFileSync(asset, at(basename(asset)));
   makeCache(at("microceph.js"), ["status", "--help"]);
   makeCache(at("microcephd.js"), ["--help"]);
+  // This file is written after the caches, whose bytes must not depend on the commit.
+  writeFileSync(at(buildFile), `${checkoutBuild(root)}\n`);
   // Younger sources than this make the build stale, also those changed while it ran.
   writeFileSync(join(work, ".built"), "");
   utimesSync(join(work, ".built"), startedAt, startedAt);

@@ -11,6 +11,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 tar -c --exclude=./node_modules --exclude=./.git . | tar -x -C "$work"
+# The build names itself after the commit.
+if [ -e .git ]; then ln -s "$PWD/.git" "$work/.git"; fi
 export npm_config_global=false npm_config_prefix= npm_config_location=project
 (cd "$work" && npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error && sh scripts/run.sh scripts/build.ts --quiet)
 rm -rf dist

@@ -5,7 +5,7 @@ import { completionScripts } from "../../src/cli/completion-scripts.ts";
 import { addRuntime } from "./deb-runtime.ts";
 import { manPage } from "./man.ts";
 import { nodePackage } from "./node.ts";
-import { programs } from "./programs.ts";
+import { buildPath, programs } from "./programs.ts";
 import { run } from "./run.ts";
 import type { Runtime } from "./runtime/build.ts";
 import { type Bundled, licenceTexts } from "./sbom.ts";
@@ -73,6 +73,7 @@ export function buildDeb(options: DebOptions): void {
   const doc = "usr/share/doc/microceph-mesh";
 
   for (const { path, mode } of programs) copy(path, join(lib, path), mode);
+  put(join(lib, buildPath), `${version}\n`);
   for (const name of ["microceph", "microcephd"]) {
     mkdirSync(join(work, "usr/bin"), { recursive: true });
     symlinkSync(`../lib/microceph-mesh/bin/${name}`, join(work, "usr/bin", name));

@@ -1,7 +1,7 @@
 import { chmodSync, cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { programs } from "./programs.ts";
+import { buildPath, programs } from "./programs.ts";
 import { run } from "./run.ts";
 import { type Bundled, licenceTexts } from "./sbom.ts";
 
@@ -74,6 +74,7 @@ export function buildNpm(options: NpmOptions): void {
   put("package.json", npmManifest(readFileSync(join(root, "package.json"), "utf8"), version));
   put("THIRD-PARTY-LICENSES", licenceTexts(root, packages));
   put("sbom.cdx.json", bom);
+  put(buildPath, `${version}\n`);
   const made = run("npm", [
     "pack",
     "--silent",

@@ -1,4 +1,5 @@
 import { basename } from "node:path";
+import { buildFile } from "../../src/version/build.ts";
 import { helperScripts } from "../build/helper-scripts.ts";
 
 /** What every package has of the checkout, by its path there: both programs, and what they read at run time. */
@@ -14,3 +15,6 @@ export const programs: readonly { readonly path: string; readonly mode: number }
     ...["dist/page.html", "dist/page.js", "dist/page.css", "dist/automerge_wasm_bg.wasm"],
   ].map((path) => ({ path, mode: 0o644 })),
 ];
+
+/** The file, beside `programs`, into which each package writes its own full version. */
+export const buildPath = `dist/${buildFile}`;

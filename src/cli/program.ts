@@ -14,6 +14,8 @@ import { withOptionNames } from "./option-names.ts";
 import { line } from "./render/words.ts";
 import { formats, Session } from "./session.ts";
 
+const versionDeadlineMs = 2_000;
+
 /**
  * The command line: with all commands for help, for the reference page and where the arguments name none of them;
  * else with those of the named group alone, because describing all takes longer than running most of them.
@@ -21,7 +23,11 @@ import { formats, Session } from "./session.ts";
 export async function buildProgram(io: CliIo, args: readonly string[] = []): Promise<Command> {
   const program = new Command("microceph")
     .description("Set up and manage a self-clustering Ceph storage cluster")
-    .version("", "--version", "print the versions of MicroCeph Mesh, Ceph, etcd and the mesh protocol")
+    .version(
+      "",
+      "--version",
+      "print the versions of MicroCeph Mesh, Ceph, etcd and the mesh protocol, and the installed and running builds",
+    )
     .helpOption("-h, --help", "print help")
     .option(
       "--state-dir <dir>",
@@ -116,7 +122,7 @@ export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCo
     return 0;
   } catch (error) {
     if (error instanceof CommanderError && error.code === "commander.version") {
-      io.stdout.write(await installedVersions());
+      io.stdout.write(await installedVersions(await daemonBuild(program, args, io)));
       return 0;
     }
     if (error instanceof CommanderError && error.exitCode === 0) return 0;
@@ -125,6 +131,21 @@ export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCo
       debug: args.includes("--debug") || args.includes("-d"),
       command: pathOf(typed),
     });
+  }
+}
+
+/** The build of the running daemon. Null if the daemon does not report its build, and undefined if it does not answer. */
+async function daemonBuild(
+  program: Command,
+  args: readonly string[],
+  io: CliIo,
+): Promise<string | null | undefined> {
+  try {
+    // Commander has stopped at --version, but --state-dir may follow it.
+    program.parseOptions(args.filter((arg) => arg !== "--version"));
+    return (await new Session(io, program).client.within(versionDeadlineMs).server()).build ?? null;
+  } catch {
+    return undefined;
   }
 }
 

@@ -21,6 +21,7 @@ import type { Membership } from "../mesh/membership/membership.ts";
 import { runProgram } from "../process/run-program.ts";
 import { warmUpDocument } from "../state/document/automerge-map.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
+import { runningBuild } from "../version/build.ts";
 import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
 import type { DaemonHost } from "./daemon-host.ts";
@@ -288,7 +289,10 @@ export class Daemon implements NodeContext {
     parts.health.start();
     this.loop.start();
     this.refresh?.start();
-    this.log.info({ peer: parts.identity.peerId, version: productVersion }, "microcephd is up");
+    this.log.info(
+      { peer: parts.identity.peerId, version: productVersion, build: runningBuild },
+      "microcephd is up",
+    );
   }
 
   #openApi(): Promise<void> {

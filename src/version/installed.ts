@@ -1,5 +1,6 @@
 import { execFile } from "node:child_process";
 import { packagedRuntime } from "../process/runtime.ts";
+import { runningBuild } from "./build.ts";
 import { supportProblem, untestedNote } from "./program-support.ts";
 import { meshProtocol } from "./protocol.ts";
 import { productVersion } from "./version.ts";
@@ -15,8 +16,11 @@ function versionOf(program: string): Promise<string | undefined> {
   });
 }
 
-/** What is installed on this node: the product, what it runs on, and what it speaks to others, one a line. */
-export async function installedVersions(): Promise<string> {
+/**
+ * What is installed on this node: the product, what it runs on, and what it speaks to others, one a line.
+ * @param daemonBuild the build that the running daemon reports; undefined if no daemon was reached
+ */
+export async function installedVersions(daemonBuild?: string | null): Promise<string> {
   const packaged = packagedRuntime();
   const [ceph, etcd] = await Promise.all([
     packaged?.ceph ?? versionOf("ceph-mon"),
@@ -27,6 +31,8 @@ export async function installedVersions(): Promise<string> {
     `ceph ${ceph ?? "(not installed)"}`,
     `etcd ${etcd ?? "(not installed)"}`,
     `mesh protocol ${meshProtocol}`,
+    `installed build ${runningBuild ?? "unknown"}`,
+    ...(daemonBuild === undefined ? [] : [`running build ${daemonBuild ?? "unknown"}`]),
   ];
   const today = new Date().toISOString().slice(0, 10);
   for (const problem of [

@@ -1,6 +1,6 @@
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { programs } from "../programs.ts";
+import { buildPath, programs } from "../programs.ts";
 import type { RuntimePackage } from "../runtime/build.ts";
 import { bundledPackages, licenceTexts, sbom } from "../sbom.ts";
 import { buildVersion } from "../version.ts";
@@ -18,6 +18,7 @@ export function stagePrograms(root: string, tree: string, runtimePackages: reado
   const doc = "usr/share/doc/microceph-mesh";
   const node = `node_modules/node-linux-${process.arch}/bin/node`;
   for (const { path, mode } of [...programs, { path: node, mode: 0o755 }]) copy(path, join(lib, path), mode);
+  writeFileSync(join(tree, lib, buildPath), `${version}\n`, { mode: 0o644 });
   copy("packaging/deb/ceph-tool", join(lib, "bin/ceph-tool"));
   copy("LICENSE", join(doc, "copyright"));
   copy("CHANGELOG.md", join(doc, "CHANGELOG.md"));

@@ -35,6 +35,17 @@ const memberStatus = z.object({
   addresses: z.array(z.string()),
   presence,
   lastSeen: time.nullable(),
+  build: z
+    .string()
+    .nullable()
+    .optional()
+    .describe(
+      "the exact build that the member runs, as a Debian version; null if the member is not alive or reports no build",
+    ),
+  lastBuild: z
+    .string()
+    .optional()
+    .describe("the build that a member last reported; present only while the member is not alive"),
   voter: z.boolean(),
   notVoting: z
     .boolean()

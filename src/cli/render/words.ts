@@ -59,6 +59,12 @@ function chunks(text: string): readonly string[] {
   return text.match(/[0-9]+|[^0-9]+/g) ?? [];
 }
 
+/** The build that a member runs, or last ran. Empty if the answering daemon is too old to list builds. */
+export function buildText({ build, lastBuild }: Pick<MemberStatus, "build" | "lastBuild">): string {
+  if (lastBuild !== undefined) return `last seen with ${lastBuild}`;
+  return build === null ? "unknown" : (build ?? "");
+}
+
 /** `alive`, and whether it is in maintenance or leaves the cluster. */
 export function presenceText({
   presence,

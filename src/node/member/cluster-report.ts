@@ -13,6 +13,7 @@ import type { AdmissionPlan } from "../../mesh/membership/admission-facts.ts";
 import { obstacleOf, planAdmission } from "../../mesh/membership/admission-plan.ts";
 import type { PresenceState } from "../../mesh/presence/presence.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import { runningBuild } from "../../version/build.ts";
 import { conflictConditions, conflictRow } from "../conflicts.ts";
 import { osdState } from "../osd-state.ts";
 import { admissionFacts } from "./admission-planner.ts";
@@ -109,6 +110,10 @@ export function memberStatuses(
     const slowSystemDisk = slowDisks.of(id);
     return slowSystemDisk && ["alive", "suspect"].includes(presenceOf(runtime, id)) ? { slowSystemDisk } : {};
   };
+  const builds = (id: PeerId): Pick<MemberStatus, "build" | "lastBuild"> => {
+    const build = id === self ? runningBuild : (nodes[id]?.build ?? null);
+    return build === null || isAlive(runtime, id) ? { build } : { build: null, lastBuild: build };
+  };
   const members = namedMembers(runtime).sort((a, b) => (a.handle < b.handle ? -1 : 1));
   return members.map(({ id, name, handle }) => ({
     id,
@@ -117,6 +122,7 @@ export function memberStatuses(
     addresses: nodes[id]?.addresses ?? [],
     presence: presenceOf(runtime, id),
     lastSeen: timeOfDay(id === self ? deps.steadyNow() : (states.get(id)?.lastSeen ?? null)),
+    ...builds(id),
     voter: voters.includes(id),
     ...(isStoppedVoter(runtime, id) && { notVoting: true }),
     ...(voters.includes(id) && isAlive(runtime, id) && fullDisks.has(id) && { systemDiskFull: true }),

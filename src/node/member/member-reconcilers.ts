@@ -20,6 +20,7 @@ import type {
 } from "../../state/document/cluster-document.ts";
 import { factLimits } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
+import { runningBuild } from "../../version/build.ts";
 import { newestFormat } from "../../version/formats.ts";
 import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
@@ -330,6 +331,7 @@ export class MemberReconcilers {
       meshPort: this.#runtime.mesh.port,
       lobbyPort: settings.lobbyPort,
       version: productVersion,
+      ...(runningBuild !== null && { build: runningBuild }),
       format: newestFormat,
       cephVersion: versions.ceph,
       etcdVersion: versions.etcd,

@@ -73,6 +73,8 @@ export interface NodeFacts {
   readonly meshPort: number;
   readonly lobbyPort: number;
   readonly version: string;
+  /** The exact build of the daemon that published these facts. Earlier versions omit this field. */
+  readonly build?: string | undefined;
   readonly cephVersion: string;
   readonly etcdVersion: string;
   readonly disks: Json;

@@ -120,6 +120,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   meshPort: port,
   lobbyPort: port,
   version,
+  build: version.optional(),
   cephVersion: version,
   etcdVersion: version,
   disks: json,

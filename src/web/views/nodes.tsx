@@ -1,7 +1,7 @@
 import { Info, Trash2, Undo2, Wrench } from "lucide";
 import type { VNode } from "preact";
 import type { MemberStatus } from "../../api/contract/mesh-status.ts";
-import { naturally, serviceOrder } from "../../cli/render/words.ts";
+import { buildText, naturally, serviceOrder } from "../../cli/render/words.ts";
 import type { Incident } from "../../features/monitoring/incidents/contract.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
@@ -53,6 +53,7 @@ export function Nodes(): VNode {
               ),
             },
             { title: "Address", cell: ({ addresses }) => addresses[0] },
+            { title: "Build", cell: (member) => <small>{buildText(member)}</small> },
             {
               title: "Disks",
               class: "number",

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parseDuration } from "../../../src/cli/duration.ts";
 import { runCli } from "../../../src/cli/program.ts";
@@ -121,6 +122,18 @@ describe("exit codes come from the registry", () => {
     expect(stderr).toContain("Data: {}");
   });
 
+  test.each([
+    ["0.1.0~202611290034.d2a4abc1", { build: "0.1.0~202611290034.d2a4abc1" }],
+    ["unknown", {}],
+  ])("--version names the running daemon's build as %s", async (shown, reported) => {
+    await using api = await runServer();
+    const server = await api.operations.server();
+    api.operations.server = async () => ({ ...server, ...reported });
+    const io = new TestIo({ env: { MICROCEPH_STATE_DIR: join(api.stateDir, "other") } });
+    expect(await runCli(["--version", "--state-dir", api.stateDir], io)).toBe(0);
+    expect(io.stdout.text).toContain(`\ninstalled build unknown\nrunning build ${shown}\n`);
+  });
+
   test("help and version: 0, without a daemon", async () => {
     const io = () => new TestIo();
     for (const args of [[], ["--help"], ["help"], ["help", "mesh"], ["mesh", "admission", "--help"]]) {
@@ -129,11 +142,11 @@ describe("exit codes come from the registry", () => {
       expect(here.stdout.text, args.join(" ")).toMatch(/^Usage: microceph/);
     }
     const here = io();
-    expect(await runCli(["--version"], here)).toBe(0);
+    expect(await runCli(["--state-dir", join(import.meta.dirname, "no-daemon"), "--version"], here)).toBe(0);
     const version = String.raw`(?:\d+\.\d+\.\d+|\(not installed\))`;
     expect(here.stdout.text).toMatch(
       new RegExp(
-        `^microceph-mesh \\d+\\.\\d+\\.\\d+\nceph ${version}\netcd ${version}\nmesh protocol 1\n(warning: .*\n)*$`,
+        `^microceph-mesh \\d+\\.\\d+\\.\\d+\nceph ${version}\netcd ${version}\nmesh protocol 1\ninstalled build unknown\n(warning: .*\n)*$`,
       ),
     );
   });

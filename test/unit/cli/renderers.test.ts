@@ -499,3 +499,19 @@ describe("seats and maintenance", () => {
     }
   });
 });
+
+test("mesh status names a common build once, and otherwise the build of each member", () => {
+  const textWith = (...builds: object[]): string =>
+    meshStatusText(
+      {
+        ...healthy,
+        members: healthy.members.map((member, n) => ({ ...member, build: "1.0", ...builds[n] })),
+      },
+      plain,
+    );
+  expect(textWith()).toContain("Build      1.0 on every member\n");
+  expect(textWith()).not.toContain("BUILD");
+  const mixed = textWith({}, { build: null }, { build: null, lastBuild: "1.0" });
+  expect(mixed).not.toContain("every member");
+  for (const end of ["BUILD", "1.0", "unknown", "last seen with 1.0"]) expect(mixed).toContain(`  ${end}\n`);
+});

@@ -8,7 +8,15 @@ import type {
 } from "../../../api/contract/mesh-status.ts";
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../../cli/render/table.ts";
-import { ago, counted, left, naturally, presenceText, serviceOrder } from "../../../cli/render/words.ts";
+import {
+  ago,
+  buildText,
+  counted,
+  left,
+  naturally,
+  presenceText,
+  serviceOrder,
+} from "../../../cli/render/words.ts";
 import {
   dependableVoters,
   diskFault,
@@ -34,7 +42,7 @@ const faultTexts: Readonly<Record<VoterFault, string>> = {
 
 /** `microceph mesh status` for people: what is, what it waits for, what to do. */
 export function meshStatusText(mesh: MeshStatus, paint: Paint): string {
-  const header = ["NAME", "ADDRESS", "PRESENCE", "LAST SEEN", "VOTER", "SERVICES", "ZONE"];
+  const header = ["NAME", "ADDRESS", "PRESENCE", "LAST SEEN", "VOTER", "SERVICES", "ZONE", "BUILD"];
   return [
     quorumAlarm(mesh, paint),
     overview(mesh, paint),
@@ -94,6 +102,8 @@ function overview(mesh: MeshStatus, paint: Paint): string {
     rows.push(["Voters", tolerance(mesh, paint)]);
     if (mesh.monitors) rows.push(["Monitors", monitorsText(mesh.monitors, mesh.members, paint)]);
     if (cluster.format) rows.push(...formatRows(cluster.format));
+    const build = commonBuild(mesh);
+    if (build !== null) rows.push(["Build", `${build} on every member`]);
   } else {
     rows.push(["Cluster", paint("yellow", "none yet")]);
   }
@@ -101,6 +111,12 @@ function overview(mesh: MeshStatus, paint: Paint): string {
   if (self.state === "fresh" || self.state === "claimed") rows.push(["Window", windowText(mesh)]);
   if (self.waitingFor !== null) rows.push(["Waiting", paint("yellow", self.waitingFor)]);
   return labelled(rows, paint);
+}
+
+/** The build that every member runs. If there is none, the table lists each member's build instead. */
+function commonBuild({ members }: MeshStatus): string | null {
+  const build = members[0]?.build ?? null;
+  return members.every((member) => member.build === build) ? build : null;
 }
 
 function formatRows({ inForce, next, obstacles }: FormatStatus): [string, string][] {
@@ -210,6 +226,7 @@ function memberRow(mesh: MeshStatus, member: MemberStatus): Cell[] {
     },
     { text: serviceOrder(member.services).join(", ") },
     { text: member.zone ?? "" },
+    { text: commonBuild(mesh) === null ? buildText(member) : "" },
   ];
 }
 

@@ -12,6 +12,11 @@ import { incidentList } from "../incidents/contract.ts";
 const serverInfo = z.object({
   name,
   version: z.string(),
+  build: z
+    .string()
+    .nullable()
+    .optional()
+    .describe("the exact build of the running daemon; null if it is unknown"),
   cephVersion: z.string().nullable(),
   api_version: z.literal("1.0"),
   api_extensions: z.array(z.string()),

@@ -10,6 +10,7 @@ import { meshStatusOf, waitingFor } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { shownHealth } from "../../../node/shown-health.ts";
+import { runningBuild } from "../../../version/build.ts";
 import { productVersion } from "../../../version/version.ts";
 import { withFailedSystemDisks } from "../../cluster/services/system-disk/watch.ts";
 import { protectionOf } from "../../protection/backup/protection.ts";
@@ -31,6 +32,7 @@ export const feature: Feature<typeof statusEndpoints> = {
     server: (_, { daemon }) => ({
       name: daemon.settings.name,
       version: productVersion,
+      build: runningBuild,
       cephVersion: daemon.versions.ceph || null,
       api_version: "1.0",
       api_extensions: ["mesh", "jobs", "events", "journal"],

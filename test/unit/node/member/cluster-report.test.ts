@@ -155,3 +155,34 @@ it("lists members by handle, with the time of day at which each was last seen", 
     ["n3", "failed", "2026-11-25T10:59:59.000Z"],
   ]);
 });
+
+it("lists a build as running only while its member is alive", () => {
+  const [self, older] = ["self", "older"] as [PeerId, PeerId];
+  const nodes = {
+    [former]: { build: "1~a" },
+    [anew]: { build: "1~b" },
+    [older]: {},
+    [self]: { build: "1~stale" },
+  };
+  const listed = memberStatuses(
+    partialMember({
+      self,
+      journal: {
+        members: () => new Map([former, anew, older, self].map((peer, n) => [peer, { handle: `n${n}` }])),
+        entries: () => [],
+      },
+      document: { view: () => ({ nodes, labels: {}, settings: {} }) },
+      presence: { view: () => new Map(), stateOf: (peer: PeerId) => (peer === former ? "failed" : "alive") },
+      deps: { now: () => 0, steadyNow: () => 0 },
+      voters: () => [],
+      slowDisks: { of: () => null },
+      fullDisks: new Set<string>(),
+    }),
+  );
+  expect(listed.map(({ build, lastBuild }) => [build, lastBuild])).toEqual([
+    [null, "1~a"],
+    ["1~b", undefined],
+    [null, undefined],
+    [null, undefined],
+  ]);
+});

@@ -1,0 +1,23 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** The file beside the bundled programs that names their build. Each package has its own, because they share one bundle. */
+export const buildFile = "build.txt";
+
+function readBuild(): string | null {
+  try {
+    return (
+      /^\d[\w.+~:-]{0,127}$/.exec(readFileSync(join(import.meta.dirname, buildFile), "utf8").trim())?.[0] ??
+      null
+    );
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * The exact build of this process, as a Debian version, such as `0.1.0~202611290034.d2a4abc1+ceph20.2.4.20261030`. It is
+ * read once at the start, so a package that is installed later does not change it. Null if the programs run from their
+ * sources, or were built without Git's history.
+ */
+export const runningBuild: string | null = readBuild();
