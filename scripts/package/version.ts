@@ -1,6 +1,6 @@
 // The version of what is built from this checkout.
 //   version.ts          print it
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "./run.ts";
 
@@ -17,10 +17,16 @@ export interface BuildVersion {
 }
 
 export function buildVersion(root: string): BuildVersion {
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string };
+  // A source archive, which a GitHub Action runs from, has no history. Its files have the time of their commit.
+  if (!existsSync(join(root, ".git"))) {
+    const modified = Math.floor(statSync(join(root, "package.json")).mtimeMs / 1000);
+    const facts = { epoch: Number(process.env.SOURCE_DATE_EPOCH ?? modified), changed: false };
+    return { ...facts, version: versionOfCheckout({ ...facts, version, tag: "none", commit: "nogit" }) };
+  }
   const git = (...args: string[]): string => run("git", ["--no-optional-locks", "-C", root, ...args]).trim();
   const epoch = Number(process.env.SOURCE_DATE_EPOCH ?? git("log", "-1", "--format=%ct"));
   const changed = git("status", "--porcelain") !== "";
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string };
   const hasTag = (relation: string): boolean => git("tag", relation, "HEAD", "--list", `v${version}`) !== "";
   const tag = hasTag("--points-at") ? "here" : hasTag("--merged") ? "earlier" : "none";
   const commit = git("rev-parse", "HEAD");
