@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# Functions for the scripts that build Debian trees (tree.sh and ../vm/image.sh). The caller sets $log to its log file.
+# Functions for the scripts that build Debian trees (tree.sh and those in ../vm). The caller sets $log to its log file.
 trees=${MICROCEPH_LAB_TREES:-/var/cache/microceph-lab}
 PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 export PATH
@@ -50,3 +50,25 @@ stop_with_log() {
 # The archive that this machine uses, if it is one of Debian.
 # shellcheck disable=SC2016 # apt-get expands the field.
 archive() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 2>/dev/null | grep '/debian/$' | head -n 1; }
+
+# Builds a tree of Debian 13 with mmdebstrap, unless the tree exists. $emulate is the command that runs mmdebstrap for
+# another architecture.
+emulate=
+bootstrap() { # DIRECTORY OPTION…
+  target=$1
+  shift
+  (
+    flock 6
+    [ ! -d "$target" ] || exit 0
+    exec 8>"$trees/.lock-tools"
+    flock 8
+    bring_tools
+    exec 8>&-
+    say "building $target from Debian 13; nothing is installed on this machine"
+    rm -rf --one-file-system "$target.new"
+    # shellcheck disable=SC2046,SC2086
+    $emulate "$mmdebstrap" --mode=root --keyring="$keyring" --aptopt='Acquire::Check-Valid-Until "false"' \
+      --dpkgopt=force-unsafe-io "$@" trixie "$target.new" $(archive) >>"$log" 2>&1 || stop_with_log "cannot build $target"
+    mv "$target.new" "$target"
+  ) 6>"$trees/.lock-${target##*/}"
+}

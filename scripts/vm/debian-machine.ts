@@ -10,6 +10,7 @@ import { type CommandResult, GuestAgent } from "./guest-agent.ts";
 import { buildImage, type ImageRecipe } from "./image.ts";
 import {
   acceleratorArguments,
+  arm64Arguments,
   chooseAccelerator,
   controlPortArguments,
   diskArguments,
@@ -150,10 +151,12 @@ export class DebianMachine {
   }
 
   async #launch(options: MachineOptions): Promise<void> {
-    const { name, network, disks = [], memoryMiB = 1024, processors = 1 } = options;
+    const { name, image, network, disks = [], memoryMiB = 1024, processors = 1 } = options;
     const qemu = [
-      unpackedQemu(),
-      acceleratorArguments(await chooseAccelerator(this.#file("vmlinuz"))),
+      unpackedQemu(image.architecture),
+      image.architecture === "arm64"
+        ? arm64Arguments()
+        : acceleratorArguments(await chooseAccelerator(this.#file("vmlinuz"))),
       ["-smp", String(processors), "-m", String(memoryMiB), "-device", "virtio-rng-pci"],
       ["-nodefaults", "-display", "none", "-no-reboot", "-daemonize"],
       ["-serial", `file:${this.#file("console.log")}`],
@@ -243,9 +246,10 @@ function checkOptions({ name, network }: MachineOptions): void {
   }
 }
 
-function kernelParameters({ name, network }: MachineOptions): string {
+function kernelParameters({ name, image, network }: MachineOptions): string {
   return [
-    "root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0 mitigations=off",
+    `console=${image.architecture === "arm64" ? "ttyAMA0" : "ttyS0"}`,
+    "root=/dev/vda rw quiet panic=-1 net.ifnames=0 mitigations=off",
     // Timer checks and systemd's default timeouts fail under emulation on a busy host.
     "no_timer_check systemd.default_timeout_start_sec=600 systemd.default_device_timeout_sec=600",
     `systemd.hostname=${name}`,

@@ -4,11 +4,14 @@ import { join } from "node:path";
 import { LabError } from "../lab/lab-error.ts";
 import { run } from "../lab/run.ts";
 import { treesDirectory } from "../lab/trees.ts";
+import type { GuestArchitecture } from "./qemu.ts";
 
 /** What an image contains in addition to Debian 13's kernel, systemd and basic network tools. */
 export interface ImageRecipe {
   /** The name in the cache. An image replaces the previous image of that name. */
   readonly name: string;
+  /** The default is amd64. The setup of an arm64 image runs under qemu-user. */
+  readonly architecture?: GuestArchitecture;
   /** Packages of Debian 13, installed without their recommendations. */
   readonly packages: readonly string[];
   /** Files or directories to copy: the key is the absolute path in the guest, and the value is the path on the host. */
@@ -57,7 +60,7 @@ const builderInputs = [
 
 /** Builds the image unless the cache has it. Returns the directory that contains `root.img`, `vmlinuz` and `initrd`. */
 export async function buildImage(recipe: ImageRecipe): Promise<string> {
-  const { name, packages, setup = "" } = recipe;
+  const { name, architecture = "amd64", packages, setup = "" } = recipe;
   const files = Object.entries(recipe.files ?? {});
   if (!/^[a-z0-9-]+$/.test(name)) {
     throw new LabError("USAGE", `the name of an image consists of a-z, 0-9 and "-", but "${name}" does not`);
@@ -69,10 +72,10 @@ export async function buildImage(recipe: ImageRecipe): Promise<string> {
   }
   const inputs = [...builderInputs, ...files.map(([, host]) => host)];
   const stamp = digest(
-    JSON.stringify([packages, setup, files.map(([guest]) => guest), inputs.map(contentDigest)]),
+    JSON.stringify([architecture, packages, setup, files.map(([guest]) => guest), inputs.map(contentDigest)]),
   );
   const paths = files.flatMap(([guest, host]) => [host, guest]);
-  await run("sh", [builder, name, stamp, packages.join(" "), setup, ...paths], { deadlineMs: 30 * 60_000 });
+  await run("sh", [builder, name, stamp, architecture, packages.join(" "), setup, ...paths], { deadlineMs: 30 * 60_000 });
   return join(treesDirectory(), `vm-image-${name}`);
 }
 

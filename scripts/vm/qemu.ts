@@ -8,6 +8,8 @@ import { treesDirectory } from "../lab/trees.ts";
 /** `tcg` is QEMU's software emulation, which is about ten times slower than `kvm`. */
 export type Accelerator = "kvm" | "tcg";
 
+export type GuestArchitecture = "amd64" | "arm64";
+
 /** The features that Ceph and Node require. Without AVX, programs avoid instructions that are slow to emulate. */
 const emulatedProcessor = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq";
 
@@ -21,8 +23,13 @@ export function acceleratorArguments(accelerator: Accelerator): string[] {
  * Emulation in which the clock of a working guest advances by one nanosecond for each instruction. A busy host then slows
  * the guest's clock together with the guest, so no timeout in the guest depends on the host's speed.
  */
-export function instructionClockArguments(): string[] {
-  return ["-accel", "tcg", "-cpu", emulatedProcessor, "-icount", "shift=0,sleep=on", "-rtc", "clock=vm"];
+export function instructionClockArguments(processor = emulatedProcessor): string[] {
+  return ["-accel", "tcg", "-cpu", processor, "-icount", "shift=0,sleep=on", "-rtc", "clock=vm"];
+}
+
+/** The processor of a Raspberry Pi 5. It supports 16 KiB pages, and lacks pointer authentication, which is slow to emulate. */
+export function arm64Arguments(): string[] {
+  return ["-machine", "virt", ...instructionClockArguments("cortex-a76")];
 }
 
 /** The serial port on which agent.sh receives commands. */
@@ -45,8 +52,10 @@ export function diskArguments(files: readonly string[]): string[] {
 }
 
 /** The command that starts the QEMU that image.sh has unpacked. It uses its own libraries, so it works in any tree. */
-export function unpackedQemu(): [string, ...string[]] {
-  const usr = join(treesDirectory(), "vm-qemu/usr");
+export function unpackedQemu(architecture: GuestArchitecture = "amd64"): [string, ...string[]] {
+  const [tree, program] =
+    architecture === "amd64" ? ["vm-qemu", "qemu-system-x86_64"] : ["vm-qemu-arm64", "qemu-system-aarch64"];
+  const usr = join(treesDirectory(), tree, "usr");
   const libraries = join(usr, "lib/x86_64-linux-gnu");
   return [
     "env",
@@ -54,7 +63,7 @@ export function unpackedQemu(): [string, ...string[]] {
     join(libraries, "ld-linux-x86-64.so.2"),
     "--library-path",
     libraries,
-    join(usr, "bin/qemu-system-x86_64"),
+    join(usr, "bin", program),
     ...["qemu", "seabios"].flatMap((firmware) => ["-L", join(usr, "share", firmware)]),
   ];
 }
