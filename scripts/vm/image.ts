@@ -75,7 +75,9 @@ export async function buildImage(recipe: ImageRecipe): Promise<string> {
     JSON.stringify([architecture, packages, setup, files.map(([guest]) => guest), inputs.map(contentDigest)]),
   );
   const paths = files.flatMap(([guest, host]) => [host, guest]);
-  await run("sh", [builder, name, stamp, architecture, packages.join(" "), setup, ...paths], { deadlineMs: 30 * 60_000 });
+  await run("sh", [builder, name, stamp, architecture, packages.join(" "), setup, ...paths], {
+    deadlineMs: 30 * 60_000,
+  });
   return join(treesDirectory(), `vm-image-${name}`);
 }
 

@@ -1,3 +1,4 @@
+import type { MountKey } from "../ceph/command/cephfs-mount.ts";
 import type { CephCommands } from "../ceph/command/commands.ts";
 import type { MovedDeps } from "./restart-moved.ts";
 import type { KeyValueStore } from "./services/deployment-record.ts";
@@ -16,4 +17,5 @@ export interface CephNodeDeps extends MovedDeps {
   readonly hasAddress: (address: string) => boolean;
   /** The path of a ceph.conf fragment whose options override the generated ones. */
   readonly extraConfig: string | undefined;
+  readonly kernelMountKey?: (signal: AbortSignal) => Promise<MountKey>;
 }

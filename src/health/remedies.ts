@@ -47,6 +47,12 @@ function sh(words: TemplateStringsArray, ...values: readonly (string | number)[]
   return String.raw(words, ...values.map((value) => shellWord(String(value))));
 }
 
+/** Mounts a file system on a member without ceph-fuse. Every version of Ceph's mount helper accepts this syntax. */
+export function kernelMountCommand(fs: string, directory: string): string {
+  const options = sh`name="$(microceph client kernel-key cephfs)",mds_namespace=${fs},ms_mode=prefer-secure`;
+  return `mount -t ceph :/ ${directory} -o ${options}`;
+}
+
 /**
  * Everything that advice can tell somebody to run. Words in capitals are placeholders. The commands that list
  * incidents, such as `status` and `doctor`, are not remedies, because they would show the same advice again.
@@ -248,7 +254,9 @@ export const remedies = {
   removeDirectory: {
     ...terminalOnly,
     command: ({ fs, path }: Directory) =>
-      sh`d=$(mktemp -d) && ceph-fuse --client_fs ${fs} "$d" && rm -rf "$d"${path}; umount "$d"`,
+      // The members of one cluster can have different architectures.
+      `d=$(mktemp -d) && if command -v ceph-fuse; then ${sh`ceph-fuse --client_fs ${fs} "$d"`}; ` +
+      `else ${kernelMountCommand(fs, '"$d"')}; fi && ${sh`rm -rf "$d"${path}`}; umount "$d"`,
   },
   verifyBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup verify ${name}` },
   listSnapshots: { view: "snapshots", command: ({ name }: Named) => sh`microceph snapshot list ${name}` },

@@ -384,7 +384,17 @@ export class Daemon implements NodeContext {
     const { kinds, settings, log } = this;
     const ahead = this.#prestartedCeph;
     const interfaces = (): readonly InterfaceFact[] => this.#interfaces();
-    parts.cephNode ??= makeCephNode(handle, { kinds, settings, runner, store, ahead, interfaces, log });
+    const member = (): MemberContext => runtimeOf(this);
+    parts.cephNode ??= makeCephNode(handle, {
+      kinds,
+      settings,
+      runner,
+      store,
+      ahead,
+      interfaces,
+      log,
+      member,
+    });
     return parts.cephNode;
   }
 

@@ -15,6 +15,8 @@ import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import { runProgram } from "../process/run-program.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { addressIn, reachableAddresses } from "./interface-facts.ts";
+import { kernelMountKey } from "./kernel-mount-key.ts";
+import type { MemberContext } from "./member/member-context.ts";
 import type { KnowsMembers } from "./member/member-roles.ts";
 import type { DaemonSettings } from "./settings.ts";
 
@@ -29,11 +31,12 @@ interface CephNodeParts {
   readonly ahead: PrestartedCeph;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly log: Logger;
+  readonly member: () => MemberContext;
 }
 
 /** Creates this node's part of Ceph. Throws PATH_TOO_LONG. */
 export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
-  const { settings, kinds, runner, store, ahead, interfaces, log } = parts;
+  const { settings, kinds, runner, store, ahead, interfaces, log, member } = parts;
   const paths = cephPaths(settings.stateDir);
   checkSocketPaths(paths, handle);
   const node: CephNode = new CephNode(handle, {
@@ -44,6 +47,7 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
     run: runProgram,
     memory: store,
     extraConfig: settings.extraCephConfig,
+    kernelMountKey: (signal) => kernelMountKey(member(), signal),
     keys: () => node.commands,
     guard: new DeviceGuard({
       ...systemDeps,

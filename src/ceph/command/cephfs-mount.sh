@@ -3,8 +3,9 @@
 # its own. No other process therefore sees the script's mounts, and the mounts disappear when the script ends.
 #   cephfs-mount.sh BASE CONF USER FS ROOT DIRECTORY PROGRAM [ARGUMENT…]
 # MICROCEPH_MOUNT_KEY holds the key of USER. The exit code is that of the program, or 125 if the mount failed.
+# If MICROCEPH_KERNEL_MOUNT is ro or rw, the kernel's client takes the place of ceph-fuse (see cephfs-kernel.sh).
 set -u
-base=$1 conf=$2 user=$3 fs=$4 root=$5 directory=$6 key=$MICROCEPH_MOUNT_KEY
+base=$1 conf=$2 user=$3 fs=$4 root=$5 directory=$6 key=$MICROCEPH_MOUNT_KEY kernel=${MICROCEPH_KERNEL_MOUNT:-}
 shift 6
 unset MICROCEPH_MOUNT_KEY
 # The maximum number of times that the script checks whether the mount is ready. The checks take one minute in total.
@@ -32,34 +33,39 @@ enter() {
     fail "$name in $root is a symbolic link instead of a directory; remove the link, and move the directory back"
   done
 }
+is_mounted() { if [ -n "$kernel" ]; then [ -e "$base/ready" ]; else mountpoint -q "$base/root"; fi; }
 last_log_line() { grep -v '^$' "$base/log" | tail -n 1; }
 
-command -v ceph-fuse >/dev/null || fail "ceph-fuse is not installed"
-[ -c /dev/fuse ] || fail "/dev/fuse does not exist"
+[ -n "$kernel" ] || [ -c /dev/fuse ] || fail "/dev/fuse does not exist"
 mount -n -t tmpfs -o size=1m,mode=700 microceph "$base" || fail "this process may not mount"
 mkdir "$base/root" "$base/files"
 printf '%s' "$key" >"$base/key"
 
-# On SIGTERM, ceph-fuse closes its session. A session that is left open would block other clients' files for a minute.
-# Only root uses the mount, so ceph-fuse need not read the caller's groups from /proc for each request.
-setpriv --pdeathsig TERM ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
-  --client_mountpoint "$root" --client_snapdir .snap --client_acl_type posix_acl --fuse_default_permissions=false \
-  --fuse_set_user_groups=false --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" \
-  --pid_file "$base/pid" "$base/root" >"$base/log" 2>&1 &
-fuse=$!
+if [ -n "$kernel" ]; then
+  setpriv --pdeathsig TERM sh "${0%/*}/cephfs-kernel.sh" "$base" "$conf" "$user" "$fs" "$root" "$kernel" \
+    >"$base/log" 2>&1 &
+else
+  # On SIGTERM, ceph-fuse closes its session. A session that is left open would block other clients' files for a minute.
+  # Only root uses the mount, so ceph-fuse need not read the caller's groups from /proc for each request.
+  setpriv --pdeathsig TERM ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
+    --client_mountpoint "$root" --client_snapdir .snap --client_acl_type posix_acl --fuse_default_permissions=false \
+    --fuse_set_user_groups=false --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" \
+    --pid_file "$base/pid" "$base/root" >"$base/log" 2>&1 &
+fi
+client=$!
 polls=0
-until mountpoint -q "$base/root"; do
-  is_running "$fuse" || fail "$(last_log_line)"
+until is_mounted; do
+  is_running "$client" || fail "$(last_log_line)"
   polls=$((polls + 1))
   if [ -n "$stopping" ] || [ "$polls" -gt "$patience" ]; then
-    kill -KILL "$fuse"
+    kill -KILL "$client"
     fail "no metadata server answered"
   fi
   sleep 0.05
 done
 
-# The program uses a bind mount of the FUSE mount. If ceph-fuse exits early, every access through the bind mount fails.
-# The FUSE mount point itself would instead look like an empty directory to the program.
+# The program uses a bind mount. If the client exits early, every access through the bind mount fails.
+# The client's mount point itself would instead look like an empty directory to the program.
 (
   cd -P "$base/root" || fail "$root is not a directory"
   enter "$directory"
@@ -80,13 +86,20 @@ if [ -z "$stopping" ]; then
   program=
 fi
 
-is_running "$fuse" || fail "ceph-fuse ended early: $(last_log_line)"
-umount -n "$base/files" "$base/root" 2>/dev/null || kill -TERM "$fuse"
+if [ -n "$kernel" ]; then
+  kill -USR1 "$client" 2>/dev/null
+  # The client limits its own wait for Ceph.
+  while is_running "$client"; do sleep 0.05; done
+  wait "$client" || fail "Ceph did not confirm the last changes: $(last_log_line)"
+  exit "$status"
+fi
+is_running "$client" || fail "ceph-fuse ended early: $(last_log_line)"
+umount -n "$base/files" "$base/root" 2>/dev/null || kill -TERM "$client"
 polls=0
-while is_running "$fuse"; do
+while is_running "$client"; do
   polls=$((polls + 1))
   if [ "$polls" -gt "$patience" ]; then
-    kill -KILL "$fuse"
+    kill -KILL "$client"
     fail "Ceph did not confirm the last changes"
   fi
   sleep 0.05

@@ -1,7 +1,10 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { isInstalled } from "../../process/is-installed.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
+import { kernelNeedsOlderKey } from "../config/kernel-keyring.ts";
+import { cephKeyKind } from "../config/keyring.ts";
 import type { CephCommands } from "./commands.ts";
 
 /** A directory of a CephFS file system. */
@@ -43,9 +46,19 @@ export const mountUsers: Readonly<Record<MountAccess, string>> = {
  */
 export const isMountKey = (entity: string): boolean => entity.startsWith("client.microceph-files-");
 
+export interface MountKey {
+  /** The entity without `client.`. */
+  readonly user: string;
+  readonly key: string;
+}
+
 export interface MountingNode {
   readonly commands: Pick<CephCommands, "authGetOrCreate"> | null;
-  readonly deps: { readonly paths: Pick<CephPaths, "cephConf" | "run"> };
+  readonly deps: {
+    readonly paths: Pick<CephPaths, "cephConf" | "run">;
+    /** Returns a key for every kind of access that has the older type, which Linux before 7.0 needs. */
+    readonly kernelMountKey?: (signal: AbortSignal) => Promise<MountKey>;
+  };
 }
 
 export interface MountedCommand {
@@ -67,27 +80,38 @@ export function mountPoint(paths: Pick<CephPaths, "run">): string {
 }
 
 /**
- * Wraps a command so that it runs in a directory of CephFS, without a kernel module. The mount is private to the
+ * Wraps a command so that it runs in a directory of CephFS. The mount uses ceph-fuse, or the kernel's client where
+ * ceph-fuse is not installed: Debian has it only for amd64.
+ *
+ * The mount is private to the
  * command, and is removed when the command ends or this process dies. The standard streams, the exit code and SIGTERM
  * are passed through. Throws NOT_INITIALIZED, and the errors of Ceph's commands.
  */
 export async function mountedCommand(
-  { commands, deps: { paths } }: MountingNode,
+  { commands, deps: { paths, kernelMountKey } }: MountingNode,
   { fs, root, directory, access }: CephFsDirectory & { readonly access: MountAccess },
   argv: readonly string[],
   signal: AbortSignal,
 ): Promise<MountedCommand> {
   if (commands === null)
     throw new MicrocephError("NOT_INITIALIZED", "this node has not received Ceph's configuration yet");
-  const user = mountUsers[access];
-  const key = await commands.authGetOrCreate(`client.${user}`, capabilities[access], { signal });
+  const own = await commands.authGetOrCreate(`client.${mountUsers[access]}`, capabilities[access], {
+    signal,
+  });
+  const usesKernel = !isInstalled("ceph-fuse");
+  const needsOlderKey = usesKernel && kernelNeedsOlderKey() && cephKeyKind(own) === "aes256k";
+  const older = needsOlderKey ? await kernelMountKey?.(signal) : undefined;
+  const { user, key } = older ?? { user: mountUsers[access], key: own };
   await mkdir(mountBase(paths), { recursive: true, mode: 0o700 });
   const script = join(import.meta.dirname, "cephfs-mount.sh");
   const namespace = ["--pdeathsig", "TERM", "unshare", "--mount", "--propagation", "private"];
   return {
     program: "setpriv",
     args: [...namespace, "sh", script, mountBase(paths), paths.cephConf, user, fs, root, directory, ...argv],
-    env: { MICROCEPH_MOUNT_KEY: key },
+    env: {
+      MICROCEPH_MOUNT_KEY: key,
+      ...(usesKernel && { MICROCEPH_KERNEL_MOUNT: access === "read" ? "ro" : "rw" }),
+    },
   };
 }
 

@@ -1,3 +1,4 @@
+import { release } from "node:os";
 import { join } from "node:path";
 import type { CephPaths } from "./ceph-paths.ts";
 
@@ -7,6 +8,20 @@ import type { CephPaths } from "./ceph-paths.ts";
  */
 export const kernelUses = ["rbd", "cephfs"] as const;
 export type KernelUse = (typeof kernelUses)[number];
+
+/**
+ * The tags cover pools that are created later, so a new pool needs no change of the key. The MDS flag `f` allows
+ * snapshots in a full cluster.
+ */
+export const kernelCapabilities = {
+  rbd: { mon: "profile rbd", osd: "allow rwx tag rbd *=*" },
+  cephfs: { mon: "allow r", mds: "allow rwfps", osd: "allow rw tag cephfs data=*" },
+} as const;
+
+/** Linux accepts `aes256k` keys from version 7.0 on. */
+export function kernelNeedsOlderKey(): boolean {
+  return Number.parseInt(release(), 10) < 7;
+}
 
 export function kernelEntity(use: KernelUse, handle: string): string {
   return `client.kernel-${use}-${handle}`;

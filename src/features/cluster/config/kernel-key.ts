@@ -1,7 +1,11 @@
 import { rm } from "node:fs/promises";
-import { release } from "node:os";
 import { ciphersOf } from "../../../ceph/command/ciphers.ts";
-import { type KernelUse, kernelEntity, kernelKeyring } from "../../../ceph/config/kernel-keyring.ts";
+import {
+  kernelCapabilities,
+  kernelEntity,
+  kernelKeyring,
+  kernelNeedsOlderKey,
+} from "../../../ceph/config/kernel-keyring.ts";
 import { cephKeyKind, renderKeyring } from "../../../ceph/config/keyring.ts";
 import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
@@ -11,14 +15,6 @@ import { checkUnused, connectedClients } from "./connected-clients.ts";
 import { createClientKey, removeClientKey } from "./older-keys.ts";
 
 const callMs = 30_000;
-/** Linux accepts `aes256k` keys from this major version on. */
-const firstKernelWithNewerKeys = 7;
-
-/** The tags cover pools that are created later, so a new pool needs no change of the key. */
-const capabilities: Readonly<Record<KernelUse, Readonly<Record<string, string>>>> = {
-  rbd: { mon: "profile rbd", osd: "allow rwx tag rbd *=*" },
-  cephfs: { mon: "allow r", mds: "allow rwps", osd: "allow rw tag cephfs data=*" },
-};
 
 /** Gives this member's kernel a key of a type that it accepts, and stores it where Ceph's tools find it. Idempotent. */
 export const createKernelKey: Handler<"createKernelKey"> = async ({ use }, { cluster, signal }) => {
@@ -29,8 +25,8 @@ export const createKernelKey: Handler<"createKernelKey"> = async ({ use }, { clu
     return { entity: "client.admin", keyring: paths.adminKeyring, older: true, changed: false };
   }
   const entity = kernelEntity(use, cluster.handle);
-  const older = Number.parseInt(release(), 10) < firstKernelWithNewerKeys;
-  const key = await createClientKey(cluster, { entity, caps: capabilities[use], older }, call);
+  const older = kernelNeedsOlderKey();
+  const key = await createClientKey(cluster, { entity, caps: kernelCapabilities[use], older }, call);
   const keyring = kernelKeyring(paths, use, cluster.handle);
   const changed = await writeIfChanged(keyring, renderKeyring([{ entity, key }]), 0o600);
   return { entity, keyring, older: cephKeyKind(key) === olderKind, changed };

@@ -41,7 +41,6 @@ export async function requirePrograms(
   }
   const packages = {
     restic: "restic",
-    "ceph-fuse": "ceph-fuse",
     ...(kind === "sftp" && { ssh: "openssh-client" }),
   };
   const missing = Object.entries(packages).flatMap(([program, name]) => (isInstalled(program) ? [] : name));

@@ -3,6 +3,7 @@ import type { CliIo } from "../../../cli/io.ts";
 import { confirmOption, numberFromOne } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { bytes as bytesText } from "../../../cli/render/words.ts";
+import { kernelMountCommand } from "../../../health/remedies.ts";
 import { packagedRuntime } from "../../../process/runtime.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { type Removal, removalText } from "../pools/removal-text.ts";
@@ -63,5 +64,10 @@ function madeText({ name, active, standby }: FileSystemRow, env: CliIo["env"]): 
     return `Created file system ${name}. To mount it on this host or on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
   }
   const install = packagedRuntime() === null ? "    # apt-get install ceph-fuse" : "";
-  return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt${install}\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
+  // Debian has ceph-fuse only for amd64.
+  const mount =
+    process.arch === "x64"
+      ? `ceph-fuse --client_fs ${name} /mnt${install}`
+      : kernelMountCommand(name, "/mnt");
+  return `Created file system ${name}. Mount it with:\n  ${mount}\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
 }

@@ -1,4 +1,5 @@
-// The mount script, with a bind mount of a local directory in the place of ceph-fuse.
+// The mount script, with a bind mount of a local directory in the place of Ceph. test/vm/kernel-mount.test.ts
+// runs it on a real kernel client.
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,14 +9,17 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 const script = join(import.meta.dirname, "../../../../src/ceph/command/cephfs-mount.sh");
 const canMount = existsSync("/dev/fuse") && spawnSync("unshare", ["--mount", "true"]).status === 0;
 
-describe.skipIf(!canMount)("a private mount of a directory", () => {
+describe.skipIf(!canMount).each([
+  ["ceph-fuse", {}],
+  ["the kernel", { MICROCEPH_KERNEL_MOUNT: "ro" }],
+])("a private mount of a directory through %s", (_client, client) => {
   let base: string;
 
   function list(directory: string): { status: number | null; stdout: string; stderr: string } {
     const args = [script, join(base, "mount"), "conf", "user", "fs", "/share", directory, "ls"];
     return spawnSync("unshare", ["--mount", "--propagation", "private", "sh", ...args], {
       encoding: "utf8",
-      env: { PATH: `${base}/bin:${process.env.PATH}`, MICROCEPH_MOUNT_KEY: "key" },
+      env: { PATH: `${base}/bin:${process.env.PATH}`, MICROCEPH_MOUNT_KEY: "key", ...client },
     });
   }
 
@@ -28,6 +32,11 @@ describe.skipIf(!canMount)("a private mount of a directory", () => {
       mount -n --bind ${base}/ceph ${base}/mount/root
       while mountpoint -q ${base}/mount/root; do sleep 0.05; done`;
     writeFileSync(join(base, "bin/ceph-fuse"), fuse, { mode: 0o755 });
+    // `sync --file-system` would flush the disk of the whole machine.
+    const programs = { "mount.ceph": `mount -n --bind ${base}/ceph "$2"`, sync: "true" };
+    for (const [name, line] of Object.entries(programs)) {
+      writeFileSync(join(base, "bin", name), `#!/bin/sh\n${line}`, { mode: 0o755 });
+    }
   });
   afterAll(() => rmSync(base, { recursive: true, force: true }));
 
