@@ -1,12 +1,16 @@
 // Build the packages from this checkout into dist/packages:
-//   package.ts [--all] [--distro-ceph]
+//   package.ts [--all | --architecture NAME…] [--distro-ceph]
 // --all: Debian packages for every architecture, not only for this machine's.
+// --architecture: the Debian package for amd64 or arm64. The option can be repeated.
 // --distro-ceph: the small Debian package that uses the distribution's Ceph, instead of the self-contained one.
 
 import { createHash } from "node:crypto";
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { parseArgs } from "node:util";
+import { messageOf } from "../src/errors/microceph-error.ts";
+import { type Architecture, architectures, chooseArchitectures } from "./package/architectures.ts";
 import { buildDeb } from "./package/deb.ts";
 import { withNode } from "./package/node.ts";
 import { buildNpm, npmVersion } from "./package/npm.ts";
@@ -17,25 +21,30 @@ import { buildVersion } from "./package/version.ts";
 
 const root = join(import.meta.dirname, "..");
 const target = join(root, "dist", "packages");
-/** Debian's word for a processor by Node's. */
-const architectures: ReadonlyMap<string, string> = new Map([
-  ["x64", "amd64"],
-  ["arm64", "arm64"],
-]);
 
-const options = process.argv.slice(2);
-const unknown = options.find((option) => option !== "--all" && option !== "--distro-ceph");
-if (unknown !== undefined) {
-  console.error(`Error: package does not know "${unknown}". It takes --all, --distro-ceph or snap [USAGE]`);
-  process.exit(2);
+function readArguments(): { readonly chosen: readonly Architecture[]; readonly hasRuntime: boolean } {
+  try {
+    const { values } = parseArgs({
+      options: {
+        all: { type: "boolean" },
+        architecture: { type: "string", multiple: true },
+        "distro-ceph": { type: "boolean" },
+      },
+    });
+    const names = [
+      ...(values.architecture ?? []),
+      ...(values.all ? architectures.map(({ name }) => name) : []),
+    ];
+    return { chosen: chooseArchitectures(names, process.arch), hasRuntime: !values["distro-ceph"] };
+  } catch (error) {
+    const usage =
+      "npm run package -- [--all | --architecture NAME] [--distro-ceph], or npm run package -- snap";
+    console.error(`Error: ${messageOf(error)} [USAGE]\nUsage: ${usage}`);
+    process.exit(2);
+  }
 }
-const platforms = [...architectures.keys()].filter(
-  (name) => options.includes("--all") || name === process.arch,
-);
-if (!architectures.has(process.arch)) {
-  console.error(`Error: there is no package for ${process.arch} [MISSING_PROGRAM]`);
-  process.exit(3);
-}
+
+const { chosen, hasRuntime } = readArguments();
 const { version, epoch, changed } = buildVersion(root);
 if (changed) {
   console.error(
@@ -60,21 +69,22 @@ const begin = (name: string): string => {
   return join(target, name);
 };
 try {
-  for (const platform of platforms) {
-    const architecture = architectures.get(platform) ?? platform;
+  for (const { name: architecture, platform } of chosen) {
     const packages = withNode(root, bundledPackages(root, platform), platform);
     if (platform === process.arch) {
       const npm = begin(`microceph-mesh-${npmVersion(version)}.tgz`);
       const bom = sbom(packages, { version, at });
       buildNpm({ root, version, packages, bom, work: inFolder("npm"), target: npm });
     }
-    const runtime = options.includes("--distro-ceph") ? null : buildRuntime(root, architecture);
+    const runtime = hasRuntime ? buildRuntime(root, architecture) : null;
     // The date makes a rebuild of the same commit with Debian's security fixes a newer version for apt.
     const debVersion = runtime === null ? version : `${version}+ceph${runtime.manifest.ceph}.${runtime.date}`;
     const name = `microceph-mesh_${debVersion}_${architecture}`;
-    const bom = sbom(packages, { version: debVersion, at }, runtime?.packages);
     const paths = { root, work: inFolder(architecture), target: begin(`${name}.deb`) };
-    buildDeb({ ...paths, version: debVersion, architecture, platform, epoch, packages, bom, runtime });
+    const bom = sbom(packages, { version: debVersion, at }, runtime?.packages);
+    const product = { version: debVersion, architecture, platform };
+    buildDeb({ ...paths, ...product, epoch, packages, bom, runtime });
+    rmSync(paths.work, { recursive: true });
     writeFileSync(begin(`${name}.cdx.json`), bom);
   }
 } finally {

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { runtimesDirectory } from "../../src/process/runtime.ts";
 import type { Runtime } from "./runtime/build.ts";
@@ -20,7 +20,8 @@ export function addRuntime(checkout: string, tree: string, runtime: Runtime): vo
     verbatimSymlinks: true,
   });
   symlinkSync(runtime.manifest.prefix, place(join(lib, "runtime")));
-  writeFileSync(place(join(lib, "tools")), `${userTools.join("\n")}\n`);
+  const tools = userTools.filter((name) => existsSync(join(runtime.tree, "bin", name)));
+  writeFileSync(place(join(lib, "tools")), `${tools.join("\n")}\n`);
   copy("install-runtime", join(lib, "install-runtime"), 0o755);
   copy("ceph-tool", join(lib, "bin/ceph-tool"), 0o755);
   // mount(8) searches /sbin and then /sbin/fs.d, so this does not conflict with the helper in Debian's ceph-common.

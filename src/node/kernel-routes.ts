@@ -13,7 +13,7 @@ export function readRoutes(directory = "/proc/net"): KernelRoute[] {
   const four = rowsOf(`${directory}/route`).flatMap(([name, destination, , , , , metric, mask]) => {
     if (!name || !destination || !mask || name === "Iface") return [];
     const prefix = Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length;
-    // The kernel prints the address as a number in host byte order, which is little-endian on x64 and arm64.
+    // The kernel prints the address as a number in host byte order, which is little-endian on all our architectures.
     return routeOf(name, `${Buffer.from(destination, "hex").reverse().join(".")}/${prefix}`, Number(metric));
   });
   const six = rowsOf(`${directory}/ipv6_route`).flatMap(([destination, prefix, , , , metric, , , , name]) => {

@@ -33,6 +33,12 @@ export function activeRuntime(): string {
   return process.env.MICROCEPH_ACTIVE_RUNTIME ?? systemRuntime;
 }
 
+/** The paths, relative to a runtime, at which a library or a plugin can be. */
+export function inLibraries(file: string): string[] {
+  const multiarch = ["x86_64", "aarch64", "powerpc64le", "riscv64"].map((name) => `lib/${name}-linux-gnu`);
+  return [...multiarch, "lib", "lib64"].map((directory) => `${directory}/${file}`);
+}
+
 /** Start all further programs from this runtime. */
 export function activateRuntime(runtime: string): void {
   const previous = activeRuntime();

@@ -1,5 +1,5 @@
 const packages: readonly string[] = `
-  ceph-common ceph-fuse ceph-mds ceph-mgr ceph-mgr-dashboard ceph-mon ceph-osd cephfs-mirror radosgw rbd-mirror
+  ceph-common ceph-mds ceph-mgr ceph-mgr-dashboard ceph-mon ceph-osd cephfs-mirror radosgw rbd-mirror
   nfs-ganesha nfs-ganesha-ceph haproxy keepalived etcd-client etcd-server openssl python3
   samba samba-vfs-ceph libnss-wrapper restic openssh-client
   cryptsetup-bin dmsetup fdisk iproute2 iputils-ping kmod libatomic1 mount procps smartmontools util-linux`
@@ -9,8 +9,12 @@ const packages: readonly string[] = `
 /** The Debian packages that the runtime is built from, together with their dependencies. */
 export function runtimePackages(architecture: string): readonly string[] {
   // Ceph's lz4 and zlib compressors are linked against these libraries, but Debian's package does not depend on them.
-  return architecture === "amd64" ? [...packages, "libqatzip3", "libqat4", "libusdm0"] : packages;
+  const compression = ["libqatzip3", "libqat4", "libusdm0"];
+  return architecture === "amd64" ? [...packages, "ceph-fuse", ...compression] : packages;
 }
+
+/** The programs of the package `ceph-fuse`, which Debian builds only for amd64. */
+export const fusePrograms: readonly string[] = ["ceph-fuse", "mount.fuse.ceph"];
 
 /** Dependencies that only maintainer scripts, system services or ceph-volume use. */
 const unusedPackages = `

@@ -52,11 +52,41 @@ export function parseElf(path: string, output: string): Elf {
 
 /** Whether the output of `readelf -W --segments` shows two loadable segments at the same addresses. */
 export function hasOverlappingSegments(output: string): boolean {
-  // Type Offset VirtAddr PhysAddr FileSiz MemSiz
-  const segments = [...output.matchAll(/^ +LOAD +\S+ (\S+) \S+ \S+ (\S+)/gm)]
-    .map(([, address, size]) => ({ start: Number(address), end: Number(address) + Number(size) }))
+  return loadableSegments(output).some(({ start }, index, all) => start < (all[index - 1]?.end ?? 0));
+}
+
+/**
+ * The largest page size, up to 64 KiB, with which a kernel can load the binary that `readelf -W --segments` describes.
+ * Each segment must have the same position within its page in the file and in memory. Segments may share a page only
+ * if they map the same part of the file with the same permissions, because the later mapping replaces the earlier one.
+ */
+export function largestPageSize(output: string): number {
+  const segments = loadableSegments(output);
+  const fits = (page: number): boolean =>
+    segments.every(({ start, shift, flags }, index) => {
+      const before = segments[index - 1];
+      const sharesPage = before !== undefined && start - (start % page) < before.end;
+      return shift % page === 0 && (!sharesPage || (before.shift === shift && before.flags === flags));
+    });
+  return [65_536, 16_384, 4096].find(fits) ?? 0;
+}
+
+interface Segment {
+  readonly start: number;
+  readonly end: number;
+  /** The address minus the offset in the file. */
+  readonly shift: number;
+  readonly flags: string;
+}
+
+function loadableSegments(output: string): Segment[] {
+  // Type Offset VirtAddr PhysAddr FileSiz MemSiz Flg
+  return [...output.matchAll(/^ +LOAD +(\S+) (\S+) \S+ \S+ (\S+) (...)/gm)]
+    .map(([, offset, address, size, flags = ""]) => {
+      const start = Number(address);
+      return { start, end: start + Number(size), shift: start - Number(offset), flags };
+    })
     .sort((a, b) => a.start - b.start);
-  return segments.some(({ start }, index) => start < (segments[index - 1]?.end ?? 0));
 }
 
 function isElf(path: string): boolean {

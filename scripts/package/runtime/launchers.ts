@@ -1,6 +1,6 @@
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { hostTools, runtimePrograms } from "./contents.ts";
+import { fusePrograms, hostTools, runtimePrograms } from "./contents.ts";
 import { sambaHelpersLink } from "./relocate.ts";
 import { loaderIn } from "./tools.ts";
 
@@ -33,7 +33,9 @@ export function writeLaunchers(tree: string, prefix: string): void {
     "ceph-osd": diskOwner,
   };
 
-  for (const [directory, names] of Object.entries({ bin: runtimePrograms, "host-tools": hostTools })) {
+  const hasFuse = existsSync(join(tree, "usr/bin/ceph-fuse"));
+  const bin = runtimePrograms.filter((name) => hasFuse || !fusePrograms.includes(name));
+  for (const [directory, names] of Object.entries({ bin, "host-tools": hostTools })) {
     mkdirSync(join(tree, directory));
     for (const name of names) {
       const program = programPath(tree, name);

@@ -1,7 +1,7 @@
 import { globSync, lstatSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { run } from "../run.ts";
-import { type Elf, hasOverlappingSegments } from "./elf.ts";
+import { type Elf, hasOverlappingSegments, largestPageSize } from "./elf.ts";
 import { loaderIn, type RunTool } from "./tools.ts";
 
 /** Make absolute symbolic links point into the tree where it has their target, and clear setuid and setgid bits. */
@@ -17,11 +17,35 @@ export function normalize(tree: string): void {
 }
 
 /**
- * Make every executable in `tree` use the loader and libraries below `prefix`, where the tree will be installed.
+ * Make every executable among `elves` use this loader, and the libraries in this search path.
  *
  * Executables get DT_RPATH, which also applies to their libraries' dependencies and to dlopen(3). It applies only to
  * libraries without a search path of their own (ld.so(8)), so those lose theirs.
  */
+export function setLibraries(
+  elves: readonly Elf[],
+  loader: string,
+  searchPath: string,
+  runTool: RunTool,
+): void {
+  // The kernels of arm64 and ppc64el can have pages of up to 64 KiB.
+  const pageSize = /aarch64|ld64/.test(basename(loader)) ? 65_536 : 4096;
+  for (const { path, interpreter, soname, hasSearchPath } of elves) {
+    // The C library and a few others can also be executed, but they are only ever loaded.
+    if (interpreter !== null && soname === null) {
+      // In the other order, patchelf 0.18 gives Python, which is not position-independent, overlapping segments.
+      runTool("patchelf", ["--force-rpath", "--set-rpath", searchPath, path]);
+      runTool("patchelf", ["--set-interpreter", loader, path]);
+      const segments = runTool("readelf", ["-W", "--segments", path]);
+      if (hasOverlappingSegments(segments)) throw new Error(`patchelf damaged ${path}: its segments overlap`);
+      if (largestPageSize(segments) < pageSize) {
+        throw new Error(`After patchelf, a kernel with pages of ${pageSize} bytes cannot load ${path}`);
+      }
+    } else if (hasSearchPath) runTool("patchelf", ["--remove-rpath", path]);
+  }
+}
+
+/** Make every executable in `tree` use the loader and libraries below `prefix`, where the tree will be installed. */
 export function relocate(tree: string, prefix: string, elves: readonly Elf[], runTool: RunTool): void {
   const loader = loaderIn(tree);
   const libraries = dirname(loader);
@@ -30,17 +54,7 @@ export function relocate(tree: string, prefix: string, elves: readonly Elf[], ru
     .concat("usr/lib/ganesha")
     .map((directory) => join(prefix, directory))
     .join(":");
-  for (const { path, interpreter, soname, hasSearchPath } of elves) {
-    // The C library and a few others can also be executed, but they are only ever loaded.
-    if (interpreter !== null && soname === null) {
-      // In the other order, patchelf 0.18 gives Python, which is not position-independent, overlapping segments.
-      runTool("patchelf", ["--force-rpath", "--set-rpath", searchPath, path]);
-      runTool("patchelf", ["--set-interpreter", join(prefix, loader), path]);
-      if (hasOverlappingSegments(runTool("readelf", ["-W", "--segments", path]))) {
-        throw new Error(`patchelf damaged ${path}: its segments overlap`);
-      }
-    } else if (hasSearchPath) runTool("patchelf", ["--remove-rpath", path]);
-  }
+  setLibraries(elves, join(prefix, loader), searchPath, runTool);
 
   // These two paths are compiled in, and neither an environment variable nor an option overrides them.
   const [ganesha = "libganesha_nfsd.so"] = globSync("usr/lib/ganesha/libganesha_nfsd.so.*", { cwd: tree });

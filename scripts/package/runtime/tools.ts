@@ -29,9 +29,9 @@ export function buildTools(archive: Archive, directory: string): RunTool {
     run(loader, ["--library-path", dirname(loader), join(directory, "usr/bin", tool), ...args], environment);
 }
 
-/** The path of the dynamic loader, relative to a tree of unpacked packages. */
+/** The path of the dynamic loader, relative to a tree of unpacked packages. On ppc64el its name is `ld64.so.2`. */
 export function loaderIn(tree: string): string {
-  const [loader] = globSync("usr/lib/*-linux-gnu/ld-linux-*.so.*", { cwd: tree });
+  const [loader] = globSync("usr/lib/*-linux-gnu/{ld-linux-*,ld64}.so.*", { cwd: tree });
   if (loader === undefined) throw new Error(`${tree} contains no dynamic loader`);
   return loader;
 }

@@ -362,7 +362,8 @@ function unusable(cause: "data-lost" | "removed", detail: string): MicrocephErro
   return new MicrocephError("STATE_CORRUPT", `etcd ${what}: ${detail}`, { data: { cause } });
 }
 
-/** Debian 12's etcd 3.4 refuses to run on arm64 without this variable. etcd 3.5 supports arm64. */
+/** Without this variable, etcd refuses to run on riscv64, and Debian 12's etcd 3.4 also on arm64. */
 function unsupportedArchitecture(version: EtcdVersion): Record<string, string> {
-  return process.arch === "arm64" && version.minor < 5 ? { ETCD_UNSUPPORTED_ARCH: "arm64" } : {};
+  const isUnsupported = process.arch === "riscv64" || (process.arch === "arm64" && version.minor < 5);
+  return isUnsupported ? { ETCD_UNSUPPORTED_ARCH: process.arch } : {};
 }

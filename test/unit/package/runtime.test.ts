@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { distributionRelations, selfContainedRelations } from "../../../scripts/package/deb.ts";
 import { hostTools, isRuntimeFile, runtimePrograms } from "../../../scripts/package/runtime/contents.ts";
-import { hasOverlappingSegments, parseElf } from "../../../scripts/package/runtime/elf.ts";
+import { hasOverlappingSegments, largestPageSize, parseElf } from "../../../scripts/package/runtime/elf.ts";
 import { replaceString } from "../../../scripts/package/runtime/relocate.ts";
 import { unresolved } from "../../../scripts/package/runtime/unresolved.ts";
 import { programs } from "../../../src/process/programs.ts";
@@ -51,6 +51,18 @@ describe("a patched executable", () => {
   LOAD  0x002000 0x400000 0x400000 0x021000 0x021000 R   0x1000`;
     expect(hasOverlappingSegments(segments("0x002000"))).toBe(false);
     expect(hasOverlappingSegments(segments("0x002001"))).toBe(true);
+  });
+
+  it.each([
+    ["0x020000 0x030000", 65_536],
+    ["0x024000 0x030000", 16_384],
+    ["0x021000 0x030000", 4096],
+    // The writable segment would replace the end of the code.
+    ["0x004000 0x004000", 16_384],
+  ])("with a second segment at %s loads with pages of up to %i bytes", (place, page) => {
+    const output = `  LOAD  0x000000 0x000000 0x000000 0x003000 0x003000 R E 0x10000
+  LOAD  ${place} 0x000000 0x001000 0x001000 RW  0x10000`;
+    expect(largestPageSize(output)).toBe(page);
   });
 });
 

@@ -1,6 +1,7 @@
 import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { hostPort } from "../../../ids/host-port.ts";
+import { inLibraries } from "../../../process/runtime.ts";
 import { nfsAnnouncements } from "./announcements.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { LocalNfsGateway } from "./local-gateway.ts";
@@ -8,8 +9,6 @@ import { nfsUser } from "./names.ts";
 import { identityOf, nfsPlacement } from "./placement.ts";
 import { ensureNfsPool } from "./pool.ts";
 import { type NfsConfig, type NfsSpec, nfsClusterOn, nfsConfig, nfsFingerprint, nfsSpec } from "./spec.ts";
-
-const libraryDirectories = ["lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu", "lib", "lib64"];
 
 /** The NFS gateway, `ganesha.nfsd`. */
 export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
@@ -21,7 +20,7 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   config: nfsConfig,
   packages: [
     { name: "nfs-ganesha", binary: "ganesha.nfsd" },
-    { name: "nfs-ganesha-ceph", files: libraryDirectories.map((path) => `${path}/ganesha/libfsalceph.so`) },
+    { name: "nfs-ganesha-ceph", files: inLibraries("ganesha/libfsalceph.so") },
   ],
   poolApplication: "nfs",
   cephx: {

@@ -16,7 +16,7 @@ import type { Package } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { missingPackages } from "../../../node/services/service-packages.ts";
-import { activeRuntime } from "../../../process/runtime.ts";
+import { activeRuntime, inLibraries } from "../../../process/runtime.ts";
 import { account } from "../users/accounts.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
@@ -24,9 +24,6 @@ import { servedShare } from "./served.ts";
 import { smbSettings, smbUser } from "./spec.ts";
 
 const programTimeoutMs = 20_000;
-
-const inLibraries = (file: string): string[] =>
-  ["lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu", "lib", "lib64"].map((path) => `${path}/${file}`);
 
 export const sambaPackages: readonly Package[] = [
   { name: "samba", binary: "smbd" },
