@@ -342,6 +342,7 @@ export const remedies = {
   },
   holdSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh --hold ${name}` },
   refreshSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh ${name}` },
+  revertSnap: { ...onHost, command: ({ name }: Named) => sh`snap revert ${name}` },
   synchroniseClock: { ...onHost, command: "timedatectl set-ntp true" },
   showFreeSpace: { ...onHost, command: "df -h" },
   showListeners: { ...onHost, command: "ss -ltnp" },

@@ -7,8 +7,15 @@ import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
 import { readUntrustedFile } from "../files/untrusted-file.ts";
 import { activateRuntime, packagedRuntime, readManifest, systemRuntime } from "../process/runtime.ts";
-import { type CephInstallation, chooseRuntime, type RuntimeFacts } from "../version/runtime-choice.ts";
-import { cephVersionIn, type ProgramVersions, recentVersions } from "./program-versions.ts";
+import { EtcdDirectory } from "../state/etcd/etcd-directory.ts";
+import {
+  type CephInstallation,
+  chooseRuntime,
+  type RuntimeFacts,
+  type RuntimeRefusal,
+} from "../version/runtime-choice.ts";
+import { etcdObstacle, obstacleAdvice, obstacleReason } from "../version/upgrade-path.ts";
+import { type ProgramVersions, programVersions, recentVersions } from "./program-versions.ts";
 
 /**
  * Selects the runtime (a directory of Ceph's binaries) from which this node starts Ceph, and persists the
@@ -28,6 +35,7 @@ export class CephRuntime {
   #recentVersions: () => Promise<ProgramVersions>;
   #versions: ProgramVersions = { ceph: "", etcd: "" };
   #pending: CephInstallation | null = null;
+  #refusal: RuntimeRefusal | null = null;
 
   constructor(stateDir: string, deps: { readonly log: Logger; readonly steadyNow: () => number }) {
     this.#stateDir = stateDir;
@@ -53,27 +61,26 @@ export class CephRuntime {
     return this.#pending;
   }
 
+  /** Why this node does not use the installed Ceph or etcd; null if the installed versions can open its data. */
+  get refusal(): RuntimeRefusal | null {
+    return this.#refusal;
+  }
+
   /** Select the runtime. This must finish before any program is started. Throws MISSING_PROGRAM. */
   async open(): Promise<void> {
     const packaged = packagedRuntime();
-    const linked = await readlink(this.#link).catch(() => null);
-    if (packaged === null && linked === null) return;
-    const installed =
+    if (packaged === null && (await this.#linked()) === null) return;
+    const facts = await this.#facts(
       packaged === null
-        ? { runtime: systemRuntime, ceph: await cephVersionIn(systemRuntime) }
-        : { runtime: packaged.prefix, ceph: packaged.ceph, etcd: packaged.etcd };
-    const previous = await this.#previous(linked);
-    const choice = chooseRuntime({ installed, previous });
-    if (choice === null) {
-      const found = installed.ceph === "" ? "no Ceph" : `Ceph ${installed.ceph}`;
-      throw new MicrocephError(
-        "MISSING_PROGRAM",
-        `This node's data was written by Ceph ${previous?.ceph}, which is no longer installed, and the node now has ${found}. Nothing was started, and the data is unchanged`,
-        { hint: `Install Ceph ${previous?.ceph} again, or the package that contained it.` },
-      );
-    }
-    const { active, pending } = choice;
+        ? { runtime: systemRuntime, ...(await programVersions(systemRuntime)) }
+        : { runtime: packaged.prefix, ceph: packaged.ceph, etcd: packaged.etcd },
+    );
+    const { active, pending, refusal } = chooseRuntime(facts);
+    if (active === null) throw noUsableRuntime(facts, refusal);
     this.#pending = pending;
+    this.#refusal = refusal;
+    if (refusal !== null)
+      this.#log.warn({ reason: obstacleReason(refusal) }, "the installed runtime cannot be used");
     activateRuntime(active.runtime);
     // A full disk must not keep Ceph from starting. The next start makes the same choice.
     await this.#persist(active).catch((error: unknown) =>
@@ -88,26 +95,48 @@ export class CephRuntime {
   async activatePending(): Promise<void> {
     const pending = this.#pending;
     if (pending === null) return;
+    // Check again, because this node may have become a voter since the daemon started.
+    const choice = chooseRuntime(await this.#facts(pending));
+    if (![choice.active, choice.pending].some((one) => one?.runtime === pending.runtime)) {
+      this.#pending = null;
+      this.#refusal = choice.refusal;
+      return;
+    }
     await this.#persist(pending);
     activateRuntime(pending.runtime);
     this.#recentVersions = recentVersions(this.#steadyNow);
     await this.readVersions();
     this.#pending = null;
+    this.#refusal = null;
     this.#log.info(pending, "switched to a newer Ceph runtime");
   }
 
-  async #previous(linked: string | null): Promise<RuntimeFacts["previous"]> {
-    if (!existsSync(cephPaths(this.#stateDir).cephConf)) return null;
+  #linked(): Promise<string | null> {
+    return readlink(this.#link).catch(() => null);
+  }
+
+  async #facts(installed: CephInstallation): Promise<RuntimeFacts> {
+    const etcd = new EtcdDirectory(join(this.#stateDir, "etcd"));
+    const etcdData = (await etcd.data()) === "present" ? ((await etcd.lastVersion()) ?? "") : null;
+    const { cephConf, data } = cephPaths(this.#stateDir);
+    const stores = await Promise.all(["mon", "osd"].map((type) => readdir(join(data, type)).catch(() => [])));
+    const hasCeph = existsSync(cephConf) || stores.flat().length > 0;
+    // A voter of a cluster without Ceph has only etcd's data to protect.
+    const hasData = hasCeph || etcdObstacle(etcdData ?? "", installed.etcd) !== null;
+    return { installed, previous: hasData ? await this.#previous() : null, etcdData };
+  }
+
+  async #previous(): Promise<RuntimeFacts["previous"]> {
     // The symbolic link `runtime` records which Ceph installation was last used. If the link is missing, an earlier
     // version of microcephd last started Ceph, and those versions always used the distribution's Ceph.
-    const runtime = linked ?? systemRuntime;
+    const runtime = (await this.#linked()) ?? systemRuntime;
     const manifest = readManifest(runtime);
     if (manifest !== null) return { runtime, ceph: manifest.ceph, etcd: manifest.etcd, exists: true };
     // The runtime counts as existing if its binary is installed, even if the binary cannot report its version. That can
     // happen in the middle of a system upgrade.
     const exists = existsSync(join(runtime, "bin/ceph-mon"));
-    const ceph = (await cephVersionIn(runtime)) || (await this.#recordedVersion());
-    return { runtime, ceph, exists };
+    const { ceph, etcd } = await programVersions(runtime);
+    return { runtime, ceph: ceph || (await this.#recordedVersion()), etcd, exists };
   }
 
   /**
@@ -128,7 +157,7 @@ export class CephRuntime {
   }
 
   async #persist({ runtime, ceph }: CephInstallation): Promise<void> {
-    if ((await readlink(this.#link).catch(() => null)) !== runtime) {
+    if ((await this.#linked()) !== runtime) {
       const next = `${this.#link}.new`;
       await rm(next, { force: true });
       await symlink(runtime, next);
@@ -139,4 +168,18 @@ export class CephRuntime {
       await writeFileAtomic(this.#versionFile, `${ceph}\n`, 0o644);
     }
   }
+}
+
+function noUsableRuntime({ previous }: RuntimeFacts, refusal: RuntimeRefusal | null): MicrocephError {
+  const reason = refusal === null ? "the node now has no Ceph" : obstacleReason(refusal);
+  return new MicrocephError(
+    "MISSING_PROGRAM",
+    `The Ceph and etcd that wrote this node's data are no longer installed in ${previous?.runtime}, and ${reason}. Nothing was started, and the data is unchanged`,
+    {
+      hint:
+        refusal === null
+          ? `Install Ceph ${previous?.ceph} again, or the package that contained it.`
+          : obstacleAdvice(refusal),
+    },
+  );
 }

@@ -19,11 +19,6 @@ async function versionOf(program: Program, runtime?: string): Promise<string> {
   return /\b\d+\.\d+\.\d+/.exec(await versionOutput(program, runtime))?.[0] ?? "";
 }
 
-/** The Ceph version in the given runtime, which need not be the active runtime. Empty if that runtime has no Ceph. */
-export function cephVersionIn(runtime: string): Promise<string> {
-  return versionOf("ceph-mon", runtime);
-}
-
 /** The version that etcd reports; empty if etcd is not installed. */
 export function etcdVersion(): Promise<string> {
   return versionOf("etcd");
@@ -34,9 +29,9 @@ export async function cephBuild(runtime?: string): Promise<string> {
   return (await versionOutput("ceph-mon", runtime)).split("\n")[0]?.trim() ?? "";
 }
 
-/** The versions that the installed binaries report. */
-export async function programVersions(): Promise<ProgramVersions> {
-  const [ceph, etcd] = await Promise.all([versionOf("ceph-mon"), etcdVersion()]);
+/** The versions that the binaries report, from the active runtime unless another is named. */
+export async function programVersions(runtime?: string): Promise<ProgramVersions> {
+  const [ceph, etcd] = await Promise.all([versionOf("ceph-mon", runtime), versionOf("etcd", runtime)]);
   return { ceph, etcd };
 }
 

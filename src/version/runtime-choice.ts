@@ -1,10 +1,11 @@
+import { cephObstacle, etcdObstacle, majorOf, type UpgradeObstacle } from "./upgrade-path.ts";
+
 /** A directory that provides Ceph, and the versions in it, such as `20.2.4`. */
 export interface CephInstallation {
   readonly runtime: string;
-  /** Empty if the version could not be determined. */
+  /** Each version is empty if it could not be determined. */
   readonly ceph: string;
-  /** Known only for a bundled runtime. */
-  readonly etcd?: string;
+  readonly etcd: string;
 }
 
 export interface RuntimeFacts {
@@ -12,41 +13,66 @@ export interface RuntimeFacts {
   readonly installed: CephInstallation;
   /** What this member has used so far; null on a node that belongs to no cluster. */
   readonly previous: (CephInstallation & { readonly exists: boolean }) | null;
+  /** The version of etcd that last used this voter's data, empty if it is unknown; null on a node without such data. */
+  readonly etcdData: string | null;
+}
+
+/** Why a node does not use what is installed. */
+export interface RuntimeRefusal extends UpgradeObstacle {
+  /** True if the runtime that the node keeps provides the missing step, so that only a restart of the daemon is needed. */
+  readonly needsOnlyRestart: boolean;
+  /** True if the runtime that the node keeps cannot open etcd's data either. */
+  readonly isStranded: boolean;
 }
 
 export interface RuntimeChoice {
-  readonly active: CephInstallation;
+  /** Null if no runtime on this node can open its data. */
+  readonly active: CephInstallation | null;
   /** An installed runtime that only `cluster upgrade run` may activate. */
   readonly pending: CephInstallation | null;
+  readonly refusal: RuntimeRefusal | null;
 }
 
-/** Ceph upgrades its stores from at most two releases back. */
-export const longestLeap = 2;
-
 /**
- * Decide which runtime a node starts Ceph from. Ceph converts its stores when a newer release first opens them, and it
- * cannot go back, so installing a package or rebooting never changes the release. Fixes within a release apply at once.
- * @returns null if no runtime on this node can open its stores
+ * Decides which runtime a node starts Ceph and etcd from. Ceph converts its stores when a newer release first opens them,
+ * and it cannot go back, so installing a package or rebooting never changes the release. Fixes within a release apply at
+ * once. A runtime that cannot open the stored data becomes neither active nor pending.
  */
-export function chooseRuntime({ installed, previous }: RuntimeFacts): RuntimeChoice | null {
-  const useInstalled = { active: installed, pending: null };
-  if (previous === null || previous.runtime === installed.runtime) return useInstalled;
+export function chooseRuntime({ installed, previous, etcdData }: RuntimeFacts): RuntimeChoice {
+  const useInstalled = { active: installed, pending: null, refusal: null };
+  if (previous === null) return useInstalled;
   const { exists, ...kept } = previous;
-  const leap = majorOf(installed.ceph) - majorOf(previous.ceph);
-  // Without the previous runtime no daemon can start, so any release that can open the stores is better.
-  if (!exists) return previous.ceph === "" || (leap >= 0 && leap <= longestLeap) ? useInstalled : null;
-  // etcd cannot go back to an earlier minor version either.
-  const minorOf = (version = ""): string => version.split(".").slice(0, 2).join(".");
-  const olderEtcd = installed.etcd !== undefined && isOlder(minorOf(installed.etcd), minorOf(previous.etcd));
-  if (olderEtcd || isOlder(installed.ceph, previous.ceph)) return { active: kept, pending: null };
-  return leap === 0 ? useInstalled : { active: kept, pending: installed };
+  // The data decides, and not the previous runtime: earlier versions activated runtimes whose etcd then never ran.
+  const stored = etcdData === null ? "" : etcdData || previous.etcd;
+  const stranded = exists ? etcdObstacle(stored, previous.etcd) : null;
+  const refuse = (obstacle: UpgradeObstacle, needsOnlyRestart = false): RuntimeChoice => ({
+    active: exists ? kept : null,
+    pending: null,
+    refusal: { ...obstacle, needsOnlyRestart, isStranded: stranded !== null },
+  });
+  if (previous.runtime === installed.runtime) return stranded === null ? useInstalled : refuse(stranded);
+
+  const ceph = cephObstacle(previous.ceph, installed.ceph);
+  if (ceph !== null) return refuse(ceph);
+  const step = etcdObstacle(previous.etcd, installed.etcd);
+  const etcd = etcdObstacle(stored, installed.etcd);
+  if (etcd !== null) return refuse(etcd, exists && !stranded && previous.etcd !== "" && step === null);
+  // Without the previous runtime no daemon can start, so any release that can open the data is better.
+  if (!exists)
+    return installed.ceph === "" && previous.ceph !== "" ? { ...useInstalled, active: null } : useInstalled;
+  // A member without etcd data must not get ahead of the voters, because it may have to replace one.
+  if (etcdData === null && step !== null && step.steps.length > 0) return refuse(step);
+
+  const keep = { active: kept, pending: null, refusal: null };
+  if (installed.ceph === "") return stranded === null ? keep : refuse(stranded);
+  if (majorOf(installed.ceph) !== majorOf(previous.ceph)) {
+    return { ...(stranded === null ? keep : refuse(stranded)), pending: installed };
+  }
+  // The package with the intermediate etcd is older, so it usually has an earlier Ceph of the same release too.
+  const returnsToEtcd = stranded !== null || (etcdData === null && step !== null);
+  return isOlder(installed.ceph, previous.ceph) && !returnsToEtcd ? keep : useInstalled;
 }
 
 function isOlder(version: string, other: string): boolean {
   return version.localeCompare(other, "en", { numeric: true }) < 0;
-}
-
-/** The number of a Ceph release: 20 for `20.2.4`. */
-export function majorOf(version: string): number {
-  return Number.parseInt(version, 10);
 }

@@ -1,4 +1,4 @@
-import { longestLeap } from "../../version/runtime-choice.ts";
+import { longestLeap } from "../../version/upgrade-path.ts";
 
 /** Ceph's own daemons, in the order in which an upgrade restarts them (Ceph's "Upgrading non-cephadm clusters"). */
 export const coreOrder: readonly string[] = ["mon", "mgr", "osd", "mds"];

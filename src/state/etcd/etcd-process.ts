@@ -7,6 +7,7 @@ import type { Handle } from "../../ids/ids.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
 import { runProgram } from "../../process/run-program.ts";
 import { pollUntil } from "../../process/wait-until.ts";
+import { etcdObstacle, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
 import { BoundedLog } from "./bounded-log.ts";
 import {
   checkSocketPath,
@@ -24,7 +25,6 @@ import { type ExitCause, exitCauseOf, fatalLines } from "./exit-cause.ts";
 import { identify } from "./proc-identity.ts";
 import { servesPeers } from "./serves-peers.ts";
 import { electLoneVoter, sendTimeoutNow } from "./timeout-now.ts";
-import { etcdUpgradeObstacle } from "./upgrade-check.ts";
 
 export interface EtcdProcessOptions {
   /** The absolute path of the private directory for data, sockets and the log. It is created with mode 0700. */
@@ -151,16 +151,10 @@ export class EtcdProcess {
     checkSocketPath(this.peerSocketPath(name));
     await mkdir(dir, { recursive: true, mode: 0o700 });
     await chmod(dir, 0o700);
-    const about = await runProgram("etcd", ["--version"], { deadlineMs: versionDeadlineMs });
-    this.#version = parseVersion(about.stdout);
     if (await this.#directory.killProcess()) this.#log.warn("killed an etcd left over from an earlier run");
     const data = await this.#directory.data();
     if (data === "lost") throw unusable("data-lost", "its data directory is gone");
-    const refused =
-      data === "present"
-        ? etcdUpgradeObstacle(await this.#directory.lastVersion(), this.#version.text)
-        : null;
-    if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+    await this.#checkVersion();
     const first = this.#options.mode === "new" && data !== "present";
     if (first && data === "unfinished") await this.#directory.setUnfinishedAside();
     this.#stopping = false;
@@ -206,8 +200,21 @@ export class EtcdProcess {
     await this.#directory.setDataAside(now);
   }
 
-  #spawn(): Promise<void> {
-    this.#spawning = this.#startProcess();
+  /** Reads the version of the installed etcd. Throws UPGRADE_BLOCKED if that version must not open the data. */
+  async #checkVersion(): Promise<void> {
+    const about = await runProgram("etcd", ["--version"], { deadlineMs: versionDeadlineMs });
+    const version = parseVersion(about.stdout);
+    const hasData = (await this.#directory.data()) === "present";
+    const obstacle = hasData ? etcdObstacle(await this.#directory.lastVersion(), version.text) : null;
+    if (obstacle !== null) {
+      const advice = obstacleAdvice(obstacle).replace(/\.$/, "");
+      throw new MicrocephError("UPGRADE_BLOCKED", `${obstacleReason(obstacle)}. ${advice}`);
+    }
+    this.#version = version;
+  }
+
+  #spawn(checks: Promise<void> = Promise.resolve()): Promise<void> {
+    this.#spawning = checks.then(() => this.#startProcess());
     return this.#spawning;
   }
 
@@ -282,7 +289,8 @@ export class EtcdProcess {
     this.#pauseMs = Math.min(pauseMs * 2, this.#restartMs.longest);
     this.#restartTimer = setTimeout(() => {
       if (this.#stopping) return;
-      this.#spawn().then(
+      // A package upgrade or a switch of the runtime may have replaced etcd since the last start.
+      this.#spawn(this.#checkVersion()).then(
         () =>
           this.#untilRunning().then(
             () => this.#electAlone(),

@@ -3,6 +3,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { installedPrograms } from "../../../src/features/cluster/restarts/installed-programs.ts";
+import { refusedApproval } from "../../../src/features/lifecycle/upgrade/runtime-approval.ts";
+import { refusalCondition, upgradeBlocker } from "../../../src/features/lifecycle/upgrade/runtime-refusal.ts";
 import { CephRuntime } from "../../../src/node/ceph-runtime.ts";
 import { removeUnusedRuntimes } from "../../../src/node/unused-runtimes.ts";
 import { activeRuntime } from "../../../src/process/runtime.ts";
@@ -18,6 +21,22 @@ async function open(): Promise<CephRuntime> {
   await runtime.open();
   return runtime;
 }
+/** Installs a package with these versions, and returns its runtime. */
+function install(ceph: string, etcd: string): string {
+  const prefix = at(`opt/${ceph}-${etcd}`);
+  put(`opt/${ceph}-${etcd}/manifest.json`, JSON.stringify({ prefix, ceph, etcd }));
+  vi.stubEnv("MICROCEPH_PACKAGED_RUNTIME", prefix);
+  return prefix;
+}
+function distribution(ceph: string, etcd: string): void {
+  put("usr/bin/ceph-mon", `#!/bin/sh\necho ceph version ${ceph}\n`);
+  put("usr/bin/etcd", `#!/bin/sh\necho etcd Version: ${etcd}\n`);
+}
+function voterData(etcd: string): void {
+  put("state/etcd/data/member/wal/0.wal", "");
+  put("state/etcd/started", etcd);
+}
+const linked = (): string => readlinkSync(at("state/runtime"));
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "runtime-"));
@@ -47,6 +66,67 @@ it("refuses to open the stores of an uninstalled Ceph 16 with Ceph 20", async ()
   put("state/data/mon/ceph-n1/min_mon_release", "16\n");
   await expect(open()).rejects.toMatchObject({ code: "MISSING_PROGRAM" });
   expect(readlinkSync(at("state/runtime"))).toBe(at("usr"));
+});
+
+it.each([
+  ["a voter", "20.2.4", () => voterData("3.5.16")],
+  ["a voter with a newer Ceph release installed", "21.2.0", () => voterData("3.5.16")],
+  ["a voter whose data names no version", "20.2.4", () => voterData("")],
+  ["a member that is not a voter", "20.2.4", () => undefined],
+  [
+    "a voter of a cluster without Ceph",
+    "20.2.4",
+    () => [voterData("3.5.16"), rmSync(at("state/conf/ceph.conf"))],
+  ],
+])("keeps the distribution's etcd 3.5.16 on %s, and names the step to 3.6", async (_, ceph, prepare) => {
+  distribution("20.2.4", "3.5.16");
+  prepare();
+  install(ceph, "3.6.11");
+  const runtime = await open();
+  await runtime.activatePending();
+  expect([linked(), activeRuntime()]).toEqual([at("usr"), at("usr")]);
+  const { refusal } = runtime;
+  expect(refusal && refusalCondition({ name: "n1", snap: undefined, refusal })).toMatchObject({
+    code: "RUNTIME_REFUSED",
+    severity: "warning",
+  });
+  const programs = installedPrograms.parse({
+    ceph,
+    etcd: "",
+    product: "",
+    refused_runtime: upgradeBlocker(refusal),
+  });
+  expect(refusedApproval([{ name: "n1", handle: "n1", programs, problem: "" }])).toContain(
+    "provides etcd 3.5.26",
+  );
+});
+
+it("does not activate a pending runtime that cannot open the data that the node has received since its start", async () => {
+  distribution("18.2.7", "3.6.11");
+  const runtime = await open();
+  expect(runtime.pending?.etcd).toBe("3.5.30");
+  voterData("3.6.11");
+  await runtime.activatePending();
+  expect([linked(), runtime.pending, runtime.refusal?.program]).toEqual([at("usr"), null, "etcd"]);
+});
+
+it("names the intermediate etcd, and starts nothing, if the previous runtime is gone", async () => {
+  voterData("3.5.30");
+  install("20.2.4", "3.7.0");
+  await expect(open()).rejects.toMatchObject({ hint: expect.stringContaining("provides etcd 3.6.11") });
+  expect(linked()).toBe(at("usr"));
+});
+
+it("leaves a runtime with which an earlier version has stranded the voter, even for an earlier Ceph", async () => {
+  voterData("3.5.30");
+  rmSync(at("state/runtime"));
+  symlinkSync(install("20.2.5", "3.7.0"), at("state/runtime"));
+  expect((await open()).refusal).toMatchObject({ isStranded: true, steps: ["3.6.11 or a later 3.6"] });
+  const intermediate = install("20.2.4", "3.6.11");
+  expect([(await open()).refusal, linked()]).toEqual([null, intermediate]);
+  voterData("3.6.11");
+  const final = install("20.2.5", "3.7.0");
+  expect([(await open()).refusal, linked()]).toEqual([null, final]);
 });
 
 it("deletes an earlier runtime only when no supervisor would restart a daemon from it", async () => {

@@ -24,6 +24,11 @@ export const installedPrograms = z.object({
     .describe(
       "version of a newer Ceph release that is installed but is not used until `cluster upgrade run`; empty if there is none",
     ),
+  refused_runtime: text
+    .optional()
+    .describe(
+      "why the installed Ceph or etcd cannot take over this node's data, and what to install first; absent or empty if nothing prevents an upgrade",
+    ),
   outdated_units: z
     .array(z.string())
     .default([])

@@ -13,6 +13,7 @@ import { upgradeEndpoints } from "./contract.ts";
 import { rotationJob } from "./key-rotation.ts";
 import { liveOsdKeyJob } from "./live-osd-key.ts";
 import { checkReleaseFits } from "./mixed-releases.ts";
+import { upgradeBlocker } from "./runtime-refusal.ts";
 import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { restartServiceJob, startRestart } from "./service-restart.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
@@ -38,7 +39,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
   handlers: {
     programs: async (_, { daemon }) => {
       const node = daemon.cluster?.deps.cephNode;
-      const { pending } = daemon.cephRuntime;
+      const { pending, refusal } = daemon.cephRuntime;
       const [ceph, etcd, own, pending_ceph, outdated_units] = await Promise.all([
         cephBuild(),
         etcdVersion(),
@@ -55,6 +56,8 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       return {
         ceph,
         pending_ceph,
+        // A pending runtime is usable, and replaces a runtime that is not.
+        ...(pending === null && refusal !== null && { refused_runtime: upgradeBlocker(refusal) }),
         outdated_units,
         etcd,
         product: productVersion,

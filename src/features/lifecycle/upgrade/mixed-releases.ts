@@ -1,7 +1,7 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say, type Text } from "../../../health/text.ts";
-import { longestLeap, majorOf } from "../../../version/runtime-choice.ts";
+import { longestLeap, majorOf } from "../../../version/upgrade-path.ts";
 import type { MemberPrograms } from "../../cluster/restarts/member-programs.ts";
 
 export const upgradeAdvice: Text = say`Install the same package on every {member|node}, then ${run("upgrade")}`;

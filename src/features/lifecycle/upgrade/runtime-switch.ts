@@ -7,8 +7,9 @@ import { say } from "../../../health/text.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { removeUnusedRuntimes } from "../../../node/unused-runtimes.ts";
 import { activeRuntime, runtimeOfExecutable } from "../../../process/runtime.ts";
-import { majorOf } from "../../../version/runtime-choice.ts";
+import { majorOf } from "../../../version/upgrade-path.ts";
 import { upgradeAdvice } from "./mixed-releases.ts";
+import { refusalCondition } from "./runtime-refusal.ts";
 
 const releasePending = defineCondition<{ name: string; installed: string; running: string }>({
   code: "UPGRADE_PENDING",
@@ -58,7 +59,9 @@ export class RuntimeSwitch implements Resident {
 
   conditions(): Condition[] {
     const { cephRuntime, versions, settings } = this.#node;
-    const { name } = settings;
+    const { name, snap } = settings;
+    const { refusal } = cephRuntime;
+    if (refusal !== null) return [refusalCondition({ name, snap, refusal })];
     if (cephRuntime.pending !== null)
       return [releasePending.raise({ name, installed: cephRuntime.pending.ceph, running: versions.ceph })];
     return this.#outdated?.length ? [restartPending.raise({ name, daemons: this.#outdated })] : [];

@@ -116,10 +116,10 @@ async function switchRelease(
   force: boolean,
   tools: MemberWork,
 ): Promise<void> {
+  const refused = refusedApproval(members);
+  if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
   const release = pendingRelease(members);
   if (release === null) return;
-  const incomplete = refusedApproval(members);
-  if (incomplete !== null) throw new MicrocephError("UPGRADE_BLOCKED", incomplete);
   await rollingOf(tools, force, []).calm(0, `the switch to Ceph ${release}`);
   await approveRelease(release, tools);
 }

@@ -14,6 +14,7 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
+import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { isMicrocephError, MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { handle } from "../../../../src/ids/ids.ts";
@@ -257,6 +258,37 @@ describe("EtcdProcess", () => {
     await alone.stop();
     await other.stop();
     expect(running.split("\n").filter((cwd) => cwd === dir)).toHaveLength(1);
+  });
+
+  test("does not restart a crashed etcd with a version that was installed since, and skips a minor version", async () => {
+    const other = new EtcdCluster();
+    const options = {
+      dir: join(other.root, "leap"),
+      name: host.handle,
+      peers: [],
+      mode: "new",
+      token: testCluster,
+    } as const;
+    const errors: string[] = [];
+    const log = pino({ level: "error" }, { write: (line) => void errors.push(line) });
+    const alone = new EtcdProcess(options, { log });
+    await alone.start();
+    const script = `#!/bin/sh\n[ "$1" = --version ] || echo started >"$0.log"\necho etcd Version: 3.99.0\n`;
+    writeFileSync(join(other.root, "etcd"), script, { mode: 0o755 });
+    vi.stubEnv("PATH", `${other.root}:${process.env.PATH}`);
+    try {
+      process.kill(alone.pid ?? Number.NaN, "SIGKILL");
+      await until(
+        "a refusal or a start",
+        async () => errors.length > 0 || readdirSync(other.root).includes("etcd.log"),
+      );
+      expect(readdirSync(other.root)).not.toContain("etcd.log");
+      expect(errors[0]).toContain("cannot be upgraded to 3.99.0 in one step");
+    } finally {
+      vi.unstubAllEnvs();
+      await alone.stop();
+      await other.stop();
+    }
   });
 
   test("never starts empty where there was data", async () => {

@@ -23,7 +23,6 @@ import {
 } from "../../../../src/state/etcd/gateway-codec.ts";
 import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
 import { readLines } from "../../../../src/state/etcd/read-lines.ts";
-import { etcdUpgradeObstacle } from "../../../../src/state/etcd/upgrade-check.ts";
 
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 
@@ -183,22 +182,6 @@ describe("etcd's command line", () => {
     } else {
       expect(() => parseVersion(output)).toThrow(/3\.4 or later is needed/);
     }
-  });
-
-  test.each([
-    ["3.4.23", "3.5.30", null],
-    ["3.5.16", "3.5.30", null],
-    ["3.5.26", "3.6.6", null],
-    ["3.6.6", "3.6.5", null],
-    [undefined, "3.6.6", null],
-    ["garbage", "3.6.6", null],
-    ["3.4.23", "3.6.6", "one minor version at a time"],
-    ["3.5.25", "3.6.6", "could corrupt etcd's list of voters"],
-    ["3.5.16", "3.4.23", "cannot be downgraded"],
-  ] as const)("data of etcd %s under %s: %s", (before, installed, refusal) => {
-    const said = etcdUpgradeObstacle(before, installed);
-    if (refusal === null) expect(said).toBeNull();
-    else expect(said).toContain(refusal);
   });
 
   test("peer URLs and handles go both ways", () => {
