@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import type { Logger } from "pino";
 import type { AvailableDisk } from "../api/contract/disks.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
@@ -21,6 +22,7 @@ import type { Membership } from "../mesh/membership/membership.ts";
 import { runProgram } from "../process/run-program.ts";
 import { warmUpDocument } from "../state/document/automerge-map.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
+import { checkStoredFormat } from "../state/store/newer-store.ts";
 import { runningBuild } from "../version/build.ts";
 import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
@@ -217,6 +219,8 @@ export class Daemon implements NodeContext {
   async #start(): Promise<void> {
     const { settings } = this;
     const log = this.log;
+    // This check comes first, because a downgraded daemon must change nothing in a state that it cannot read.
+    checkStoredFormat(join(settings.stateDir, "state.db"));
     this.#lock = InstanceLock.take(settings.stateDir);
     // From here on, only this process writes to the state directory.
     const left =

@@ -5,18 +5,33 @@ import { isOnReadOnlyFileSystem, readOnly } from "../state/store/store-errors.ts
 import { installedVersions } from "../version/installed.ts";
 import { interfaceProblem } from "./chosen-interfaces.ts";
 import { Daemon } from "./daemon.ts";
-import { daemonUsage, parseSettings } from "./settings.ts";
+import { daemonUsage, parseSettings, snapOf } from "./settings.ts";
 import { isStoredMember } from "./stored-membership.ts";
 
 function say(text: string): void {
   process.stdout.write(text);
 }
 
-function fail(error: unknown): never {
+/** EX_CONFIG. The service units name it in `RestartPreventExitStatus`, because a restart cannot help. */
+const stateTooNewExit = 78;
+
+function report(error: unknown): void {
   const coded = isMicrocephError(error);
   const code = coded ? ` [${error.code}]` : "";
   process.stderr.write(`Error: ${messageOf(error)}${code}\n${coded ? `Hint: ${error.remedy}\n` : ""}`);
-  process.exit(coded ? error.exitCode : 1);
+}
+
+function fail(error: unknown): never {
+  report(error);
+  if (isMicrocephError(error, "STATE_TOO_NEW")) process.exit(stateTooNewExit);
+  process.exit(isMicrocephError(error) ? error.exitCode : 1);
+}
+
+/** snapd restarts a service whatever its exit code, so in a snap a daemon that cannot read its state waits for a signal. */
+function failToStart(error: unknown): void {
+  if (!isMicrocephError(error, "STATE_TOO_NEW") || snapOf(process.env) === undefined) fail(error);
+  report(error);
+  new MessageChannel().port1.on("message", () => undefined);
 }
 
 async function makeStateDir(stateDir: string): Promise<void> {
@@ -94,4 +109,4 @@ async function main(): Promise<void> {
   await daemon.start();
 }
 
-main().catch(fail);
+main().catch(failToStart);

@@ -17,7 +17,9 @@ import { Membership } from "../mesh/membership/membership.ts";
 import { runProgram } from "../process/run-program.ts";
 import { EventRing } from "../state/store/event-ring.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
+import { writerKey } from "../state/store/newer-store.ts";
 import { openOrSetAside } from "../state/store/set-aside.ts";
+import { runningBuild } from "../version/build.ts";
 import { productVersion } from "../version/version.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import { readHardware } from "./duplicates/hardware.ts";
@@ -78,6 +80,12 @@ export async function openParts(
   const { settings, log } = node;
   const { store, setAside } = openOrSetAside(join(settings.stateDir, "state.db"));
   restoreLogLevel({ log, store });
+  try {
+    store.put(writerKey, runningBuild);
+  } catch (error) {
+    // A full disk must not keep the node from starting.
+    log.warn({ error: messageOf(error) }, "could not record this build in the local state");
+  }
   if (setAside) log.error(setAside, "the local state was damaged and has been moved aside");
   const identity = await openIdentity(settings.stateDir, { store, hardware: readHardware, log });
   const events = new EventLog({

@@ -290,9 +290,7 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
       // In a snap, the daemons always run as root, because a confined snap can neither switch to another user nor
       // change the owner of a file.
       environment.MICROCEPH_PROGRAMS === "inherit",
-    // SNAP_INSTANCE_NAME alone does not prove that this daemon runs in a snap, because a daemon that is started from
-    // another snap's shell inherits that snap's variables.
-    snap: environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined,
+    snap: snapOf(environment),
     logLevel: oneOf(
       values["log-level"] ?? environment.MICROCEPH_LOG_LEVEL ?? "info",
       "--log-level",
@@ -311,4 +309,11 @@ function parse(args: readonly string[]) {
       meant === undefined ? messageOf(error) : `Unknown option '--${unknown}'; did you mean --${meant}?`;
     throw new MicrocephError("USAGE", text, { cause: error });
   }
+}
+
+/** The name of the snap in which this daemon runs; undefined outside a snap. */
+export function snapOf(environment: Readonly<Record<string, string | undefined>>): string | undefined {
+  // SNAP_INSTANCE_NAME alone does not prove that this daemon runs in a snap, because a daemon that is started from
+  // another snap's shell inherits that snap's variables.
+  return environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined;
 }

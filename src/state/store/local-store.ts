@@ -2,9 +2,9 @@ import { chmodSync, closeSync, constants, existsSync, fchmodSync, fsyncSync, ope
 import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
-import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import { initialFormat, newestFormat } from "../../version/formats.ts";
+import { initialFormat } from "../../version/formats.ts";
+import { checkFormat } from "./newer-store.ts";
 import { corrupt, withStoreErrors } from "./store-errors.ts";
 
 /**
@@ -196,13 +196,8 @@ function schemaVersion(path: string, db: DatabaseSync): number {
 
 function migrate(path: string, db: DatabaseSync): void {
   db.exec("CREATE TABLE IF NOT EXISTS schema (version INTEGER NOT NULL)");
-  const found = schemaVersion(path, db);
-  if (found > newestFormat) {
-    throw new MicrocephError("STATE_TOO_NEW", `${path} was written by a later version (schema ${found})`, {
-      data: { path, found, known: newestFormat },
-    });
-  }
-  if (found >= firstSchemaVersion) return;
+  checkFormat(path, db);
+  if (schemaVersion(path, db) >= firstSchemaVersion) return;
   db.exec(
     "CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL) STRICT, WITHOUT ROWID",
   );
