@@ -116,14 +116,19 @@ export class CephRuntime {
   }
 
   async #facts(installed: CephInstallation): Promise<RuntimeFacts> {
-    const etcd = new EtcdDirectory(join(this.#stateDir, "etcd"));
-    const etcdData = (await etcd.data()) === "present" ? ((await etcd.lastVersion()) ?? "") : null;
+    // An unreadable file of etcd must not keep Ceph from starting. The data's version then counts as unknown.
+    const etcdData = await this.#etcdData().catch(() => "");
     const { cephConf, data } = cephPaths(this.#stateDir);
     const stores = await Promise.all(["mon", "osd"].map((type) => readdir(join(data, type)).catch(() => [])));
     const hasCeph = existsSync(cephConf) || stores.flat().length > 0;
     // A voter of a cluster without Ceph has only etcd's data to protect.
     const hasData = hasCeph || etcdObstacle(etcdData ?? "", installed.etcd) !== null;
     return { installed, previous: hasData ? await this.#previous() : null, etcdData };
+  }
+
+  async #etcdData(): Promise<RuntimeFacts["etcdData"]> {
+    const etcd = new EtcdDirectory(join(this.#stateDir, "etcd"));
+    return (await etcd.data()) === "present" ? ((await etcd.lastVersion()) ?? "") : null;
   }
 
   async #previous(): Promise<RuntimeFacts["previous"]> {

@@ -59,7 +59,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       features/storage/failure-domain/failure-domain.ts:crushSettings.spec`,
     ),
     "config-key dm-crypt/osd/",
-    ...of("local", "chosen-address static-peers log-level"),
+    ...of("local", "chosen-address static-peers log-level last-build"),
   ],
   "A restore enables the gateways that its data needs, with their defaults.": of("entry", "smb nfs rgw"),
   "It opens a port or grants access that the owner has to grant again, as docs/backup.md says.": [

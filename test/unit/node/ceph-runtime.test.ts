@@ -72,6 +72,7 @@ it.each([
   ["a voter", "20.2.4", () => voterData("3.5.16")],
   ["a voter with a newer Ceph release installed", "21.2.0", () => voterData("3.5.16")],
   ["a voter whose data names no version", "20.2.4", () => voterData("")],
+  ["a voter whose record of the version is unreadable", "20.2.4", () => put("state/etcd/started/file", "")],
   ["a member that is not a voter", "20.2.4", () => undefined],
   [
     "a voter of a cluster without Ceph",

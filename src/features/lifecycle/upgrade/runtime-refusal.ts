@@ -11,7 +11,7 @@ interface RefusedOn {
 }
 
 const restartAdvice =
-  "Restart microcephd on every member. The restart runs the intermediate version, and a second restart activates the installed version.";
+  "That member runs the required intermediate version now. Once every member does, restart microcephd on each of them to activate the installed version.";
 
 function adviceOf({ snap, refusal }: RefusedOn): Text {
   if (refusal.needsOnlyRestart) return say`${restartAdvice}`;
