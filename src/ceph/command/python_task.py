@@ -21,11 +21,11 @@ def connect_foreign(access: dict[str, str]) -> Any:
     return connect(options, access["client"], "/dev/null")
 
 
-def run(work: Callable[[Any, dict[str, Any]], Any]) -> NoReturn:
+def run(work: Callable[[Any, dict[str, Any]], Any], **options: str) -> NoReturn:
     """Calls `work` with this cluster's administrator connection and the request, prints the result, and exits."""
     try:
         request = json.load(sys.stdin)
-        result = work(connect({"keyring": request["keyring"]}, "admin", request["conf"]), request)
+        result = work(connect({**options, "keyring": request["keyring"]}, "admin", request["conf"]), request)
     except Exception as error:
         print(error, file=sys.stderr, flush=True)
         os._exit(1)

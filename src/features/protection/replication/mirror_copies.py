@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
+import admin_mount
 import cephfs
 import python_task
 from mirror_destination import Destination, is_directory, snapshots_of, status_of
@@ -164,4 +165,4 @@ def work(cluster: Any, request: dict[str, Any]) -> Any:
 
 
 def main() -> NoReturn:
-    python_task.run(work)
+    python_task.run(work, client_metadata=admin_mount.LABEL)

@@ -12,7 +12,6 @@ import python_task
 @contextmanager
 def mounted(cluster: Any, name: str) -> Iterator[Any]:
     client = cephfs.LibCephFS(rados_inst=cluster)
-    client.conf_set("client_metadata", admin_mount.LABEL)
     client.mount(filesystem_name=name)
     try:
         yield client
@@ -57,4 +56,5 @@ def work(cluster: Any, request: dict[str, Any]) -> Any:
 
 
 def main() -> NoReturn:
-    python_task.run(work)
+    # Ceph refuses to change this option once the connection exists.
+    python_task.run(work, client_metadata=admin_mount.LABEL)
