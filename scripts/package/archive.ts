@@ -1,15 +1,29 @@
-import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { mirrorOf } from "./debian-mirror.ts";
 import { run } from "./run.ts";
 
-/** The Debian release that has Ceph 20. */
-export const runtimeSuite = "forky";
-const keyring = "/usr/share/keyrings/debian-archive-keyring.gpg";
+const keyringPath = "usr/share/keyrings/debian-archive-keyring.gpg";
 
 /** A Debian release, for this machine's architecture unless another one is named. */
 export interface DebianSource {
   readonly suite: string;
   readonly architecture?: string;
+  /** Further suites with their apt priorities. `suite` has priority 500. The archive works without these suites. */
+  readonly otherSuites?: Readonly<Record<string, number>>;
+}
+
+/** A version of a package, and a suite that has it. */
+export interface Offer {
+  readonly version: string;
+  readonly suite: string;
+}
+
+/** When Debian published the package lists of a suite, and until when Debian declares them current. */
+export interface SuiteDates {
+  readonly suite: string;
+  readonly published: Date;
+  readonly validUntil: Date | null;
 }
 
 /**
@@ -18,45 +32,99 @@ export interface DebianSource {
  */
 export class Archive {
   readonly #folder: string;
-  readonly #sources: readonly string[];
+  readonly #source: DebianSource | null;
+  readonly #options: readonly string[];
 
   /** @param source "machine" uses this machine's own apt sources */
   constructor(folder: string, source: "machine" | DebianSource) {
     this.#folder = folder;
-    for (const name of ["lists/partial", "debs/partial"]) mkdirSync(join(folder, name), { recursive: true });
+    for (const name of ["lists/partial", "debs/partial", "empty"]) {
+      mkdirSync(join(folder, name), { recursive: true });
+    }
     writeFileSync(join(folder, "no-packages"), "");
     if (source === "machine") {
-      this.#sources = [];
+      this.#source = null;
+      this.#options = [];
       return;
     }
-    const { suite, architecture } = source;
-    const line = `deb [signed-by=${keyring} check-valid-until=no] ${debianArchive()} ${suite} main\n`;
-    writeFileSync(join(folder, "sources.list"), line);
-    this.#sources = [
+    this.#source = source;
+    const { suite, architecture, otherSuites = {} } = source;
+    // An expired archive must not stop a build. The caller reports the age, which `dates` returns.
+    const flags = `signed-by=${debianKeyring(join(folder, "keyring"))} check-valid-until=no`;
+    const [mirror, security] = [mirrorOf("debian"), mirrorOf("debian-security")];
+    const lines = [suite, ...Object.keys(otherSuites)].map(
+      (name) => `deb [${flags}] ${name.endsWith("-security") ? security : mirror} ${name} main\n`,
+    );
+    writeIfChanged(join(folder, "sources.list"), lines.join(""));
+    this.prefer(new Map());
+    this.#options = [
       `Dir::Etc::sourcelist=${folder}/sources.list`,
       "Dir::Etc::sourceparts=-",
+      `Dir::Etc::preferences=${folder}/preferences`,
+      `Dir::Etc::preferencesparts=${folder}/empty`,
       "APT::Default-Release=",
+      "Acquire::Languages=none",
       ...(architecture === undefined
         ? []
         : [`APT::Architecture=${architecture}`, `APT::Architectures=${architecture}`]),
     ];
   }
 
-  /** Download the current package lists. */
+  /** Download the current package lists. If that fails, the lists of an earlier download remain in use. */
   update(): void {
-    this.#apt("update", "-qq");
+    try {
+      this.#apt("apt-get", "update", "-qq");
+    } catch (error) {
+      // apt has printed the cause.
+      if (!this.dates().some(({ suite }) => suite === this.#source?.suite)) throw error;
+    }
   }
 
-  /** When Debian published the package lists, as YYYYMMDDHHMM in UTC. */
-  publishedAt(): string {
-    const [release = ""] = globSync(join(this.#folder, "lists", "*Release"));
-    const date = /^Date: (.+)$/m.exec(readFileSync(release, "utf8"))?.[1] ?? "";
-    return new Date(date).toISOString().replace(/\D/g, "").slice(0, 12);
+  /** The dates of each suite whose lists have been downloaded. */
+  dates(): SuiteDates[] {
+    const suites =
+      this.#source === null ? [] : [this.#source.suite, ...Object.keys(this.#source.otherSuites ?? {})];
+    return suites.flatMap((suite) =>
+      globSync(join(this.#folder, "lists", `*_dists_${suite}_*Release`))
+        .slice(0, 1)
+        .map((path) => {
+          const text = readFileSync(path, "utf8");
+          const field = (name: string): string | undefined =>
+            new RegExp(`^${name}: (.+)$`, "m").exec(text)?.[1];
+          const until = field("Valid-Until");
+          const validUntil = until === undefined ? null : new Date(until);
+          return { suite, published: new Date(field("Date") ?? ""), validUntil };
+        }),
+    );
+  }
+
+  /** The available versions of each of these packages, newest first. */
+  offers(packages: readonly string[]): Map<string, Offer[]> {
+    const offers = new Map(packages.map((name): [string, Offer[]] => [name, []]));
+    const table = this.#apt("apt-cache", "madison", ...packages);
+    const rows = /^ *([^\s:]+)\S* \| +(\S+) \| \S+ (\S+)\/main .*Packages$/gm;
+    for (const [, name = "", version = "", suite = ""] of table.matchAll(rows)) {
+      offers.get(name)?.push({ version, suite });
+    }
+    return offers;
+  }
+
+  /** Take the binary packages of each of these source packages from the given suite. Replaces earlier preferences. */
+  prefer(suiteBySource: ReadonlyMap<string, string>): void {
+    const pin = (packages: string, suite: string, priority: number): string =>
+      `Package: ${packages}\nPin: release n=${suite}\nPin-Priority: ${priority}\n\n`;
+    const pins = [
+      ...[...suiteBySource].map(([source, suite]) => pin(`src:${source}`, suite, 990)),
+      ...Object.entries(this.#source?.otherSuites ?? {}).map(([suite, priority]) =>
+        pin("*", suite, priority),
+      ),
+    ];
+    writeFileSync(join(this.#folder, "preferences"), pins.join(""));
   }
 
   /** The sorted file names, such as `ceph-mon_20.2.4+ds-2_amd64.deb`, of these packages and all their dependencies. */
   closure(packages: readonly string[]): string[] {
-    const simulation = this.#apt("install", "-qq", "-s", ...packages);
+    const simulation = this.#apt("apt-get", "install", "-qq", "-s", ...packages);
     return [...simulation.matchAll(/^Inst ([^\s:]+)\S* \((\S+) .*\[(\S+)\]\)/gm)]
       .map(
         ([, name, version = "", architecture]) =>
@@ -67,7 +135,7 @@ export class Archive {
 
   /** Download these packages and all their dependencies. */
   fetch(packages: readonly string[]): void {
-    this.#apt("install", "-qq", "-y", "--download-only", ...packages);
+    this.#apt("apt-get", "install", "-qq", "-y", "--download-only", ...packages);
   }
 
   /** The path of a downloaded file that `closure` named. */
@@ -81,10 +149,10 @@ export class Archive {
     for (const file of files) run("dpkg-deb", ["-x", this.path(file), target]);
   }
 
-  #apt(verb: string, ...args: readonly string[]): string {
+  #apt(program: "apt-get" | "apt-cache", ...args: readonly string[]): string {
     const folder = this.#folder;
     const options = [
-      ...this.#sources,
+      ...this.#options,
       `Dir::State::lists=${folder}/lists`,
       `Dir::State::status=${folder}/no-packages`,
       `Dir::State::extended_states=${folder}/extended-states`,
@@ -96,19 +164,27 @@ export class Archive {
       "APT::Install-Suggests=false",
       "APT::Sandbox::User=root",
     ];
-    return run("apt-get", [...options.flatMap((option) => ["-o", option]), verb, ...args]);
+    return run(program, [...options.flatMap((option) => ["-o", option]), ...args], { LC_ALL: "C" });
   }
 }
 
 /** The Debian mirror that this machine uses. */
 export function debianArchive(): string {
-  const format = ["--no-release-info", "--format", "$(REPO_URI)"];
-  const uris = run("apt-get", ["indextargets", ...format, "Created-By: Packages"]).split("\n");
-  const found = uris.find((uri) => /\/debian\/$/.test(uri));
-  if (found === undefined) {
-    throw new Error(
-      "The Ceph runtime is built from Debian's packages, but apt has no Debian source. Build on Debian, or in the lab's tree: sh scripts/lab/in-tree.sh sh scripts/package.sh",
-    );
-  }
-  return found;
+  return mirrorOf("debian");
+}
+
+/** The path of Debian's archive keys. Ubuntu does not install them, but its own signed archive has them. */
+function debianKeyring(directory: string): string {
+  if (existsSync(`/${keyringPath}`)) return `/${keyringPath}`;
+  const archive = new Archive(directory, "machine");
+  const packages = ["debian-archive-keyring"];
+  archive.update();
+  archive.fetch(packages);
+  archive.unpack(archive.closure(packages), join(directory, "files"));
+  return join(directory, "files", keyringPath);
+}
+
+/** apt rebuilds its cache of the package lists, which takes seconds, whenever its list of sources has a new time. */
+function writeIfChanged(path: string, text: string): void {
+  if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
 }

@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { runtimeSuite } from "./archive.ts";
-import type { RuntimePackage } from "./runtime/build.ts";
+import type { RuntimePackage } from "./runtime/inventory.ts";
+import { runtimeRelease, runtimeSuite } from "./runtime/versions.ts";
 
 const names = z.record(z.string(), z.string()).default({});
 const lockfile = z.object({
@@ -102,7 +102,7 @@ export function sbom(
         ...{ version: product.version, licenses: [{ license: { id: "Apache-2.0" } }] },
       },
     },
-    components: [...components, ...debianPackages.map(debianComponent)],
+    components: [...components, ...debianComponents(debianPackages)],
   };
   // The number of a document follows from what it says, so that two builds are the same.
   const hex = createHash("sha256").update(JSON.stringify(body)).digest("hex");
@@ -110,7 +110,16 @@ export function sbom(
   return `${JSON.stringify({ ...body, serialNumber: `urn:uuid:${uuid}` }, null, 2)}\n`;
 }
 
-/** Vulnerability scanners match Debian packages by the `upstream` and `distro` qualifiers of the package URL. */
+/** Trivy ignores Debian packages unless the list also names their operating system. */
+function debianComponents(packages: readonly RuntimePackage[]): object[] {
+  const system = { type: "operating-system", "bom-ref": "debian", name: "debian", version: runtimeRelease };
+  return packages.length === 0 ? [] : [system, ...packages.map(debianComponent)];
+}
+
+/**
+ * Debian lists vulnerabilities by source package. Grype reads the source package from the `upstream` qualifier of the
+ * package URL, and Trivy from its own properties.
+ */
 function debianComponent({
   name,
   version,
@@ -129,6 +138,10 @@ function debianComponent({
     version,
     purl,
     hashes: [{ alg: "SHA-256", content: sha256 }],
+    properties: [
+      { name: "aquasecurity:trivy:SrcName", value: source },
+      { name: "aquasecurity:trivy:SrcVersion", value: sourceVersion },
+    ],
   };
 }
 

@@ -4,32 +4,23 @@ import { createHash } from "node:crypto";
 import { existsSync, globSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type RuntimeManifest, runtimesDirectory } from "../../../src/process/runtime.ts";
-import { Archive, runtimeSuite } from "../archive.ts";
+import { Archive } from "../archive.ts";
 import { run } from "../run.ts";
 import { hostTools, isRuntimeFile, runtimePackages, runtimePrograms, unusedPaths } from "./contents.ts";
 import { readElves } from "./elf.ts";
+import { describePackage, type RuntimePackage, securityFixes } from "./inventory.ts";
 import { writeLaunchers } from "./launchers.ts";
 import { normalize, relocate } from "./relocate.ts";
 import { buildTools, type RunTool } from "./tools.ts";
 import { unresolved } from "./unresolved.ts";
-
-/** A Debian package in the runtime. */
-export interface RuntimePackage {
-  readonly name: string;
-  readonly version: string;
-  readonly architecture: string;
-  /** The source package, by which Debian's security tracker lists vulnerabilities. */
-  readonly source: string;
-  readonly sourceVersion: string;
-  readonly sha256: string;
-}
+import { archiveAge, chooseVersions, otherSuites, runtimeSuite, untestedVersions } from "./versions.ts";
 
 export interface Runtime {
   /** The built tree. It runs only after it has been copied or mounted to `manifest.prefix`. */
   readonly tree: string;
   readonly manifest: RuntimeManifest;
   readonly packages: readonly RuntimePackage[];
-  /** When Debian published the archive that it was built from, as YYYYMMDDHHMM. */
+  /** When Debian published the newest of the suites that the build consulted, as YYYYMMDDHHMM. */
   readonly date: string;
   readonly runTool: RunTool;
 }
@@ -42,14 +33,21 @@ export function machineArchitecture(): string {
 export function buildRuntime(checkout: string, architecture: string): Runtime {
   const cache = process.env.MICROCEPH_RUNTIME_CACHE ?? join(checkout, "dist", "runtime");
   const openArchive = (of: string): Archive => {
-    const archive = new Archive(join(cache, of, "archive"), { suite: runtimeSuite, architecture: of });
+    const archive = new Archive(join(cache, of, "archive"), {
+      suite: runtimeSuite,
+      architecture: of,
+      otherSuites,
+    });
     archive.update();
     return archive;
   };
   const archive = openArchive(architecture);
   const native = architecture === machineArchitecture() ? archive : openArchive(machineArchitecture());
   const runTool = buildTools(native, join(cache, "tools"));
-  const files = archive.closure(runtimePackages(architecture)).filter(isRuntimeFile);
+  const dates = archive.dates();
+  const choice = chooseVersions(archive, runtimePackages(architecture));
+  for (const line of [...archiveAge(dates, new Date()), ...choice.report]) console.error(`package: ${line}`);
+  const files = choice.files.filter(isRuntimeFile);
   const manifest = manifestOf(files);
   const tree = join(cache, architecture, basename(manifest.prefix));
   if (!existsSync(tree)) {
@@ -60,16 +58,19 @@ export function buildRuntime(checkout: string, architecture: string): Runtime {
       rmSync(join(cache, architecture, stale), { recursive: true });
     }
     const work = `${tree}.new`;
-    archive.fetch(runtimePackages(architecture));
     archive.unpack(files, work);
-    assemble(work, manifest.prefix, runTool);
     const packages = files.map((file) => describePackage(archive.path(file)));
+    // `assemble` deletes the changelogs.
+    writeFileSync(join(work, "security-fixes.json"), `${JSON.stringify(securityFixes(work, packages))}\n`);
+    assemble(work, manifest.prefix, runTool);
     writeFileSync(join(work, "packages.json"), `${JSON.stringify(packages, null, 2)}\n`);
     writeFileSync(join(work, "manifest.json"), `${JSON.stringify(manifest)}\n`);
     renameSync(work, tree);
   }
   const packages = JSON.parse(readFileSync(join(tree, "packages.json"), "utf8")) as RuntimePackage[];
-  return { tree, manifest, runTool, packages, date: archive.publishedAt() };
+  for (const line of untestedVersions(packages)) console.error(`package: ${line}`);
+  const newest = new Date(Math.max(...dates.map(({ published }) => published.getTime())));
+  return { tree, manifest, runTool, packages, date: newest.toISOString().replace(/\D/g, "").slice(0, 12) };
 }
 
 /** The prefix depends on every package and on the build's own code, so two different runtimes never share one. */
@@ -78,7 +79,7 @@ function manifestOf(files: readonly string[]): RuntimeManifest {
     const version = /_(?:\d+%3a)?(\d+\.\d+\.\d+)/.exec(
       files.find((file) => file.startsWith(`${name}_`)) ?? "",
     )?.[1];
-    if (version === undefined) throw new Error(`Debian ${runtimeSuite} has no package ${name}`);
+    if (version === undefined) throw new Error(`Debian has no package ${name}`);
     return version;
   };
   const hash = createHash("sha256").update(files.join());
@@ -114,18 +115,6 @@ function assemble(tree: string, prefix: string, runTool: RunTool): void {
   const modules = globSync(["usr/lib/python3*", "usr/share/ceph/mgr"], { cwd: tree }).sort();
   const options = ["-q", "--invalidation-mode", "unchecked-hash", "-s", tree, "-p", prefix];
   runTool("python3", ["-m", "compileall", ...options, ...modules.map((path) => join(tree, path))]);
-}
-
-function describePackage(path: string): RuntimePackage {
-  const fields = ["Package", "Version", "Architecture", "source:Package", "source:Version"];
-  const format = `--showformat=${fields.map((field) => `\${${field}}`).join(" ")}`;
-  const [name = "", version = "", architecture = "", source = "", sourceVersion = ""] = run("dpkg-deb", [
-    "-W",
-    format,
-    path,
-  ]).split(" ");
-  const sha256 = createHash("sha256").update(readFileSync(path)).digest("hex");
-  return { name, version, architecture, source, sourceVersion, sha256 };
 }
 
 if (import.meta.main) {

@@ -18,7 +18,7 @@ export const fusePrograms: readonly string[] = ["ceph-fuse", "mount.fuse.ceph"];
 
 /** Dependencies that only maintainer scripts, system services or ceph-volume use. */
 const unusedPackages = `
-  adduser base-passwd binutils.* ca-certificates ceph-volume cron.* dbus.* debconf debianutils dmeventd dmidecode
+  adduser base-files base-passwd binutils.* ca-certificates ceph-volume cron.* dbus.* debconf debianutils dmeventd dmidecode
   e2fsprogs gdisk hdparm init-system-helpers keyutils libbinutils libc-gconv-modules-extra libcap2-bin libctf.*
   libdebconfclient0 libdevmapper-event.* libext2fs.* libgprofng.* libjs-sphinxdoc liblvm2cmd.* libpam-modules.*
   libpam-runtime libparted.* libsemanage.* libsframe.* libsnmp-base libss2 libsystemd-shared libtext-.*-perl

@@ -1,7 +1,7 @@
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { buildPath, programs } from "../programs.ts";
-import type { RuntimePackage } from "../runtime/build.ts";
+import type { RuntimePackage } from "../runtime/inventory.ts";
 import { bundledPackages, licenceTexts, sbom } from "../sbom.ts";
 import { buildVersion } from "../version.ts";
 

@@ -1,0 +1,74 @@
+import { expect, it } from "vitest";
+import { chooseMirror } from "../../../scripts/package/debian-mirror.ts";
+import { archiveAge, chooseVersions, otherSuites } from "../../../scripts/package/runtime/versions.ts";
+import { sbom } from "../../../scripts/package/sbom.ts";
+
+/** Debian's archive cannot be made to lose a version, so this stands in for it. Its "files" are the chosen suites. */
+function archiveWith(offers: Record<string, string[]>, vanished = "") {
+  let preferred: string[] = [];
+  const parse = (offer: string) => ({ version: offer.split(" ")[0], suite: offer.split(" ")[1] });
+  return {
+    offers: () => new Map(Object.entries(offers).map(([name, list]) => [name, list.map(parse)])),
+    prefer: (suites) => {
+      preferred = [...suites].map((pair) => pair.join(" "));
+    },
+    closure: () => preferred,
+    fetch: () => {
+      if (preferred.includes(vanished)) throw new Error("404");
+    },
+  };
+}
+
+const offers = {
+  "ceph-mon": ["20.2.4-2 sid", "18.2.7-1 trixie"],
+  "etcd-server": ["3.50.1-1 forky"],
+  samba: ["2:4.25.4-1~bpo13+1 trixie-backports", "2:4.25.1-1 sid", "2:4.25.1-1 forky"],
+  "nfs-ganesha": ["15.2-3 forky", "9.14-1~bpo13+1 trixie-backports"],
+};
+
+it("takes the newest version of each tested series from whichever suite has it", () => {
+  const { files } = chooseVersions(archiveWith(offers), []);
+  expect(files).toEqual(["ceph sid", "samba trixie-backports", "nfs-ganesha trixie-backports"]);
+});
+
+it("takes the next version of one that has vanished, and warns about its fixes", () => {
+  const { files, report } = chooseVersions(archiveWith(offers, "samba trixie-backports"), []);
+  expect(files).toEqual(["ceph sid", "samba forky", "nfs-ganesha trixie-backports"]);
+  expect(report.filter((line) => line.startsWith("warning"))).toEqual([
+    expect.stringContaining("samba 2:4.25.4"),
+  ]);
+});
+
+it("states the archive's age, and warns only if a suite has expired or is missing", () => {
+  const dates = ["forky", ...Object.keys(otherSuites)].map((suite) => ({
+    ...{
+      suite,
+      published: new Date("2026-10-30"),
+      validUntil: suite === "forky" ? new Date("2026-11-06") : null,
+    },
+  }));
+  expect(archiveAge(dates, new Date("2026-11-01"))).toEqual([
+    expect.stringContaining("2026-10-30, 2 days ago"),
+  ]);
+  expect(archiveAge(dates.slice(0, -1), new Date("2026-12-30")).slice(1)).toEqual([
+    expect.stringContaining("forky (2026-10-30) have expired"),
+    expect.stringContaining("sid could not be downloaded"),
+  ]);
+});
+
+it("uses the machine's Debian mirror, and Debian's own address on Ubuntu", () => {
+  const vendor = "https://vendor.example/linux/debian/";
+  expect(chooseMirror([vendor, "http://mirror.example/debian/"], "debian")).toBe(
+    "http://mirror.example/debian/",
+  );
+  expect(chooseMirror(["http://mirror.example/ubuntu/", vendor], "debian")).toBe(
+    "http://deb.debian.org/debian/",
+  );
+});
+
+it("names the operating system and the source packages in the SBOM, as Trivy requires", () => {
+  const library = { name: "libssl3t64", version: "3.6-1+b1", source: "openssl", sourceVersion: "3.6-1" };
+  const [system, component] = JSON.parse(sbom([], { version: "1", at: "" }, [library])).components;
+  expect(system).toMatchObject({ type: "operating-system", name: "debian", version: "14" });
+  expect(component.properties).toContainEqual({ name: "aquasecurity:trivy:SrcName", value: "openssl" });
+});
