@@ -56,6 +56,9 @@ jobs:
     needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    permissions:
+      actions: read
+      contents: read
     steps:
       - uses: actions/checkout@v4
         with:
@@ -64,10 +67,27 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: sudo env "PATH=$PATH" npm run package
+      # The release verifies this copy's signatures before it uses the copy.
+      - name: Download the previous repository
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh run download --name repository --dir dist/repository || echo "::warning::No earlier repository was found, so this release starts a new one."
+      - name: Build and sign
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+        run: |
+          sudo env "PATH=$PATH" npm run package -- --all
+          (umask 077 && printenv RELEASE_KEY >"$RUNNER_TEMP/release-key.asc")
+          sudo env "PATH=$PATH" npm run release -- --key "$RUNNER_TEMP/release-key.asc" dist/packages/*.deb
+          rm "$RUNNER_TEMP/release-key.asc"
       - run: sudo env "PATH=$PATH" npm run package -- snap
       - uses: actions/upload-artifact@v4
         with:
           name: packages
           path: dist/packages
+          if-no-files-found: error
+      - uses: actions/upload-artifact@v4
+        with:
+          name: repository
+          path: dist/repository
           if-no-files-found: error

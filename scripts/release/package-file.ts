@@ -1,0 +1,66 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type RuntimeManifest, runtimesDirectory } from "../../src/process/runtime.ts";
+import type { RuntimePackage, SecurityFixes } from "../package/runtime/inventory.ts";
+import { ReleaseError } from "./release-error.ts";
+
+/** What a release needs to know about a built Debian package. */
+export interface PackageFile {
+  readonly path: string;
+  readonly version: string;
+  readonly architecture: string;
+  /** The package's control file. */
+  readonly control: string;
+  readonly size: number;
+  readonly sha256: string;
+  readonly manifest: RuntimeManifest;
+  readonly bundled: readonly RuntimePackage[];
+  readonly fixes: SecurityFixes;
+}
+
+export function sha256Of(content: string | Buffer): string {
+  return createHash("sha256").update(content).digest("hex");
+}
+
+/** Whether dpkg orders `version` before `other`. */
+export function isEarlier(version: string, other: string): boolean {
+  return spawnSync("dpkg", ["--compare-versions", version, "lt", other]).status === 0;
+}
+
+/** Read a self-contained package. Throws PACKAGE_INVALID. */
+export function readPackage(path: string): PackageFile {
+  const work = mkdtempSync(join(tmpdir(), "microceph-release-"));
+  try {
+    const control = execFileSync("dpkg-deb", ["--field", path], { encoding: "utf8" }).trim();
+    const field = (name: string): string => new RegExp(`^${name}: (.+)$`, "m").exec(control)?.[1] ?? "";
+    const runtime = `.${runtimesDirectory}/packaged`;
+    const records = ["manifest", "packages", "security-fixes"].map((name) => `${runtime}/${name}.json`);
+    const script = 'deb=$1; shift; dpkg-deb --fsys-tarfile "$deb" | tar -x "$@"';
+    execFileSync("sh", ["-c", script, "sh", path, "-C", work, ...records], { stdio: "pipe" });
+    const [manifest, bundled, fixes] = records.map((name) =>
+      JSON.parse(readFileSync(join(work, name), "utf8")),
+    );
+    const content = readFileSync(path);
+    const identity = { version: field("Version"), architecture: field("Architecture") };
+    return {
+      path,
+      ...identity,
+      control,
+      size: content.length,
+      sha256: sha256Of(content),
+      manifest,
+      bundled,
+      fixes,
+    };
+  } catch {
+    throw new ReleaseError(
+      "PACKAGE_INVALID",
+      `${path} is not a self-contained package of MicroCeph Mesh that lists its security fixes. To build one, run: npm run package`,
+    );
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+}

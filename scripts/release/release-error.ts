@@ -1,0 +1,22 @@
+/** The exit codes are the product's: 1 failed, 2 usage, 3 not ready or missing, 4 refused for safety. */
+const exitCodes = {
+  PROGRAM_FAILED: 1,
+  USAGE: 2,
+  PACKAGE_INVALID: 2,
+  KEY_INVALID: 3,
+  CHANNEL_EMPTY: 3,
+  REPOSITORY_UNVERIFIED: 4,
+  VERSION_REFUSED: 4,
+} as const;
+
+/** Why a release was refused or failed, with a stable code. */
+export class ReleaseError extends Error {
+  readonly code: keyof typeof exitCodes;
+  readonly exitCode: number;
+
+  constructor(code: keyof typeof exitCodes, message: string) {
+    super(message);
+    this.code = code;
+    this.exitCode = exitCodes[code];
+  }
+}

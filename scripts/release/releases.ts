@@ -1,0 +1,105 @@
+// The list of a channel's releases, which is stored as `releases.json`, and the texts that are derived from it.
+import type { SecurityFixes } from "../package/runtime/inventory.ts";
+import type { PackageFile } from "./package-file.ts";
+
+export interface ReleasedPackage {
+  readonly architecture: string;
+  /** The path in the repository. */
+  readonly file: string;
+  readonly size: number;
+  readonly sha256: string;
+  readonly control: string;
+  /** The bundled source packages, as `NAME=VERSION`. */
+  readonly sources: readonly string[];
+  readonly knownFixes: SecurityFixes;
+  /** The fixes that the channel's previous package of this architecture lacked; null if there was no such package. */
+  readonly newFixes: SecurityFixes | null;
+}
+
+export interface Release {
+  readonly version: string;
+  readonly ceph: string;
+  readonly etcd: string;
+  readonly packages: readonly ReleasedPackage[];
+}
+
+/** The number of recent releases that a channel keeps, so that an owner can go back. */
+const recentCount = 3;
+
+/** Describe packages of one version. */
+export function releaseOf(files: readonly [PackageFile, ...PackageFile[]]): Release {
+  const [{ version, manifest }] = files;
+  const packages = files.map(({ architecture, size, sha256, control, bundled, fixes }) => {
+    const sources = bundled.flatMap((one) => [`${one.source}=${one.sourceVersion}`, ...one.builtUsing]);
+    // Some web servers read a plus sign in a path as a space.
+    const file = `pool/microceph-mesh_${version.replace(/[+~:]/g, "-")}_${architecture}.deb`;
+    const contents = { sources: [...new Set(sources)].sort(), knownFixes: fixes, newFixes: null };
+    return { architecture, file, size, sha256, control, ...contents };
+  });
+  return { version, ceph: manifest.ceph, etcd: manifest.etcd, packages };
+}
+
+/**
+ * A channel's releases, newest first, after `release` has been added. Besides the recent releases, the channel keeps
+ * the last release with each Ceph release and etcd minor version, because an upgrade cannot skip those.
+ */
+export function withRelease(earlier: readonly Release[], release: Release): Release[] {
+  const packages = release.packages.map((one) => {
+    const previous = earlier
+      .flatMap(({ packages }) => packages)
+      .find((old) => old.architecture === one.architecture);
+    return {
+      ...one,
+      newFixes: previous === undefined ? null : addedFixes(previous.knownFixes, one.knownFixes),
+    };
+  });
+  const all = [{ ...release, packages }, ...earlier];
+  const step = ({ ceph, etcd }: Release): string => `${ceph.split(".")[0]} ${etcd.split(".", 2).join(".")}`;
+  return all.filter(
+    (one, index) => index < recentCount || all.find((other) => step(other) === step(one)) === one,
+  );
+}
+
+/** A source package that was not bundled before fixes nothing. */
+function addedFixes(before: SecurityFixes, after: SecurityFixes): SecurityFixes {
+  return Object.fromEntries(
+    Object.entries(after).flatMap(([source, ids]) => {
+      const added = ids.filter((id) => before[source]?.includes(id) === false);
+      return added.length === 0 ? [] : [[source, added]];
+    }),
+  );
+}
+
+/** apt's `Packages` file for one architecture. */
+export function packagesIndex(releases: readonly Release[], architecture: string): string {
+  return releases
+    .flatMap(({ packages }) => packages.filter((one) => one.architecture === architecture))
+    .map(
+      ({ control, file, size, sha256 }) =>
+        `${control}\nFilename: ${file}\nSize: ${size}\nSHA256: ${sha256}\n\n`,
+    )
+    .join("");
+}
+
+/** The security fixes and the source packages of each release, for people to read. */
+export function releaseNotes(channel: string, releases: readonly Release[]): string {
+  const sections = releases.flatMap(({ version, ceph, etcd, packages }) =>
+    packages.flatMap(({ architecture, newFixes, sources }) => [
+      `## ${version} for ${architecture}\nThis package contains Ceph ${ceph} and etcd ${etcd}.`,
+      `### Security fixes since the previous release\n${describeFixes(newFixes)}`,
+      `### Source packages\n${sources.map((source) => `- ${source.replace("=", " ")}`).join("\n")}`,
+    ]),
+  );
+  const introduction = [
+    `# MicroCeph Mesh, channel ${channel}`,
+    "The security fixes are the CVE IDs that are new in Debian's changelogs of the bundled packages.",
+    "Debian keeps the source packages at https://snapshot.debian.org/package/.",
+  ];
+  return `${[introduction.join("\n"), ...sections].join("\n\n")}\n`;
+}
+
+function describeFixes(fixes: SecurityFixes | null): string {
+  if (fixes === null) return "This is the channel's first release for this architecture.";
+  const lines = Object.entries(fixes).map(([source, ids]) => `- ${source}: ${ids.join(", ")}`);
+  return lines.length === 0 ? "Debian's changelogs name none." : lines.join("\n");
+}

@@ -1,0 +1,159 @@
+import { existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { architectures } from "../package/architectures.ts";
+import { isEarlier, type PackageFile, sha256Of } from "./package-file.ts";
+import { ReleaseError } from "./release-error.ts";
+import { packagesIndex, type Release, releaseNotes, releaseOf, withRelease } from "./releases.ts";
+import type { SigningKey } from "./signing-key.ts";
+
+/** The channels, in the order in which a release passes through them. */
+export const channels = ["edge", "candidate", "stable"] as const;
+export type Channel = (typeof channels)[number];
+
+const listName = "releases.json";
+
+/**
+ * An apt repository with one suite for each channel, and one pool of packages for all of them.
+ *
+ * A channel's `InRelease` is its only mutable state. It names every other file by its hash and is replaced last, so
+ * neither a client nor a repeated command sees half of a release.
+ */
+export class Repository {
+  readonly #directory: string;
+  readonly #key: SigningKey;
+  readonly #releases: Map<Channel, readonly Release[]>;
+
+  /** Throws REPOSITORY_UNVERIFIED, because a new signature must never cover what somebody else has changed. */
+  constructor(directory: string, key: SigningKey) {
+    this.#directory = directory;
+    this.#key = key;
+    this.#releases = new Map(channels.map((channel) => [channel, this.#read(channel)]));
+  }
+
+  /** The version of a channel's newest release. */
+  newest(channel: Channel): string | undefined {
+    return this.#releases.get(channel)?.[0]?.version;
+  }
+
+  /** Publish the packages of one version in `edge`. */
+  add(files: readonly PackageFile[]): void {
+    const [first, ...others] = files;
+    const isOneRelease =
+      others.every(({ version }) => version === first?.version) &&
+      new Set(files.map(({ architecture }) => architecture)).size === files.length;
+    if (first === undefined || !isOneRelease) {
+      throw new ReleaseError(
+        "PACKAGE_INVALID",
+        "The packages of a release must have the same version and different architectures. Build them together: npm run release -- --all",
+      );
+    }
+    const release = releaseOf([first, ...others]);
+    const releases = this.#extended("edge", release);
+    for (const [index, { file }] of release.packages.entries()) {
+      this.#write(file, readFileSync(files[index]?.path ?? ""));
+    }
+    this.#publish("edge", releases);
+  }
+
+  /** Publish the newest release of one channel in another. Both then name the same files. */
+  promote(from: Channel, to: Channel): void {
+    const [release] = this.#releases.get(from) ?? [];
+    if (release === undefined) {
+      const command = `npm run release${from === "edge" ? "" : ` -- --promote ${from}`}`;
+      throw new ReleaseError(
+        "CHANNEL_EMPTY",
+        `The channel ${from} has no release to promote. Run: ${command}`,
+      );
+    }
+    for (const { file, sha256 } of release.packages) this.#readVerified(file, sha256);
+    this.#publish(to, this.#extended(to, release));
+  }
+
+  #extended(channel: Channel, release: Release): readonly Release[] {
+    const releases = this.#releases.get(channel) ?? [];
+    const [newest] = releases;
+    if (newest === undefined || isEarlier(newest.version, release.version))
+      return withRelease(releases, release);
+    const hashes = ({ packages }: Release): string => String(packages.map(({ sha256 }) => sha256).sort());
+    if (hashes(newest) === hashes(release)) return releases;
+    throw new ReleaseError(
+      "VERSION_REFUSED",
+      `${release.version} is not newer than ${newest.version}, which ${channel} already has with other packages. A published version never changes. Commit your changes, and run the release again.`,
+    );
+  }
+
+  #read(channel: Channel): readonly Release[] {
+    const path = join(this.#directory, "dists", channel, "InRelease");
+    if (!existsSync(path)) return [];
+    const hash = new RegExp(`^ (\\w+) \\d+ ${listName}$`, "m").exec(this.#key.verify(path) ?? "")?.[1];
+    if (hash === undefined) {
+      throw new ReleaseError(
+        "REPOSITORY_UNVERIFIED",
+        `${path} was changed, or was signed with another key. Name the repository's key with --key FILE, or restore the repository from a copy.`,
+      );
+    }
+    return JSON.parse(
+      this.#readVerified(`dists/${channel}/by-hash/SHA256/${hash}`, hash).toString(),
+    ) as Release[];
+  }
+
+  #readVerified(file: string, sha256: string): Buffer {
+    const path = join(this.#directory, file);
+    const content = existsSync(path) ? readFileSync(path) : null;
+    if (content !== null && sha256Of(content) === sha256) return content;
+    throw new ReleaseError(
+      "REPOSITORY_UNVERIFIED",
+      `${path} is missing or was changed after it was signed. Restore the repository from a copy.`,
+    );
+  }
+
+  #publish(channel: Channel, releases: readonly Release[]): void {
+    this.#write("microceph-mesh.gpg", this.#key.keyring);
+    this.#writeChannel(channel, releases);
+    this.#releases.set(channel, releases);
+    // A machine can subscribe to a channel before its first release.
+    const missing = channels.filter((name) => !existsSync(join(this.#directory, "dists", name, "InRelease")));
+    for (const name of missing) this.#writeChannel(name, []);
+    const used = [...this.#releases.values()]
+      .flat()
+      .flatMap(({ packages }) => packages.map(({ file }) => file));
+    for (const file of globSync("pool/*", { cwd: this.#directory })) {
+      if (!used.includes(file)) rmSync(join(this.#directory, file));
+    }
+  }
+
+  #writeChannel(channel: Channel, releases: readonly Release[]): void {
+    const base = `dists/${channel}`;
+    const names = architectures.map(({ name }) => name);
+    const indexes = new Map([
+      ...names.map((name) => [`main/binary-${name}/Packages`, packagesIndex(releases, name)] as const),
+      [listName, `${JSON.stringify(releases)}\n`],
+      ["releases.md", releaseNotes(channel, releases)],
+    ]);
+    const path = join(this.#directory, base, "InRelease");
+    const previous = existsSync(path) ? readFileSync(path, "utf8") : "";
+    for (const [name, text] of indexes)
+      this.#write(join(base, dirname(name), "by-hash/SHA256", sha256Of(text)), text);
+    // There is no Valid-Until, because apt would refuse a repository on a USB disk after that date.
+    const lines = [
+      ...["Origin: MicroCeph Mesh", "Label: MicroCeph Mesh", `Suite: ${channel}`, `Codename: ${channel}`],
+      ...[`Date: ${new Date().toUTCString()}`, "Acquire-By-Hash: yes", `Architectures: ${names.join(" ")}`],
+      ...["Components: main", "SHA256:"],
+      ...[...indexes].map(([name, text]) => ` ${sha256Of(text)} ${Buffer.byteLength(text)} ${name}`),
+    ];
+    const signed = this.#key.sign(`${lines.join("\n")}\n`);
+    for (const [name, text] of indexes) this.#write(join(base, name), text);
+    this.#write(`${base}/InRelease`, signed);
+    // A client that has just fetched the previous InRelease still needs the files that it names.
+    for (const file of globSync(join(this.#directory, base, "**/by-hash/SHA256/*"))) {
+      if (!`${previous}${signed}`.includes(file.slice(-64))) rmSync(file);
+    }
+  }
+
+  #write(file: string, content: string | Buffer): void {
+    const path = join(this.#directory, file);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(`${path}.new`, content, { flush: true });
+    renameSync(`${path}.new`, path);
+  }
+}

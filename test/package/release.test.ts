@@ -1,0 +1,110 @@
+// The release command with real GnuPG, dpkg and apt, on small packages of our own.
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  appendFileSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, it } from "vitest";
+import { createKeys } from "../../scripts/release/signing-key.ts";
+
+const work = mkdtempSync(join(tmpdir(), "release-"));
+const repository = join(work, "repository");
+const keys = join(work, ".config/microceph-mesh");
+afterAll(() => rmSync(work, { recursive: true, force: true }));
+
+function release(...args: string[]) {
+  const script = join(import.meta.dirname, "../../scripts/release.ts");
+  const options = { encoding: "utf8", env: { ...process.env, HOME: work } } as const;
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    [script, "--repository", repository, ...args],
+    options,
+  );
+  return `${stdout}${stderr}exit ${status}`;
+}
+
+function makePackage(version: string, samba: string, fixes: string[]) {
+  const tree = mkdtempSync(join(work, "package-"));
+  const runtime = join(tree, "opt/microceph/packaged");
+  for (const directory of [runtime, join(tree, "DEBIAN")])
+    mkdirSync(directory, { recursive: true, mode: 0o755 });
+  const bundled = [{ source: "samba", sourceVersion: samba, builtUsing: ["zlib=1.3"] }];
+  const records = {
+    manifest: { ceph: "20.2.4", etcd: "3.5.30" },
+    packages: bundled,
+    "security-fixes": { samba: fixes },
+  };
+  for (const [name, value] of Object.entries(records))
+    writeFileSync(join(runtime, `${name}.json`), JSON.stringify(value));
+  const control = `Package: microceph-mesh\nVersion: ${version}\nArchitecture: amd64\nMaintainer: a\nDescription: b\n`;
+  writeFileSync(join(tree, "DEBIAN/control"), control);
+  execFileSync("dpkg-deb", ["-Znone", "--build", tree, `${tree}.deb`]);
+  return `${tree}.deb`;
+}
+
+/** The bytes of the package that apt downloads from a channel. */
+function download(channel: string) {
+  const state = mkdtempSync(join(work, "apt-"));
+  mkdirSync(join(state, "lists/partial"), { recursive: true });
+  const source = `deb [signed-by=${repository}/microceph-mesh.gpg] copy:${repository} ${channel} main\n`;
+  writeFileSync(join(state, "sources.list"), source);
+  const settings = [
+    ...[
+      `Dir::Etc::sourcelist=${state}/sources.list`,
+      "Dir::Etc::sourceparts=-",
+      `Dir::State::lists=${state}/lists`,
+    ],
+    ...[
+      `Dir::Cache=${state}`,
+      "Dir::State::status=/dev/null",
+      "APT::Sandbox::User=root",
+      "APT::Architecture=amd64",
+    ],
+  ].flatMap((setting) => ["-o", setting]);
+  for (const command of [["update"], ["download", "microceph-mesh"]]) {
+    execFileSync("apt-get", [...settings, ...command], { cwd: state, stdio: "pipe" });
+  }
+  return readFileSync(globSync(join(state, "*.deb"))[0] ?? "");
+}
+
+const notes = (channel: string) => readFileSync(join(repository, "dists", channel, "releases.md"), "utf8");
+
+it("publishes and promotes the same bytes, lists fixes by channel, and signs nothing that was changed", () => {
+  const first = makePackage("1.0~1+ceph20", "2:4.25.1-1", ["CVE-2026-1111"]);
+  expect(release(first)).toMatch(/created the signing key.*candidate: no release.*exit 0/s);
+  expect(release("--promote", "stable")).toMatch(/--promote candidate \[CHANNEL_EMPTY\]\nexit 3/);
+  expect(release("--promote", "candidate")).toContain("candidate: 1.0~1+ceph20");
+  expect(release(makePackage("1.0~2", "2:4.25.2-1", ["CVE-2026-1111", "CVE-2026-2222"]))).toContain("exit 0");
+
+  const third = makePackage("1.0", "2:4.26.0-1", ["CVE-2026-1111", "CVE-2026-2222", "CVE-2026-3333"]);
+  const spare = ["--key", join(keys, "release-key.spare.asc")];
+  expect(release(...spare, third)).toMatch(/only samba 4.25 has been tested.*exit 0/s);
+  expect(release(third)).toContain("exit 0");
+  expect(download("edge")).toEqual(readFileSync(third));
+  expect(download("candidate")).toEqual(readFileSync(first));
+  expect(release("--promote", "candidate")).toContain("candidate: 1.0\n");
+  expect(download("candidate")).toEqual(readFileSync(third));
+  expect(notes("edge")).toContain("- samba: CVE-2026-3333\n");
+  expect(notes("candidate")).toContain("- samba: CVE-2026-2222, CVE-2026-3333\n");
+  expect(notes("candidate")).toContain("- samba 2:4.26.0-1\n- zlib 1.3\n");
+  expect(
+    spawnSync("sh", ["-c", 'gpg --list-packets "$0" | grep -ci secret', `${repository}/microceph-mesh.gpg`], {
+      encoding: "utf8",
+      env: { ...process.env, HOME: work },
+    }).stdout,
+  ).toBe("0\n");
+
+  expect(release(makePackage("1.0", "2:4.25.9-1", []))).toContain("[VERSION_REFUSED]\nexit 4");
+  createKeys(join(work, "other.asc"));
+  expect(release("--key", join(work, "other.asc"), third)).toContain("[REPOSITORY_UNVERIFIED]");
+  appendFileSync(join(repository, "pool/microceph-mesh_1.0_amd64.deb"), "x");
+  expect(release("--promote", "stable")).toContain("[REPOSITORY_UNVERIFIED]");
+  expect(notes("stable")).not.toContain("1.0");
+});

@@ -1,0 +1,12 @@
+import { expect, it } from "vitest";
+import { withRelease } from "../../../scripts/release/releases.ts";
+
+it("keeps three recent releases, and the last one before each step of Ceph or etcd", () => {
+  const steps = ["20.2 3.5", "20.2 3.5", "20.2 3.6", "21.2 3.6", "21.2 3.6", "21.2 3.6", "21.2 3.6"];
+  let releases = [];
+  for (const [index, step] of steps.entries()) {
+    const [ceph, etcd] = step.split(" ").map((series) => `${series}.${index}`);
+    releases = withRelease(releases, { version: String(index), ceph, etcd, packages: [] });
+  }
+  expect(releases.map(({ version }) => version)).toEqual(["6", "5", "4", "2", "1"]);
+});
