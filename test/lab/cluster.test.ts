@@ -29,7 +29,7 @@ const meshKeys = [
   ...["id", "name", "handle", "addresses", "presence", "lastSeen", "voter", "services", "zone"].map(
     (key) => `members[].${key}`,
   ),
-  ...["members[].maintenance", "members[].leaving"],
+  ...["members[].maintenance", "members[].leaving", "members[].build"],
   ...["inQuorum", "missing", "total", "wanted"].map((key) => `monitors.${key}`),
   // Empty here; admission.test.ts looks at the keys of their elements.
   ...["pending", "conflicts"],
