@@ -69,9 +69,10 @@ jobs:
           node-version: 20
       # The release verifies this copy's signatures before it uses the copy.
       - name: Download the previous repository
+        if: vars.NEW_REPOSITORY != 'true'
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh run download --name repository --dir dist/repository || echo "::warning::No earlier repository was found, so this release starts a new one."
+        run: gh run download --name repository --dir dist/repository
       - name: Build and sign
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}

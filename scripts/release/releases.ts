@@ -40,8 +40,8 @@ export function releaseOf(files: readonly [PackageFile, ...PackageFile[]]): Rele
 }
 
 /**
- * A channel's releases, newest first, after `release` has been added. Besides the recent releases, the channel keeps
- * the last release with each Ceph release and etcd minor version, because an upgrade cannot skip those.
+ * A channel's releases, newest first, after `release` has been added. For each architecture, the channel keeps the recent
+ * releases and the last release with each Ceph release and etcd minor version, because an upgrade cannot skip those.
  */
 export function withRelease(earlier: readonly Release[], release: Release): Release[] {
   const packages = release.packages.map((one) => {
@@ -55,9 +55,11 @@ export function withRelease(earlier: readonly Release[], release: Release): Rele
   });
   const all = [{ ...release, packages }, ...earlier];
   const step = ({ ceph, etcd }: Release): string => `${ceph.split(".")[0]} ${etcd.split(".", 2).join(".")}`;
-  return all.filter(
-    (one, index) => index < recentCount || all.find((other) => step(other) === step(one)) === one,
-  );
+  const isNeeded = (one: Release, architecture: string): boolean => {
+    const built = all.filter(({ packages }) => packages.some((other) => other.architecture === architecture));
+    return built.indexOf(one) < recentCount || built.find((other) => step(other) === step(one)) === one;
+  };
+  return all.filter((one) => one.packages.some(({ architecture }) => isNeeded(one, architecture)));
 }
 
 /** A source package that was not bundled before fixes nothing. */

@@ -47,6 +47,12 @@ export class Repository {
         "The packages of a release must have the same version and different architectures. Build them together: npm run release -- --all",
       );
     }
+    if (/\.mod(\+|$)/.test(first.version)) {
+      throw new ReleaseError(
+        "VERSION_REFUSED",
+        `${first.version} was built from changes that are not committed. Commit them, and run the release again.`,
+      );
+    }
     const release = releaseOf([first, ...others]);
     const releases = this.#extended("edge", release);
     for (const [index, { file }] of release.packages.entries()) {
@@ -84,7 +90,17 @@ export class Repository {
 
   #read(channel: Channel): readonly Release[] {
     const path = join(this.#directory, "dists", channel, "InRelease");
-    if (!existsSync(path)) return [];
+    if (!existsSync(path)) {
+      // Only `edge` has releases before its first InRelease, if the repository's first release was interrupted.
+      const list = join(dirname(path), listName);
+      const hadReleases =
+        channel !== "edge" && existsSync(list) && readFileSync(list, "utf8").trim() !== "[]";
+      if (!hadReleases) return [];
+      throw new ReleaseError(
+        "REPOSITORY_UNVERIFIED",
+        `${path} is missing. Restore the repository from a copy.`,
+      );
+    }
     const hash = new RegExp(`^ (\\w+) \\d+ ${listName}$`, "m").exec(this.#key.verify(path) ?? "")?.[1];
     if (hash === undefined) {
       throw new ReleaseError(

@@ -102,9 +102,12 @@ it("publishes and promotes the same bytes, lists fixes by channel, and signs not
   ).toBe("0\n");
 
   expect(release(makePackage("1.0", "2:4.25.9-1", []))).toContain("[VERSION_REFUSED]\nexit 4");
+  expect(release(makePackage("1.1~1.mod+ceph20", "2:4.25.9-1", []))).toContain("not committed");
   createKeys(join(work, "other.asc"));
   expect(release("--key", join(work, "other.asc"), third)).toContain("[REPOSITORY_UNVERIFIED]");
   appendFileSync(join(repository, "pool/microceph-mesh_1.0_amd64.deb"), "x");
   expect(release("--promote", "stable")).toContain("[REPOSITORY_UNVERIFIED]");
   expect(notes("stable")).not.toContain("1.0");
+  rmSync(join(repository, "dists/candidate/InRelease"));
+  expect(release(third)).toContain("InRelease is missing");
 });

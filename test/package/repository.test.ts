@@ -50,7 +50,7 @@ async function withChangedByte(file: string, marker: string, check: () => Promis
   const path = join(repository, file);
   const original = readFileSync(path);
   const changed = Buffer.from(original);
-  changed[original.indexOf(marker) + marker.length - 1] ^= 1;
+  changed.write("X", original.indexOf(marker) + marker.length - 1);
   writeFileSync(path, changed);
   await check().finally(() => writeFileSync(path, original));
 }

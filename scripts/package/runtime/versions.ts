@@ -25,12 +25,15 @@ interface TestedProgram {
   readonly binary: string;
   /** The start of the upstream versions that we have tested. Later versions of a series bring only fixes. */
   readonly series: string;
+  /** The earliest version of the series that may be bundled, if not every version is safe. */
+  readonly minimum?: string;
 }
 
 /** The programs that hold data or face the network. Change a series only after `npm run verify` has passed with it. */
 export const testedPrograms: readonly TestedProgram[] = [
   { source: "ceph", binary: "ceph-mon", series: "20.2" },
-  { source: "etcd", binary: "etcd-server", series: "3.5" },
+  // The data of an earlier 3.5 cannot be upgraded to 3.6.
+  { source: "etcd", binary: "etcd-server", series: "3.5", minimum: "3.5.26" },
   { source: "samba", binary: "samba", series: "4.25" },
   { source: "nfs-ganesha", binary: "nfs-ganesha", series: "9" },
   { source: "haproxy", binary: "haproxy", series: "3.2" },
@@ -56,9 +59,9 @@ type Resolver = Pick<Archive, "offers" | "prefer" | "closure" | "fetch">;
 export function chooseVersions(archive: Resolver, packages: readonly string[]): VersionChoice {
   const offers = archive.offers(testedPrograms.map(({ binary }) => binary));
   const candidates = new Map(
-    testedPrograms.map(({ source, binary, series }) => [
-      source,
-      candidatesOf(offers.get(binary) ?? [], series),
+    testedPrograms.map((program) => [
+      program.source,
+      candidatesOf(offers.get(program.binary) ?? [], program),
     ]),
   );
   const download = (chosen: ReadonlyMap<string, Offer>): string[] => {
@@ -80,16 +83,17 @@ export function chooseVersions(archive: Resolver, packages: readonly string[]): 
 }
 
 /** The offers of a series, newest first. A version that `runtimeSuite` has is taken from there. */
-function candidatesOf(offers: readonly Offer[], series: string): Offer[] {
-  const inSeries = offers.filter(({ version }) => isInSeries(version, series));
+function candidatesOf(offers: readonly Offer[], program: TestedProgram): Offer[] {
+  const inSeries = offers.filter(({ version }) => isTested(version, program));
   return [...Map.groupBy(inSeries, ({ version }) => version).values()].flatMap(
     (same) => same.find(({ suite }) => suite === runtimeSuite) ?? same.slice(0, 1),
   );
 }
 
-function isInSeries(debianVersion: string, series: string): boolean {
+function isTested(debianVersion: string, { series, minimum = "" }: TestedProgram): boolean {
   const upstream = debianVersion.replace(/^\d+:/, "");
-  return upstream.startsWith(series) && !/\d/.test(upstream.charAt(series.length));
+  const isInSeries = upstream.startsWith(series) && !/\d/.test(upstream.charAt(series.length));
+  return isInSeries && upstream.localeCompare(minimum, "en", { numeric: true }) >= 0;
 }
 
 /** Returns null if apt fails. apt has printed the cause by then. */
@@ -113,11 +117,12 @@ function describeChoice(chosen: ReadonlyMap<string, Offer>, newest: ReadonlyMap<
 
 /** A warning for each program whose version is not in its tested series. */
 export function untestedVersions(packages: readonly RuntimePackage[]): string[] {
-  return testedPrograms.flatMap(({ source, series }) => {
+  return testedPrograms.flatMap((program) => {
+    const { source, series, minimum } = program;
     const version = packages.find((one) => one.source === source)?.sourceVersion;
-    return version === undefined || isInSeries(version, series)
+    return version === undefined || isTested(version, program)
       ? []
-      : `warning: the runtime contains ${source} ${version}, but only ${source} ${series} has been tested. Run \`npm run verify\` before you rely on this package.`;
+      : `warning: the runtime contains ${source} ${version}, but only ${source} ${series}${minimum ? ` from ${minimum} on` : ""} has been tested. Run \`npm run verify\` before you rely on this package.`;
   });
 }
 

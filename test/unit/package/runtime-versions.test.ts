@@ -6,10 +6,10 @@ import { sbom } from "../../../scripts/package/sbom.ts";
 /** Debian's archive cannot be made to lose a version, so this stands in for it. Its "files" are the chosen suites. */
 function archiveWith(offers: Record<string, string[]>, vanished = "") {
   let preferred: string[] = [];
-  const parse = (offer: string) => ({ version: offer.split(" ")[0], suite: offer.split(" ")[1] });
+  const parse = (offer: string) => ({ version: offer.replace(/ .*/, ""), suite: offer.replace(/.* /, "") });
   return {
     offers: () => new Map(Object.entries(offers).map(([name, list]) => [name, list.map(parse)])),
-    prefer: (suites) => {
+    prefer: (suites: ReadonlyMap<string, string>) => {
       preferred = [...suites].map((pair) => pair.join(" "));
     },
     closure: () => preferred,
@@ -21,7 +21,7 @@ function archiveWith(offers: Record<string, string[]>, vanished = "") {
 
 const offers = {
   "ceph-mon": ["20.2.4-2 sid", "18.2.7-1 trixie"],
-  "etcd-server": ["3.50.1-1 forky"],
+  "etcd-server": ["3.50.1-1 forky", "3.5.16-4 trixie"],
   samba: ["2:4.25.4-1~bpo13+1 trixie-backports", "2:4.25.1-1 sid", "2:4.25.1-1 forky"],
   "nfs-ganesha": ["15.2-3 forky", "9.14-1~bpo13+1 trixie-backports"],
 };
@@ -68,7 +68,10 @@ it("uses the machine's Debian mirror, and Debian's own address on Ubuntu", () =>
 
 it("names the operating system and the source packages in the SBOM, as Trivy requires", () => {
   const library = { name: "libssl3t64", version: "3.6-1+b1", source: "openssl", sourceVersion: "3.6-1" };
-  const [system, component] = JSON.parse(sbom([], { version: "1", at: "" }, [library])).components;
+  const file = { architecture: "amd64", builtUsing: [], sha256: "" };
+  const [system, component] = JSON.parse(
+    sbom([], { version: "1", at: "" }, [{ ...library, ...file }]),
+  ).components;
   expect(system).toMatchObject({ type: "operating-system", name: "debian", version: "14" });
   expect(component.properties).toContainEqual({ name: "aquasecurity:trivy:SrcName", value: "openssl" });
 });
