@@ -168,11 +168,6 @@ export class Archive {
   }
 }
 
-/** The Debian mirror that this machine uses. */
-export function debianArchive(): string {
-  return mirrorOf("debian");
-}
-
 /** The path of Debian's archive keys. Ubuntu does not install them, but its own signed archive has them. */
 function debianKeyring(directory: string): string {
   if (existsSync(`/${keyringPath}`)) return `/${keyringPath}`;

@@ -11,7 +11,7 @@ import {
 import { join } from "node:path";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { run } from "../../../scripts/lab/run.ts";
-import { debianArchive } from "../../../scripts/package/archive.ts";
+import { mirrorOf } from "../../../scripts/package/debian-mirror.ts";
 
 const slow = { deadlineMs: 15 * 60_000 };
 const cache = process.env.MICROCEPH_LAB_TREES ?? "/var/cache/microceph-lab";
@@ -50,7 +50,7 @@ export async function stockTree(suite: string, wanted: readonly string[]): Promi
     await run("rm", ["-rf", "--one-file-system", work], slow);
     mkdirSync(work, { recursive: true });
     const include = "--include=systemd,systemd-sysv,dbus,iproute2,procps";
-    const debootstrap = ["debootstrap", "--variant=minbase", include, suite, work, debianArchive()];
+    const debootstrap = ["debootstrap", "--variant=minbase", include, suite, work, mirrorOf("debian")];
     // The mount namespace takes with it whatever debootstrap leaves mounted.
     await run("unshare", ["--mount", ...debootstrap, "/usr/share/debootstrap/scripts/sid"], slow);
     writeFileSync(join(work, "etc/machine-id"), "");
