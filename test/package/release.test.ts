@@ -94,12 +94,10 @@ it("publishes and promotes the same bytes, lists fixes by channel, and signs not
   expect(notes("edge")).toContain("- samba: CVE-2026-3333\n");
   expect(notes("candidate")).toContain("- samba: CVE-2026-2222, CVE-2026-3333\n");
   expect(notes("candidate")).toContain("- samba 2:4.26.0-1\n- zlib 1.3\n");
-  expect(
-    spawnSync("sh", ["-c", 'gpg --list-packets "$0" | grep -ci secret', `${repository}/microceph-mesh.gpg`], {
-      encoding: "utf8",
-      env: { ...process.env, HOME: work },
-    }).stdout,
-  ).toBe("0\n");
+  const list = ["--homedir", work, "--list-packets", join(repository, "microceph-mesh.gpg")];
+  const packets = execFileSync("gpg", list, { encoding: "utf8", stdio: "pipe" });
+  expect(packets.match(/public key packet/g)).toHaveLength(2);
+  expect(packets).not.toMatch(/secret/i);
 
   expect(release(makePackage("1.0", "2:4.25.9-1", []))).toContain("[VERSION_REFUSED]\nexit 4");
   expect(release(makePackage("1.1~1.mod+ceph20", "2:4.25.9-1", []))).toContain("not committed");
