@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** The file beside the bundled programs that names their build. Each package has its own, because they share one bundle. */
+/** The file that names the build. The name cannot be compiled in, because all packages contain the same bundle. */
 export const buildFile = "build.txt";
 
 function readBuild(): string | null {

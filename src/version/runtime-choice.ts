@@ -57,7 +57,7 @@ export function chooseRuntime({ installed, previous, etcdData }: RuntimeFacts): 
   const step = etcdObstacle(previous.etcd, installed.etcd);
   const etcd = etcdObstacle(stored, installed.etcd);
   if (etcd !== null) return refuse(etcd, exists && !stranded && previous.etcd !== "" && step === null);
-  // Without the previous runtime no daemon can start, so any release that can open the data is better.
+  // If the previous runtime is uninstalled, the installed one must be activated at once, or no daemon could start.
   if (!exists)
     return installed.ceph === "" && previous.ceph !== "" ? { ...useInstalled, active: null } : useInstalled;
   // A member without etcd data must not get ahead of the voters, because it may have to replace one.

@@ -83,9 +83,8 @@ export function mountPoint(paths: Pick<CephPaths, "run">): string {
  * Wraps a command so that it runs in a directory of CephFS. The mount uses ceph-fuse, or the kernel's client where
  * ceph-fuse is not installed: Debian has it only for amd64.
  *
- * The mount is private to the
- * command, and is removed when the command ends or this process dies. The standard streams, the exit code and SIGTERM
- * are passed through. Throws NOT_INITIALIZED, and the errors of Ceph's commands.
+ * The mount is private to the command, and is removed when the command ends or this process dies. The standard streams,
+ * the exit code and SIGTERM are passed through. Throws NOT_INITIALIZED, and the errors of Ceph's commands.
  */
 export async function mountedCommand(
   { commands, deps: { paths, kernelMountKey } }: MountingNode,

@@ -26,8 +26,8 @@ export function checkFormat(path: string, db: DatabaseSync): void {
 }
 
 /**
- * Like `checkFormat`, but for a database that is not open. It changes none of the database's files, whereas an ordinary
- * connection would move the write-ahead log into the database. A missing or damaged file is left to `LocalStore.open`.
+ * Throws STATE_TOO_NEW if the database at `path` has a newer format. The check is read-only, because an ordinary
+ * connection would move the write-ahead log into the database. `LocalStore.open` handles a missing or damaged file.
  */
 export function checkStoredFormat(path: string): void {
   const url = pathToFileURL(path);
