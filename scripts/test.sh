@@ -37,6 +37,10 @@ if [ -n "$with" ]; then
     *) sh "$here/lab/released.sh" --latest || true ;;
   esac
 fi
+# The Incus test installs the package. It is built here, because the lab's tree has neither git nor apt.
+case "$*" in
+  *incus* | *"--project long" | *"--project=long") [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package.sh" || true ;;
+esac
 if [ "$(id -u)" != 0 ]; then
   # Without a machine of one's own the lab's tests are skipped and say why.
   said=$(sh "$here/lab/in-tree.sh" true 2>&1) || {

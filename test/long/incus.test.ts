@@ -1,9 +1,7 @@
 // Debian 13's Incus and LXD follow docs/clients.md. They run in the lab's virtual machine, whose kernel has RBD and
 // CephFS, and Ceph runs on n1. What a container writes is read back on n1, without the virtual machine.
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout, nodeStateDir } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
 import type { ImageRecipe } from "../../scripts/vm/image.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -81,9 +79,6 @@ with cephfs.LibCephFS(conffile="${nodeStateDir}/conf/ceph.conf") as fs:
     onGuest(`chmod ${cli === "incus" ? "+" : "-"}x /usr/bin/incus`);
 
   beforeAll(async () => {
-    if (process.env.MICROCEPH_TRIAL_DEB === undefined) {
-      await run("sh", [join(checkout, "scripts/package.sh")], minutes(30));
-    }
     lab = await Lab.up("incus", { nodes: 1 });
     cluster = new LabCluster(lab);
     await onNode("microceph cluster bootstrap; microceph disk add loop,4G,1; microceph waitready --storage");
