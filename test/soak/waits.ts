@@ -1,3 +1,4 @@
+import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import type { CheckingClient } from "./checking-client.ts";
@@ -18,6 +19,12 @@ export async function whole(cluster: LabCluster, clients: readonly CheckingClien
       return clean && osdmap.num_up_osds === 3 && osdmap.num_in_osds === 3;
     },
     { ...wait, everyMs: 2000 },
+  );
+  await cluster.lab.waitFor(
+    "the end of every maintenance",
+    async () =>
+      ((await cluster.lab.get("n1", "/1.0/mesh")) as MeshStatus).members.every((one) => !one.maintenance),
+    wait,
   );
   await untilWritten(cluster, clients);
 }

@@ -33,6 +33,12 @@ export class Uptimes<Key> {
     if (!present) uptime.absentSince ??= now;
   }
 
+  /** Forgets the outage of a member or monitor that is online again, without waiting until it is steady. */
+  excuse(key: Key): void {
+    const uptime = this.#uptimes.get(key);
+    if (uptime?.present) uptime.absentSince = null;
+  }
+
   /** Forgets all entries except those with these keys. */
   keepOnly(keys: ReadonlySet<Key>): void {
     for (const key of this.#uptimes.keys()) if (!keys.has(key)) this.#uptimes.delete(key);

@@ -28,6 +28,7 @@ import { forwardTo } from "./forward.ts";
 import { MemberLinks } from "./links.ts";
 import { LobbyExchange } from "./lobby-exchange.ts";
 import { Losses } from "./losses.ts";
+import { isMaintained } from "./maintained.ts";
 import { mapGatherer, offerMaps } from "./map-transfer.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { enforceFormat } from "./member-format.ts";
@@ -168,6 +169,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         this.clusterEvents.cephChanged(result?.snapshot ?? null);
         this.monitors.note(result?.snapshot.quorum ?? null);
         if (result) this.losses.noteMonitors(decidedMonitors(journal.entries()), result.snapshot.quorum);
+        this.#noteMaintenance();
         this.reconcilers.applyMonMap(result?.epochs.monitors ?? null);
         this.reconcilers.osdMapSeen(result?.epochs.osds ?? null, result?.snapshot.osds.size ?? 0);
       },
@@ -406,6 +408,12 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.losses.noteMembers(this.#links.members, (peer) =>
       peer === this.self ? "alive" : this.presence.stateOf(peer),
     );
+    this.#noteMaintenance();
+  }
+
+  #noteMaintenance(): void {
+    for (const [peer, { handle }] of this.journal.members())
+      if (isMaintained(this, handle)) this.losses.noteMaintenance(peer, handle);
   }
 
   /**

@@ -66,6 +66,15 @@ export class Losses {
     for (const name of decided) this.#monitors.note(name, quorum.includes(name), now);
   }
 
+  /**
+   * Call this for each member in maintenance, after noting the members or the monitors. A return from a planned outage
+   * counts at once. Otherwise the host would count as lost if its maintenance ended before it was steady.
+   */
+  noteMaintenance(peer: PeerId, monitor: string): void {
+    this.#members.excuse(peer);
+    this.#monitors.excuse(monitor);
+  }
+
   isLost(peer: PeerId, kind: Graced): boolean {
     return this.#isOver(this.#members.absentFor(peer, this.#deps.now()), kind);
   }

@@ -43,6 +43,21 @@ describe("Losses", () => {
     expect([losses.isLost(peer(2), "monitor"), losses.isSteady(peer(2))]).toEqual([false, true]);
   });
 
+  it("does not count a host or its monitor as lost once they have returned from a maintenance", () => {
+    const { losses, set, pass } = world();
+    const monitors = new Set(["n1", "n2"]);
+    const verdicts = () => [losses.isLost(peer(2), "service"), losses.isMonitorLost("n2")];
+    set(2, "failed");
+    losses.noteMonitors(monitors, ["n1"]);
+    pass(3_600_000);
+    losses.noteMaintenance(peer(2), "n2");
+    expect(verdicts()).toEqual([true, true]);
+    set(2, "alive");
+    losses.noteMonitors(monitors, ["n1", "n2"]);
+    losses.noteMaintenance(peer(2), "n2");
+    expect(verdicts()).toEqual([false, false]);
+  });
+
   it("follows the settings, each for its kind", () => {
     const { losses, set, pass } = world({ "grace.monitor": "30" });
     set(2, "failed");
