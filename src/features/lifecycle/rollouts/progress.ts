@@ -38,6 +38,15 @@ export interface Rollout {
 
 const abandoned: TurnResult = { outcome: "failed", pauseMs: null, taskMs: null };
 
+/** Entries never change, and five years of weekly updates have thousands of turns, so each turn is parsed only once. */
+const parsedTurns = new WeakMap<Entry, RecordedTurn | null>();
+
+function parseTurn(entry: Entry): RecordedTurn | null {
+  const turn = turnBody.safeParse(entry.body).data;
+  const closed = entry.state === "done" ? (turnResult.safeParse(entry.result).data ?? abandoned) : abandoned;
+  return turn ? { entry, turn, result: entry.state === "open" ? null : closed } : null;
+}
+
 /** All rollouts, oldest first. An entry that this version cannot read is ignored. */
 export function rolloutsOf(entries: readonly Entry[]): Rollout[] {
   const rollouts = new Map<string, Rollout & { turns: RecordedTurn[]; stops: Rollout["stops"][number][] }>();
@@ -49,13 +58,9 @@ export function rolloutsOf(entries: readonly Entry[]): Rollout[] {
       const stop = stopBody.safeParse(entry.body).data;
       if (stop) rollouts.get(stop.rollout)?.stops.push({ ...stop, at: entry.openedAt });
     } else if (entry.kind === kinds.turn) {
-      const turn = turnBody.safeParse(entry.body).data;
-      const closed =
-        entry.state === "done" ? (turnResult.safeParse(entry.result).data ?? abandoned) : abandoned;
-      if (turn)
-        rollouts
-          .get(turn.rollout)
-          ?.turns.push({ entry, turn, result: entry.state === "open" ? null : closed });
+      const recorded = parsedTurns.get(entry) ?? parseTurn(entry);
+      parsedTurns.set(entry, recorded);
+      if (recorded) rollouts.get(recorded.turn.rollout)?.turns.push(recorded);
     }
   }
   return [...rollouts.values()];
