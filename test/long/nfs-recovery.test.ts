@@ -92,6 +92,16 @@ labSuite("two NFS gateways", () => {
       if (task.result?.state === "fail") process.stderr.write(await gatewayLog());
     });
 
+    it("report their grace period for as long as they refuse to open files", async () => {
+      const probe = () => nfs.lab.get("n1", "/1.0/services/nfs/probe");
+      await crashGateway();
+      await untilLogged(/SERVER INITIALIZED/);
+      expect(await probe()).toEqual({ problem: null, delay: expect.stringContaining("grace period") });
+      await expectClientToContinue();
+      await expect.poll(probe, { timeout: 120_000, interval: 1000 }).toEqual({ problem: null, delay: null });
+      await nfs.sh(`nfs-cp /etc/hostname 'nfs://${nfs.addresses.get("n1")}/shared/after-grace?version=4'`);
+    });
+
     it("do not answer while the file system refuses them", async () => {
       const refuse = (value: string) =>
         nfs.cluster.ceph("n3", "fs", "set", "home", "refuse_client_session", value);

@@ -70,6 +70,12 @@ const memberStatus = z.object({
   services: z.array(z.string()),
   zone: z.string().nullable(),
   maintenance: z.boolean().optional().describe("true if the member is in maintenance mode"),
+  rebooting: z
+    .literal(true)
+    .optional()
+    .describe(
+      "set if the maintenance began because the host was shut down, and ends when the host has started",
+    ),
   leaving: z
     .boolean()
     .optional()

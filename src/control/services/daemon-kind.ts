@@ -165,6 +165,11 @@ export interface LocalDaemon<Config = unknown> {
   withoutVirtualIp?(wait: () => Promise<unknown>): Promise<void>;
   /** Sends the running daemon a request in its own protocol. @returns null if the daemon answers */
   probe?(signal: AbortSignal): Promise<ProbeFailure | null>;
+  /**
+   * Why the daemon makes its clients wait although it answers, as it may after its start; null if it does not. Completes
+   * the sentence "The daemon ...".
+   */
+  clientDelay?(): Promise<string | null>;
   /** The faults of the running daemon, as fields that this member adds to its facts. Empty if there are no faults. */
   faults?(): Promise<Partial<NodeFacts>>;
   /**

@@ -19,7 +19,7 @@ import { osdState } from "../osd-state.ts";
 import { admissionFacts } from "./admission-planner.ts";
 import { fsidOf } from "./cluster-facts.ts";
 import { withoutKnownClusters } from "./known-clusters.ts";
-import { isMaintained } from "./maintained.ts";
+import { isMaintained, maintainedOf, rebootOwner } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
@@ -130,6 +130,7 @@ export function memberStatuses(
     services: nodes[id]?.services ?? [],
     zone: labels[id]?.zone ?? null,
     maintenance: isMaintained(runtime, handle),
+    ...(maintainedOf(runtime.document, handle)?.owner === rebootOwner && { rebooting: true as const }),
     leaving: leaving(id) !== null,
   }));
 }

@@ -55,6 +55,9 @@ export function isMaintained(
 /** The owner of the maintenance that all members enter when the whole cluster shuts down. */
 export const shutdownOwner = "shutdown";
 
+/** The owner of the maintenance that a host begins when it is shut down. Any other owner takes such a maintenance over. */
+export const rebootOwner = "reboot";
+
 /** The owner of a maintenance in which only microcephd restarts, and all other daemons keep running. */
 export const installationOwner = "installation";
 

@@ -70,5 +70,5 @@ export function rolloutHeadline({ build, state, error, steps }: RolloutReport): 
 export function pauseSentence({ longestPauseMs, isPausePartial }: RolloutReport): string | null {
   if (longestPauseMs === null) return isPausePartial ? "The pauses for clients could not be measured." : null;
   const partial = isPausePartial ? " During some steps, the pause could not be measured." : "";
-  return `The longest pause of a service was ${(longestPauseMs / 1000).toFixed(1)} seconds.${partial} Clients can need longer to reconnect, and NFS clients can need several minutes.`;
+  return `The longest pause of a service was ${(longestPauseMs / 1000).toFixed(1)} seconds.${partial} Clients can need longer to reconnect.`;
 }

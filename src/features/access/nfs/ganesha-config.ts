@@ -47,6 +47,12 @@ export const graceObjectOf = (rank: number): string => `grace_node${rank}`;
 
 const squashModes = { none: "No_Root_Squash", root: "Root_Squash", all: "All_Squash" } as const;
 const versions = [0, 1, 2];
+/**
+ * An idle Linux client notices a new server after two thirds of the lease time, and all other clients wait for it. The
+ * grace period must not be shorter than the lease of the previous server (RFC 8881, section 8.4.2.1), which is 60 seconds
+ * by default. Old versions of ganesha keep their defaults, because they drop a client's locks as soon as its lease ends.
+ */
+const recoveryTimes = ["\tLease_Lifetime = 20;", "\tGrace_Period = 60;"];
 
 /**
  * Renders the configuration of `ganesha.nfsd` (ganesha-config(8), ganesha-core-config(8), ganesha-ceph-config(8)). The
@@ -93,6 +99,7 @@ export function ganeshaConfig(
     // Owners are sent as numeric IDs, so clients and gateways need no common user names.
     "\tOnly_Numeric_Owners = true;",
     `\tRecoveryBackend = ${own.recovery};`,
+    ...(own.recovery === "rados_cluster" ? recoveryTimes : []),
     `\tServer_Owner = "${nfsName(identity)}";`,
     `\tServer_Scope = "${settings.cluster}";`,
     `\tMinor_Versions = ${versions.filter((version) => version >= minVersion).join(", ")};`,

@@ -4,13 +4,14 @@ import { readTail } from "../../../files/tail.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 
-// ganesha reports only in its log which exports it could not mount, and why it has exited.
+// ganesha reports only in its log which exports it could not mount, why it has exited, and whether it is in its grace period.
 
 const logBytes = 256 * 1024;
 const startMarker = "nfs-ganesha Starting";
 const servingMarker = "NFS SERVER INITIALIZED";
 const exitMarker = "Fatal errors.";
 const reloadMarker = "Received SIGHUP";
+const graceMarkers = { start: "NFS Server Now IN GRACE", end: "NFS Server Now NOT IN GRACE" };
 const exportFailure = "Could not create export for (";
 /** The directory or its file system does not exist. */
 const notFound = /Unable to mount Ceph cluster for .* : No such file or directory$/m;
@@ -53,6 +54,11 @@ export function omittedIn(log: string, exports: Exports): Set<number> {
     }
   }
   return omitted;
+}
+
+/** Whether the gateway refuses to open files, because it is waiting for its previous clients to reclaim their locks. */
+export function isInGrace(log: string): boolean {
+  return log.lastIndexOf(graceMarkers.start) > log.lastIndexOf(graceMarkers.end);
 }
 
 export function hasExportFailure(log: string): boolean {

@@ -33,6 +33,7 @@ import {
   waitNfsServing,
 } from "./ganesha.ts";
 import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
+import { isInGrace, readNfsLog } from "./ganesha-log.ts";
 import { type NfsProgram, nfsProgram } from "./ganesha-program.ts";
 import { MissingExports, missingExports } from "./missing-exports.ts";
 import { nfsUser } from "./names.ts";
@@ -42,7 +43,7 @@ import { shownExports } from "./stored-exports.ts";
 
 /** The time that the gateway gets to mount its exports and to listen, once their file systems are served. */
 const startTimeoutMs = 120_000;
-/** ganesha itself ends its grace period after 90 seconds. */
+/** ganesha itself ends its grace period after at most 90 seconds. */
 const reclaimTimeoutMs = 150_000;
 /** Clients that are in use reclaim their locks within this time after a failover. */
 const promptReclaimMs = 30_000;
@@ -280,6 +281,12 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
     const stored = await readStoredNfs(this.#node, this.#node.handle);
     return stored && probeNfs(stored.settings.bind ?? "127.0.0.1", stored.settings.port, signal);
+  }
+
+  async clientDelay(): Promise<string | null> {
+    return isInGrace(await readNfsLog(this.#node, this.#node.handle))
+      ? "opens no files until its previous clients have reconnected, for about a minute at most (grace period)"
+      : null;
   }
 
   async faults(): Promise<Partial<NodeFacts>> {

@@ -17,6 +17,7 @@ import {
   virtualIpCandidates,
   virtualIpHolders,
 } from "../../../node/services/placed-report.ts";
+import { clientDelayOf } from "../../cluster/services/answers.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "../../storage/share-volumes/common-clients.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
@@ -51,10 +52,27 @@ export function reportShares(
   shares: readonly Share[],
   signal: AbortSignal,
 ): Promise<ShareRow[]> {
-  // The SMB gateway confirms all shares with one answer.
-  const applied = !shares.some(({ smb }) => smb) || isApplied(cluster, signal);
+  const answers = askGateways(cluster, shares, signal);
   const hostNameOf = hostNames(cluster);
-  return Promise.all(shares.map((share) => reportShare(cluster, share, signal, applied, hostNameOf)));
+  return Promise.all(shares.map((share) => reportShare(cluster, share, signal, answers, hostNameOf)));
+}
+
+/** What the gateways' hosts report. Each answer holds for all shares. */
+interface GatewayAnswers {
+  readonly isSmbCurrent: boolean;
+  readonly nfsDelay: string | null;
+}
+
+async function askGateways(
+  cluster: KnowsMembers & CallsMembers,
+  shares: readonly Share[],
+  signal: AbortSignal,
+): Promise<GatewayAnswers> {
+  const [isSmbCurrent, nfsDelay] = await Promise.all([
+    !shares.some(({ smb }) => smb) || isApplied(cluster, signal),
+    shares.some(({ nfs }) => nfs) ? clientDelayOf(cluster, nfsKind, signal) : null,
+  ]);
+  return { isSmbCurrent, nfsDelay };
 }
 
 /** A share counts as served only if its directory can be read, and its gateway answers and has its current settings. */
@@ -62,16 +80,16 @@ export async function reportShare(
   cluster: Member & CallsMembers & RunsCephCommands,
   share: Share,
   signal: AbortSignal,
-  applied: boolean | Promise<boolean> = !share.smb || isApplied(cluster, signal),
+  answers: Promise<GatewayAnswers> = askGateways(cluster, [share], signal),
   hostNameOf: (address: string | null) => string | null = hostNames(cluster),
 ): Promise<ShareRow> {
-  const [{ usedBytes, problem }, isCurrent] = await Promise.all([
+  const [{ usedBytes, problem }, { isSmbCurrent, nfsDelay }] = await Promise.all([
     readStorage(cluster.deps.cephNode.commands, share, signal),
-    applied,
+    answers,
   ]);
   const gateways = [
-    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, isCurrent) } as const] : []),
-    ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share) } as const] : []),
+    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, isSmbCurrent) } as const] : []),
+    ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share, nfsDelay) } as const] : []),
   ];
   const lists = clientListsOf(share);
   return {
@@ -152,7 +170,7 @@ function smbGateway(cluster: Member, share: Share, isCurrent: boolean): Gateway 
   };
 }
 
-function nfsGateway(cluster: Member, share: Share): Gateway {
+function nfsGateway(cluster: Member, share: Share, delay: string | null): Gateway {
   const report = placedReport(cluster, nfsKind);
   const pseudo = pseudoPathOf(share);
   const isExported =
@@ -161,7 +179,8 @@ function nfsGateway(cluster: Member, share: Share): Gateway {
   const problem =
     gatewayProblem(report, nfsKind.title) ??
     lockout(share, "nfs") ??
-    (isExported ? null : "the NFS gateway does not export the share");
+    (isExported ? null : "the NFS gateway does not export the share") ??
+    delay;
   const ingress = specOf(cluster, ingressKind);
   if (ingress?.nfsPort !== undefined) {
     const isMovable =

@@ -32,10 +32,18 @@ export async function handOverGateways(
 ): Promise<void> {
   const hasMoved = async (): Promise<true | undefined> => !hasPendingMove(cluster, member.id) || undefined;
   await pollUntil(hasMoved, { deadlineMs: moveTimeoutMs, intervalMs, signal });
-  await untilServicesAnswer(cluster, signal, {
-    kinds: cluster.deps.cephNode.kinds.services.filter((kind) => isAtVirtualIp(cluster, kind)),
-    ignoredHost: member.id,
-  });
+  await untilGatewaysAnswer(cluster, member, signal);
+}
+
+/** Waits until the services at the virtual IP answer on the other members. Throws NOT_READY. */
+export function untilGatewaysAnswer(
+  cluster: MemberContext,
+  member: NamedMember,
+  signal: AbortSignal,
+  { awaitsClients = false } = {},
+): Promise<void> {
+  const kinds = cluster.deps.cephNode.kinds.services.filter((kind) => isAtVirtualIp(cluster, kind));
+  return untilServicesAnswer(cluster, signal, { kinds, ignoredHost: member.id, awaitsClients });
 }
 
 /**

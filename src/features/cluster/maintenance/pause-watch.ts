@@ -4,6 +4,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { placedOn, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
+import { clientDelayOf } from "../services/answers.ts";
 
 /** This is also the shortest pause that can be reported. */
 const intervalMs = 500;
@@ -17,10 +18,10 @@ interface Target {
 }
 
 /**
- * Measures the longest time in milliseconds for which a share's gateway did not answer this member, or a file system
- * had no active metadata server. Without shares, the monitors take the place of the gateways. The probes read no file,
- * so they miss a client's own delay in reconnecting, and placement groups that are peering. `stop` returns null if
- * nothing has ever answered.
+ * Measures the longest time in milliseconds for which a share's gateway did not answer this member or was in its grace
+ * period, or a file system had no active metadata server. Without shares, the monitors take the place of the gateways.
+ * The probes read no file, so they miss a client's own delay in reconnecting, and placement groups that are peering.
+ * `stop` returns null if nothing has ever answered.
  */
 export function watchPauses(cluster: MemberContext, signal: AbortSignal): { stop(): Promise<number | null> } {
   const { steadyNow, cephNode } = cluster.deps;
@@ -88,5 +89,7 @@ async function gatewayAnswers(
     const port = listener?.ports[0];
     return host == null || port === undefined ? [] : [kind.probeAt?.(host, port, signal)];
   });
-  return probes.length > 0 && (await Promise.all(probes)).every((failure) => failure === null);
+  if (probes.length === 0 || (await Promise.all(probes)).some((failure) => failure !== null)) return false;
+  const canDelay = cluster.deps.cephNode.daemons.of(kind).clientDelay !== undefined;
+  return !canDelay || (await clientDelayOf(cluster, kind, signal)) === null;
 }

@@ -4,6 +4,7 @@ import {
   installationOwner,
   type Maintained,
   maintainedOf,
+  rebootOwner,
   setMaintained,
 } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -13,16 +14,13 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { unansweredServices } from "../services/answers.ts";
 import { placedServices, serviceOutages } from "../services/redundancy.ts";
 import { cephUnrest } from "./ceph-unrest.ts";
-import { handOverCephDaemons, handOverGateways } from "./hand-over.ts";
+import { handOverCephDaemons, handOverGateways, untilGatewaysAnswer } from "./hand-over.ts";
 import { nooutOf } from "./noout.ts";
 import { absentWith, checkOsds, daemonObstacle } from "./outage-checks.ts";
 
 export { watchPauses } from "./pause-watch.ts";
 
 const deadlineMs = 60_000;
-
-/** The owner of the outage that a host begins when it is shut down. Any other owner takes such an outage over. */
-export const rebootOwner = "reboot";
 
 /** What would be unavailable without this host; empty if the cluster can spare it. Errors from Ceph are passed on. */
 export async function outageObstacles(
@@ -64,6 +62,8 @@ export async function beginOutage(
   }
   await handOverGateways(cluster, member, signal);
   await handOverCephDaemons(cluster, member, call);
+  // A host that is shutting down may run on a battery, so it does not wait for the clients to reclaim their locks.
+  if (owner !== rebootOwner) await untilGatewaysAnswer(cluster, member, signal, { awaitsClients: true });
 }
 
 /** Ends the maintenance of a host if `owner` began it. The host may be offline. Idempotent. */
@@ -92,7 +92,7 @@ export async function unrecovered(cluster: MemberContext, signal: AbortSignal): 
       signal.throwIfAborted();
       return [`Ceph does not answer: ${messageOf(error)}`];
     }),
-    unansweredServices(cluster, signal),
+    unansweredServices(cluster, signal, { awaitsClients: true }),
   ]);
   return [...absentVoters, ...ceph, ...services];
 }

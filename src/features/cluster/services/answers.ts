@@ -4,13 +4,16 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/mic
 import type { PeerId } from "../../../ids/ids.ts";
 import type { NamedMember } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { placedOn, specOf, virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { serviceEndpoints } from "./contract.ts";
+import type { ProbeReply } from "./probes.ts";
 import { routes } from "./routes.ts";
 
 const requestTimeoutMs = 20_000;
+const delayTimeoutMs = 1_500;
 /** A gateway may wait three minutes for its metadata server before it starts. */
 const answerTimeoutMs = 240_000;
 
@@ -19,6 +22,8 @@ interface Scope {
   readonly kinds?: readonly ServiceKind[];
   /** A member whose daemons are not probed. */
   readonly ignoredHost?: PeerId;
+  /** If true, a service also fails while it answers but makes its clients wait, as NFS does in its grace period. */
+  readonly awaitsClients?: boolean;
 }
 
 /**
@@ -28,7 +33,7 @@ interface Scope {
 export async function unansweredServices(
   cluster: MemberContext,
   signal: AbortSignal,
-  { kinds = cluster.deps.cephNode.kinds.services, ignoredHost }: Scope = {},
+  { kinds = cluster.deps.cephNode.kinds.services, ignoredHost, awaitsClients = false }: Scope = {},
 ): Promise<string[]> {
   const problems = kinds.map(async (kind): Promise<string[]> => {
     const spec = specOf(cluster, kind);
@@ -37,33 +42,64 @@ export async function unansweredServices(
     if (placed.length === 0) return [`no online member runs the ${kind.title}`];
     const probes = placed.map(async ([host, daemon]) => {
       if (host.id === ignoredHost) return [];
-      const problem = daemon?.open ? "is still starting" : await problemOn(cluster, host, kind, signal);
-      return problem === null ? [] : [`the ${kind.title} on ${host.name} ${problem}`];
+      const { problem, delay } = daemon?.open
+        ? failed("is still starting")
+        : await probeOn(cluster, host, kind, signal);
+      const fault = problem ?? (awaitsClients ? delay : null);
+      return fault === null ? [] : [`the ${kind.title} on ${host.name} ${fault}`];
     });
     return (await Promise.all(probes)).flat();
   });
   return (await Promise.all(problems)).flat();
 }
 
-async function problemOn(
+const failed = (problem: string | null): ProbeReply => ({ problem, delay: null });
+
+async function probeOn(
   cluster: MemberContext,
   { id }: NamedMember,
   { type }: ServiceKind,
   signal: AbortSignal,
-): Promise<string | null> {
+): Promise<ProbeReply> {
   const { services, nodes } = cluster.document.view();
   if (isFollowing(cluster.deps.cephNode.kinds, type, services) && !virtualIpHolders(cluster).includes(id))
-    return "has not followed the virtual IP yet";
+    return failed("has not followed the virtual IP yet");
   try {
-    const path = routes.probeService.path.replace("{service}", type);
-    const reply = await readFrom(cluster, id, path, { deadlineMs: requestTimeoutMs, signal });
-    return serviceEndpoints.probeService.reply.parse(reply).problem;
+    return await requestProbe(cluster, id, type, { deadlineMs: requestTimeoutMs, signal });
   } catch (error) {
     signal.throwIfAborted();
-    if (!isMicrocephError(error, "NOT_FOUND")) return `could not be probed (${messageOf(error)})`;
+    if (!isMicrocephError(error, "NOT_FOUND")) return failed(`could not be probed (${messageOf(error)})`);
     // A member of an earlier version lacks the route.
-    return nodes[id]?.notAnswering?.find(({ service }) => service === type)?.problem ?? null;
+    return failed(nodes[id]?.notAnswering?.find(({ service }) => service === type)?.problem ?? null);
   }
+}
+
+async function requestProbe(
+  cluster: CallsMembers,
+  host: PeerId,
+  type: string,
+  call: { readonly deadlineMs: number; readonly signal: AbortSignal },
+): Promise<ProbeReply> {
+  const path = routes.probeService.path.replace("{service}", type);
+  return serviceEndpoints.probeService.reply.parse(await readFrom(cluster, host, path, call));
+}
+
+/**
+ * Why a daemon of this kind makes its clients wait although it answers; null if none reports that. A host that does not
+ * reply at once is ignored, because its daemon may serve without microcephd.
+ */
+export async function clientDelayOf(
+  cluster: KnowsMembers & CallsMembers,
+  kind: ServiceKind,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const hosts = placedOn(cluster, kind).filter(([{ alive }, daemon]) => alive && daemon !== undefined);
+  const call = { deadlineMs: delayTimeoutMs, signal };
+  const replies = await Promise.all(
+    hosts.map(([{ id }]) => requestProbe(cluster, id, kind.type, call).catch(() => null)),
+  );
+  const [delay] = replies.flatMap((reply) => reply?.delay ?? []);
+  return delay === undefined ? null : `the ${kind.title} ${delay}`;
 }
 
 /** Waits until `unansweredServices` finds nothing. Throws NOT_READY. */

@@ -22,6 +22,13 @@ export const serviceEndpoints = {
     params: z.strictObject({ service: z.string().max(64) }),
     reply: z.object({
       problem: z.string().nullable().describe("what is wrong with the service; null if it answers"),
+      delay: z
+        .string()
+        .nullable()
+        .default(null)
+        .describe(
+          "why the service makes its clients wait although it answers, such as the grace period of NFS",
+        ),
     }),
   },
   counted: {

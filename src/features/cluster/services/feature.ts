@@ -39,9 +39,7 @@ export const feature: Feature<typeof serviceEndpoints> = {
     executors: daemonExecutors(leader.kinds),
   }),
   handlers: {
-    probeService: async ({ service }, { cluster, signal }) => ({
-      problem: await probeNow(cluster, service, signal),
-    }),
+    probeService: ({ service }, { cluster, signal }) => probeNow(cluster, service, signal),
     counted: ({ daemon: type }, { cluster }) => ({
       ...countedReport(cluster, type),
       ...(type === "mon" ? { addresses: monitorIps(cluster) } : {}),

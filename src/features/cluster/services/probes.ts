@@ -1,4 +1,5 @@
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import type { Shape } from "../../../api/contract/shape.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
 import { lastLoggedError } from "../../../ceph/daemons/last-error.ts";
 import { httpModules } from "../../../ceph/plan/http-modules.ts";
@@ -12,6 +13,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { FailedProbe, NodeFacts } from "../../../state/document/cluster-document.ts";
 import { probeModule } from "../mgr-modules/probe.ts";
+import type { serviceEndpoints } from "./contract.ts";
 import { type Observation, ServiceWatch } from "./service-watch.ts";
 
 type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "cephView" | "reconcilers">;
@@ -130,12 +132,16 @@ async function observeService(member: Member, kind: ServiceKind, signal: AbortSi
   };
 }
 
-/** Probes one of this node's services, also during a maintenance. Returns null if it answers. Throws NOT_FOUND. */
-export async function probeNow(member: Member, service: string, signal: AbortSignal): Promise<string | null> {
-  const kind = member.deps.cephNode.kinds.services.find(({ type }) => type === service);
+export type ProbeReply = Shape<typeof serviceEndpoints.probeService.reply>;
+
+/** Probes one of this node's services, also during a maintenance. Throws NOT_FOUND. */
+export async function probeNow(member: Member, service: string, signal: AbortSignal): Promise<ProbeReply> {
+  const { kinds, daemons } = member.deps.cephNode;
+  const kind = kinds.services.find(({ type }) => type === service);
   if (kind === undefined) throw new MicrocephError("NOT_FOUND", `there is no service named ${service}`);
   const observation = await observeService(member, kind, signal);
-  return observation === notExpected ? "is not deployed" : (observation.failure?.problem ?? null);
+  const problem = observation === notExpected ? "is not deployed" : (observation.failure?.problem ?? null);
+  return { problem, delay: problem === null ? ((await daemons.of(kind).clientDelay?.()) ?? null) : null };
 }
 
 const notAnswering = defineCondition<FailedProbe & { member: MemberRef; title: string }>({

@@ -3,13 +3,14 @@ import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts"
 import type { PeerId } from "../../../ids/ids.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import { rebootOwner } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
-import { beginOutage, rebootOwner } from "../maintenance/planned-outage.ts";
+import { beginOutage } from "../maintenance/planned-outage.ts";
 import { type Stage, shutdownStage, stages } from "./contract.ts";
 import { MemberReturn } from "./member-return.ts";
 import { RebootReturn } from "./reboot-return.ts";

@@ -22,12 +22,15 @@ const monitorsFew = defineCondition<MonitorCounts & { dead: MemberRef | undefine
       : say`if only the system disk of ${dead.name} has failed, ${reinstallAndTakeBack(dead)}; only if ${dead.name} is permanently lost, ${run("removeNode", { member: dead })}`,
 });
 
-const inMaintenance = defineCondition<MemberRef>({
+const inMaintenance = defineCondition<MemberRef & { rebooting: boolean }>({
   code: "IN_MAINTENANCE",
   severity: "info",
-  subject: (member) => ({ member }),
+  subject: ({ id, name }) => ({ member: { id, name } }),
   problem: ({ name }) => say`${name} is in maintenance`,
-  advice: (member) => say`when you are done, ${run("endMaintenance", { member })}`,
+  advice: ({ id, name, rebooting }) =>
+    rebooting
+      ? say`the maintenance ends by itself when ${name} has started again`
+      : say`when you are done, ${run("endMaintenance", { member: { id, name } })}`,
 });
 
 /** Monitors that are wanted and not there, and members that are away on purpose. */
@@ -51,8 +54,8 @@ export function quorumConditions(
       }),
     );
   }
-  for (const { id, name, handle, maintenance } of members) {
-    if (maintenance && !isShutDown(handle)) found.push(inMaintenance.raise({ id, name }));
+  for (const { id, name, handle, maintenance, rebooting = false } of members) {
+    if (maintenance && !isShutDown(handle)) found.push(inMaintenance.raise({ id, name, rebooting }));
   }
   return found;
 }

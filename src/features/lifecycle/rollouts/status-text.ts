@@ -38,7 +38,7 @@ export function summaryText(report: RolloutReport): string {
   const pause =
     longestPauseMs === null
       ? ""
-      : `The longest pause of a service was ${(longestPauseMs / 1000).toFixed(1)} s.${partial} Clients can need longer to reconnect, and NFS clients can need several minutes.\n`;
+      : `The longest pause of a service was ${(longestPauseMs / 1000).toFixed(1)} s.${partial} Clients can need longer to reconnect.\n`;
   return `${headline}\n${pause}${state === "succeeded" ? absentText(absent) : ""}`;
 }
 

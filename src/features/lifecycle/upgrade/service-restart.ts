@@ -57,7 +57,7 @@ export const restartServiceJob = defineJob({
         const kinds = services.filter((kind) =>
           isFollowing(cephNode.kinds, kind.type, cluster.document.view().services),
         );
-        await untilServicesAnswer(cluster, signal, { kinds });
+        await untilServicesAnswer(cluster, signal, { kinds, awaitsClients: true });
       }
     }
     await cluster.reconcilers.settleFacts();

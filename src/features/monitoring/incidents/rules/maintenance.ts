@@ -1,6 +1,6 @@
 import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
 import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { run, say } from "../../../../health/text.ts";
+import { run, say, type Text } from "../../../../health/text.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { hostId, osdSymptoms, outageOf } from "../host-outage.ts";
 import { fileSystemEffect } from "../service-effect.ts";
@@ -32,9 +32,7 @@ export const maintenance: Rule = (situation, open) =>
         title: say`${name} is in maintenance${isOff ? " and does not answer" : ""}.`,
         data,
         services: outage.services,
-        advice: hasTurn(situation, id)
-          ? say`No action is needed. The cluster is updating or rebooting ${name}, and ends the maintenance by itself.`
-          : say`When you are done, ${isOff ? `start ${name} and ` : ""}${run("endMaintenance", { member: { id, name } })}`,
+        advice: adviceFor(situation, member, isOff),
         nodes: [member],
         planned: !isDataUnavailable(situation, data) && !isTakeoverStuck,
         absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
@@ -48,6 +46,14 @@ export const maintenance: Rule = (situation, open) =>
         ],
       };
     });
+
+function adviceFor(situation: Situation, { id, name, rebooting }: MemberStatus, isOff: boolean): Text {
+  if (hasTurn(situation, id))
+    return say`No action is needed. The cluster is updating or rebooting ${name}, and ends the maintenance by itself.`;
+  return rebooting
+    ? say`${name} was shut down or rebooted. The maintenance ends by itself when ${name} has started again.`
+    : say`When you are done, ${isOff ? `start ${name} and ` : ""}${run("endMaintenance", { member: { id, name } })}`;
+}
 
 function hasTurn({ symptoms }: Situation, id: string): boolean {
   return withCodes(symptoms, "ROLLOUT_RUNNING").some(({ subject }) => subject.member?.id === id);

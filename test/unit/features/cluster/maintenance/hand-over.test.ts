@@ -9,9 +9,14 @@ const smb = { serverName: "A", port: 445 };
 const { signal } = new AbortController();
 
 /** A member of a cluster whose SMB gateway runs on n2. */
-function memberWith(commands: object, kinds: object = registeredKinds): MemberContext {
+function memberWith(
+  commands: object,
+  kinds: object = registeredKinds,
+  clientDelay?: () => string | null,
+): MemberContext {
   return {
-    deps: { cephNode: { kinds, commands }, steadyNow: Date.now },
+    deps: { cephNode: { kinds, commands, daemons: { of: () => ({ clientDelay }) } }, steadyNow: Date.now },
+    forward: async () => ({ body: { type: "sync", metadata: { problem: null, delay: clientDelay?.() } } }),
     presence: { stateOf: () => "alive" },
     publicAddress: () => "192.0.2.2",
     document: {
@@ -66,4 +71,14 @@ it("measures one pause from the silence of the gateway to the end of the takeove
   const watch = watchPauses(memberWith({ mdsStat }, { services, virtualIp: () => null }), signal);
   await vi.advanceTimersByTimeAsync(10_000);
   expect(await watch.stop()).toBe(4_000);
+});
+
+it("counts the time in which a gateway answers but makes its clients wait", async () => {
+  vi.useFakeTimers({ now: 0 });
+  const services = registeredKinds.services.map((kind) => ({ ...kind, probeAt: async () => null }));
+  const delay = () => (Date.now() > 1_000 && Date.now() < 7_000 ? "is in its grace period" : null);
+  const mdsStat = async () => ({ unserved: [] });
+  const watch = watchPauses(memberWith({ mdsStat }, { services, virtualIp: () => null }, delay), signal);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(await watch.stop()).toBe(6_000);
 });

@@ -6,12 +6,12 @@ import {
   beginOutage,
   endOutage,
   outageObstacles,
-  rebootOwner,
 } from "../../../../../src/features/cluster/maintenance/planned-outage.ts";
 import { RebootReturn } from "../../../../../src/features/cluster/shutdown/reboot-return.ts";
 import type { Daemon } from "../../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../../src/node/jobs.ts";
 import type { NamedMember } from "../../../../../src/node/member/cluster-report.ts";
+import { rebootOwner } from "../../../../../src/node/member/maintained.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
 import { placementOf, snapshotOf, type TestPool } from "../../../../support/placement.ts";
 import { registeredKinds } from "../../../control/registered.ts";

@@ -16,12 +16,13 @@ interface World {
   settings?: Record<string, string>;
   /** What the probe of the SMB gateway finds. */
   problem?: string;
+  delay?: string;
   /** Whether n2 takes the address when n1 gives it up. */
   isTaken?: boolean;
 }
 
 /** n1, which runs the SMB gateway. n2 can hold the virtual IP, too. `calls` records what happens to n1's daemons. */
-function memberIn({ holder = "n1", hasLeader = true, settings = {}, problem, isTaken = true }: World) {
+function memberIn({ holder = "n1", hasLeader = true, settings = {}, problem, delay, isTaken = true }: World) {
   const calls: string[] = [];
   const gateway = {
     isHere: true,
@@ -33,7 +34,13 @@ function memberIn({ holder = "n1", hasLeader = true, settings = {}, problem, isT
     if (isTaken) [holder, gateway.isHere] = ["n2", false];
   };
   const reply = async ({ path }: { path: string }) => ({
-    body: { type: "sync", metadata: { problem: (path.includes("smb") && problem) || null } },
+    body: {
+      type: "sync",
+      metadata: {
+        problem: (path.includes("smb") && problem) || null,
+        ...(path.includes("smb") && delay && { delay }),
+      },
+    },
   });
   const entries = [
     daemonEntry(2, { type: "smb", handle: "n1", ...smb }),
@@ -90,4 +97,12 @@ it.each<[string, World, string[]]>([
   ],
 ])("judges a gateway that %s", async (_name, world, expected) => {
   expect(await unansweredServices(memberIn(world).member, signal)).toEqual(expected);
+});
+
+it("counts a gateway that makes its clients wait only if the caller awaits the clients", async () => {
+  const { member } = memberIn({ delay: "is in its grace period" });
+  expect(await unansweredServices(member, signal)).toEqual([]);
+  expect(await unansweredServices(member, signal, { awaitsClients: true })).toEqual([
+    "the SMB gateway on n1 is in its grace period",
+  ]);
 });

@@ -80,4 +80,11 @@ describe("conditions of seats", () => {
       },
     ]);
   });
+
+  it("ask nobody to end the maintenance of a host that reboots", () => {
+    const status = mesh(null, member("n1"), member("n2", { maintenance: true, rebooting: true }));
+    expect(quorumConditions(status, 0).map(({ text }) => text)).toEqual([
+      "n2 is in maintenance; the maintenance ends by itself when n2 has started again",
+    ]);
+  });
 });
