@@ -28,7 +28,8 @@ export function clockEnvironment(files: NodeFiles): Record<string, string> {
   if (!existsSync(offsetFile(files))) setClock(files, 0);
   return {
     // With libc first, its malloc replaces jemalloc, whose start deadlocks with libfaketime's. haproxy uses jemalloc.
-    LD_PRELOAD: `${library} libc.so.6`,
+    // libstdc++ must then come first as well, or an OSD would get `new` from tcmalloc and `malloc` from libc, and crash.
+    LD_PRELOAD: `${library} libc.so.6 libstdc++.so.6`,
     FAKETIME_TIMESTAMP_FILE: offsetFile(files),
     FAKETIME_NO_CACHE: "1",
     FAKETIME_DONT_FAKE_MONOTONIC: "1",
