@@ -8,7 +8,8 @@ shift
 list=$(mktemp)
 trap 'rm -f "$list"' EXIT
 # The largest first: the rest is fetched beside them.
-apt-get -qq --print-uris -y --no-install-recommends install "$@" |
+# apt would print MD5 sums, and none at all for security updates, which would shift the arguments of apt-helper.
+apt-get -qq -o Acquire::ForceHash=SHA256 --print-uris -y --no-install-recommends install "$@" |
   sed -n "s/^'\([^']*\)' \([^ ]*\) \([0-9]*\) \(.*\)$/\1 \2 \3 \4/p" | sort -k 3,3nr >"$list"
 awk '{ bytes += $3 } END { print "FETCHING " NR, bytes }' "$list"
 while read -r uri file _ hash; do echo "$uri $archives/$file $hash"; done <"$list" |
