@@ -164,7 +164,7 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     await ok(`${install}; snap remove microceph --revision x1`);
     expect(await ok("ls /snap/microceph")).toBe("current\nx2\n");
     expect((await status()).self.state).toBe("member");
-    expect(await ok(`readlink ${common}/runtimes/*`)).toMatch(/^\/snap\/microceph\/x2\/\S+\n$/);
+    expect(await ok(`readlink ${common}/runtimes/[0-9]*`)).toMatch(/^\/snap\/microceph\/x2\/\S+\n$/);
     expect(await daemons()).toBe(before);
     // The gateway's supervisor dates from the deleted revision.
     await ok("pid=$(pgrep -x radosgw); kill -KILL $pid; tail --pid=$pid -f /dev/null");
