@@ -121,8 +121,8 @@ apps:
   rbd:
     command: usr/bin/rbd
     # `rbd map` gives the key to the kernel (dm-crypt), and waits for the device's udev event (hardware-observe
-    # and network-bind).
-    plugs: [dm-crypt, hardware-observe, home, microceph-support, network, network-bind]
+    # and network-bind). Without network-control, it prints an error because it cannot enlarge the buffer for these events.
+    plugs: [dm-crypt, hardware-observe, home, microceph-support, network, network-bind, network-control]
   radosgw-admin:
     command: usr/bin/radosgw-admin
     plugs: [home, network]

@@ -32,8 +32,6 @@ const harmlessDenials: readonly RegExp[] = [
   /^open \/proc\/sys\/kernel\/core_pattern r$/,
   // A restore first tries to link another user's file itself, and then asks the metadata server.
   /^capable fowner /,
-  // `rbd map` tries to enlarge the buffer for udev's events beyond the system's limit, and then keeps the default.
-  /^capable net_admin rbd$/,
   // ceph-fuse is denied this once while it mounts. The tests above compare what it reads and writes afterwards.
   /^capable dac_override ceph-fuse$/,
   // mkfs.ext4 has built-in defaults, and programs that try pidfd_open(2) fall back on process IDs.
@@ -122,10 +120,11 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   });
 
   it("maps an image with the kernel's client", async () => {
-    await ok(`microceph.rbd create images/disk --size 16M
+    const output = await ok(`microceph.rbd create images/disk --size 16M
       device=$(microceph.rbd map images/disk)
-      echo block | dd of=$device conv=fsync
+      echo block | dd of=$device conv=fsync status=none
       microceph.rbd unmap $device`);
+    expect(output).toBe("");
     expect(await ok("microceph.rbd export --no-progress images/disk - | tr -d '\\0'")).toBe("block\n");
   });
 
