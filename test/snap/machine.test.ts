@@ -37,6 +37,8 @@ const harmlessDenials: readonly RegExp[] = [
   // mkfs.ext4 has built-in defaults, and programs that try pidfd_open(2) fall back on process IDs.
   /^open \/etc\/mke2fs\.conf r$/,
   /^syscall 434$/,
+  // The kernel hides the addresses in /proc/PID/stat from the remove hook, which needs only the start time.
+  /^ptrace read remove$/,
   // modprobe may not call init_module(2), but the kernel loads dm-crypt on demand.
   /^syscall 175$/,
   /^open \/sys\/module\//,

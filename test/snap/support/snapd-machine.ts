@@ -52,13 +52,13 @@ export async function denials(machine: DebianMachine, marker: string): Promise<s
     .filter((line) => line !== "")
     .map((line) => {
       const field = (name: string): string[] => new RegExp(` ${name}="?([^" ]+)`).exec(line)?.slice(1) ?? [];
-      // A capability says little without the program that asked for it.
+      // These denials say little without the program that caused them.
       const names = [
         "operation",
         "name",
         "capname",
         "denied_mask",
-        ...(line.includes("capname") ? ["comm"] : []),
+        ...(/capname|"ptrace"/.test(line) ? ["comm"] : []),
       ];
       return (line.includes("DENIED") ? names.flatMap(field) : ["syscall", ...field("syscall")]).join(" ");
     });
