@@ -1,3 +1,5 @@
+import { pathWithoutRuntime } from "./runtime.ts";
+
 /** Variables by which a program, its libraries and its Python modules are found. */
 const places = ["PATH", "LD_LIBRARY_PATH", "PYTHONHOME", "PYTHONPATH"] as const;
 
@@ -16,7 +18,9 @@ export function programEnvironment(
     const value = own[name];
     return value === undefined ? [] : [[name, value] as const];
   });
-  return { PATH: systemPath, ...Object.fromEntries(inherited), LANG: "C.UTF-8" };
+  // The runtime is added when a program starts. As part of a unit's spec, a new runtime would restart the gateways.
+  const path = pathWithoutRuntime(own.PATH ?? systemPath, own.MICROCEPH_ACTIVE_RUNTIME);
+  return { ...Object.fromEntries(inherited), PATH: path, LANG: "C.UTF-8" };
 }
 
 /**

@@ -41,16 +41,20 @@ export function inLibraries(file: string): string[] {
 
 /** Start all further programs from this runtime. */
 export function activateRuntime(runtime: string): void {
-  const previous = activeRuntime();
-  const directories = (process.env.PATH ?? "").split(":");
-  const others = directories.filter((path) => previous === systemRuntime || !path.startsWith(`${previous}/`));
-  process.env.PATH = pathWithRuntime(others.join(":"), runtime);
+  process.env.PATH = pathWithRuntime(pathWithoutRuntime(process.env.PATH ?? "", activeRuntime()), runtime);
   process.env.MICROCEPH_ACTIVE_RUNTIME = runtime;
 }
 
 /** A PATH that finds the runtime's programs first, and its copies of the host's tools last. */
 export function pathWithRuntime(path: string, runtime: string): string {
   return runtime === systemRuntime ? path : `${runtime}/bin:${path}:${runtime}/host-tools`;
+}
+
+/** The reverse of `pathWithRuntime`. */
+export function pathWithoutRuntime(path: string, runtime: string = systemRuntime): string {
+  const isOutside = (directory: string): boolean =>
+    runtime === systemRuntime || !directory.startsWith(`${runtime}/`);
+  return path.split(":").filter(isOutside).join(":");
 }
 
 /** The runtime that an executable belongs to. In the snap, the real path starts with the directory of a revision. */

@@ -21,4 +21,10 @@ describe("the environment of programs", () => {
     expect(programEnvironment(own)).toEqual({ ...system, PATH: "/snap/bin", PYTHONHOME: "/snap/usr" });
     expect(programEnvironment({ MICROCEPH_PROGRAMS: "inherit" })).toEqual(system);
   });
+
+  it("is the same with every runtime, so that a refresh of the snap restarts no gateway", () => {
+    const runtime = "/opt/microceph/20-1234567";
+    const own = { PATH: `${runtime}/bin:/snap/bin:${runtime}/host-tools`, MICROCEPH_ACTIVE_RUNTIME: runtime };
+    expect(programEnvironment({ ...own, MICROCEPH_PROGRAMS: "inherit" }).PATH).toBe("/snap/bin");
+  });
 });
