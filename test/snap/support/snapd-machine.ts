@@ -58,7 +58,7 @@ export async function denials(machine: DebianMachine, marker: string): Promise<s
         "name",
         "capname",
         "denied_mask",
-        ...(/capname|"ptrace"/.test(line) ? ["comm"] : []),
+        ...(/capname|hook\.remove/.test(line) ? ["comm"] : []),
       ];
       return (line.includes("DENIED") ? names.flatMap(field) : ["syscall", ...field("syscall")]).join(" ");
     });
