@@ -13,8 +13,8 @@ programs='ceph-mon ceph-mgr ceph-osd ceph-mds ceph-common radosgw haproxy keepal
 iproute2 iputils-ping util-linux mount fdisk procps nftables avahi-daemon avahi-utils dbus kmod udev e2fsprogs faketime
 libatomic1 cryptsetup-bin mdadm'
 clients='s3cmd awscli rclone python3-swiftclient chromium prometheus ceph-fuse rbd-mirror cephfs-mirror nfs-ganesha
-nfs-ganesha-ceph libnfs-utils ceph-mgr-dashboard samba samba-vfs-ceph smbclient libnss-wrapper samba-testsuite
-cifs-utils restic fuse3 attr openssh-client openssh-server'
+nfs-ganesha-ceph nfs-ganesha-vfs libnfs-utils ceph-mgr-dashboard samba samba-vfs-ceph smbclient libnss-wrapper samba-testsuite
+cifs-utils restic fuse3 attr openssh-client openssh-server gcc'
 samba='samba samba-vfs-ceph smbclient libnss-wrapper'
 oldest_days=60
 
@@ -113,6 +113,19 @@ add_clients() { # RELEASE
   recipe "$clients" >"$tree/.clients"
 }
 
+# The bundled runtime has this module too (scripts/package/runtime/samba-module.ts). It fits only Samba 4.25.
+add_samba_module() { # RELEASE
+  tree=$trees/ceph-$1
+  source=$here/../../packaging/samba/vfs_microceph.c
+  if [ "$(id -u)" != 0 ] || has "$1" samba-module "$(recipe "$(cat "$source")")"; then return 0; fi
+  # shellcheck disable=SC2016
+  chroot "$tree" sh -ec 'smbd --version | grep -q " 4\.25\." || exit 0
+    cd /usr/lib/*/samba/vfs
+    gcc -Wall -Wextra -Werror -O2 -fPIC -shared -nostdlib -x c -o microceph.so.new -
+    mv microceph.so.new microceph.so' <"$source" >>"$log" 2>&1 || stop_with_log "cannot compile the module for Samba"
+  recipe "$(cat "$source")" >"$tree/.samba-module"
+}
+
 add_samba() { # RELEASE
   if [ -e "$trees/ceph-$1/.clients" ] || has "$1" samba "$(recipe "$samba")"; then return 0; fi
   [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "the demo needs Samba; as root, run: sh scripts/lab/tree.sh --with-samba $1"
@@ -170,7 +183,10 @@ ready() { # RELEASE
   for file in hosts hostname resolv.conf machine-id; do
     [ -e "$trees/ceph-$1/etc/$file" ] || touch "$trees/ceph-$1/etc/$file" 2>/dev/null || true
   done
-  if [ $with_clients = yes ]; then add_clients "$1"; fi
+  if [ $with_clients = yes ]; then
+    add_clients "$1"
+    add_samba_module "$1"
+  fi
   if [ $with_samba = yes ]; then add_samba "$1"; fi
   echo "$trees/ceph-$1"
 }

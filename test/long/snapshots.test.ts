@@ -101,12 +101,14 @@ labSuite("snapshots", () => {
     await smb.run("alice", "photos", "mkdir a; mkdir a/b");
     for (const file of ["top", "a/b/deep", "a/b/gone"])
       await smb.write("alice", "photos", file, `old ${file}`);
+    await inShare("photos", "ln -s deep a/b/link");
     await run("snapshot", "create", "photos", "versions");
     for (const file of ["top", "a/b/deep"]) await smb.write("alice", "photos", file, "encrypted");
     await smb.run("alice", "photos", "rm a/b/gone");
     for (const file of ["top", "a/b/deep"])
       expect(await smb.previousVersions("alice", "photos", file), file).toContain(`old ${file}`);
     expect(await smb.previousVersions("alice", "photos", "a/b/gone", "a/b")).toContain("old a/b/gone");
+    expect(await smb.previousVersions("alice", "photos", "a/b/link", "a/b")).toContain("old a/b/deep");
   });
 
   it("refuses to replace a file that an SMB client has open", async () => {

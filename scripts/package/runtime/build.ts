@@ -11,6 +11,7 @@ import { readElves } from "./elf.ts";
 import { describePackage, type RuntimePackage, securityFixes } from "./inventory.ts";
 import { writeLaunchers } from "./launchers.ts";
 import { normalize, relocate } from "./relocate.ts";
+import { addSambaModule, sambaModuleSource } from "./samba-module.ts";
 import { buildTools, type RunTool } from "./tools.ts";
 import { unresolved } from "./unresolved.ts";
 import { archiveAge, chooseVersions, otherSuites, runtimeSuite, untestedVersions } from "./versions.ts";
@@ -66,6 +67,7 @@ export function buildRuntime(checkout: string, architecture: string): Runtime {
     const packages = files.map((file) => describePackage(archive.path(file)));
     // `assemble` deletes the changelogs.
     writeFileSync(join(work, "security-fixes.json"), `${JSON.stringify(securityFixes(work, packages))}\n`);
+    addSambaModule(work, packages, native, join(cache, architecture, "compiler"));
     assemble(work, manifest.prefix, runTool);
     writeFileSync(join(work, "packages.json"), `${JSON.stringify(packages, null, 2)}\n`);
     writeFileSync(join(work, "manifest.json"), `${JSON.stringify(manifest)}\n`);
@@ -86,7 +88,7 @@ function manifestOf(files: readonly string[]): RuntimeManifest {
     if (version === undefined) throw new Error(`Debian has no package ${name}`);
     return version;
   };
-  const hash = createHash("sha256").update(files.join());
+  const hash = createHash("sha256").update(files.join()).update(readFileSync(sambaModuleSource));
   for (const source of globSync("*.ts", { cwd: import.meta.dirname }).sort()) {
     hash.update(readFileSync(join(import.meta.dirname, source)));
   }

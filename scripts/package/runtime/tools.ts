@@ -4,17 +4,24 @@ import { dirname, join } from "node:path";
 import type { Archive } from "../archive.ts";
 import { run } from "../run.ts";
 
-const packages: readonly string[] = ["binutils", "patchelf", "python3"];
-
 /** Runs a build tool to its end and returns its standard output. */
 export type RunTool = (tool: "patchelf" | "python3" | "readelf", args: readonly string[]) => string;
 
-/**
- * Unpack the build tools into `directory`. They may need a newer C library than this machine has, so each runs through
- * its own release's dynamic loader.
- * @param archive of the runtime's Debian release, for this machine's architecture
- */
+/** @param archive of the runtime's Debian release, for this machine's architecture */
 export function buildTools(archive: Archive, directory: string): RunTool {
+  const runProgram = unpackTools(archive, ["binutils", "patchelf", "python3"], directory);
+  return (tool, args) => runProgram(join("usr/bin", tool), args);
+}
+
+/**
+ * Unpacks packages into `directory`, and returns a function that runs a program by its path in there. The programs may
+ * need a newer C library than this machine has, so each runs through its own release's dynamic loader.
+ */
+export function unpackTools(
+  archive: Archive,
+  packages: readonly string[],
+  directory: string,
+): (path: string, args: readonly string[]) => string {
   const files = archive.closure(packages);
   const stamp = join(directory, `.${createHash("sha256").update(files.join()).digest("hex")}`);
   if (!existsSync(stamp)) {
@@ -24,8 +31,8 @@ export function buildTools(archive: Archive, directory: string): RunTool {
   }
   const loader = join(directory, loaderIn(directory));
   const environment = { PYTHONHOME: join(directory, "usr"), PYTHONHASHSEED: "0", LC_ALL: "C" };
-  return (tool, args) =>
-    run(loader, ["--library-path", dirname(loader), join(directory, "usr/bin", tool), ...args], environment);
+  return (path, args) =>
+    run(loader, ["--library-path", dirname(loader), join(directory, path), ...args], environment);
 }
 
 /** The path of the dynamic loader, relative to a tree of unpacked packages. On ppc64el its name is `ld64.so.2`. */

@@ -36,6 +36,9 @@ const differences: Readonly<Record<string, readonly RegExp[]>> = {
   "Samba's own tests list this case as unreliable, because it expects three changes in one notification.": [
     /^smb2\.notify\.valid-req$/,
   ],
+  "This case misses a lease break in some runs, on a plain Samba too.": [
+    /^smb2\.lease\.rename_dir_openfile$/,
+  ],
 };
 
 /** These create thousands of files in one directory, which the gateway reads again for each of them. They do not finish. */

@@ -22,6 +22,8 @@ export interface SambaHost {
   readonly smbpasswd: string;
   /** False with the bundled runtime of an earlier version, which lacks the module `shadow_copy2`. */
   readonly hasShadowCopy: boolean;
+  /** Whether the runtime has our module `microceph`, without which `ceph_new` does not work. */
+  readonly hasOwnModule: boolean;
   readonly log: string;
   /** The pipe to which Samba logs failed sign-ins (see failed_sign_ins.py). */
   readonly signInPipe: string;
@@ -95,18 +97,20 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
 }
 
 /** Every parameter is always written, because a running smbd keeps the previous value of one that is omitted. */
-function shareParameters(share: ServedShare, { cephUser, cephConf, hasShadowCopy }: SambaHost): Parameters {
+function shareParameters(share: ServedShare, host: SambaHost): Parameters {
+  const { cephUser, cephConf, hasShadowCopy, hasOwnModule } = host;
+  const ceph = hasOwnModule ? "ceph_new" : "ceph";
+  const versions = hasShadowCopy ? "shadow_copy2" : "ceph_snapshots";
   const { writers, readers, timeMachine, quotaBytes } = share;
   return {
     path: share.path,
     // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.
-    // Since Samba 4.24, fruit breaks the module ceph_new: every stat by path fails, so no directory can be deleted.
-    "vfs objects": `fruit streams_xattr ${hasShadowCopy ? "shadow_copy2" : "ceph_snapshots"} ceph`,
+    "vfs objects": `fruit streams_xattr ${versions} ${hasOwnModule ? "microceph " : ""}${ceph}`,
     "shadow:mountpoint": dirname(share.path),
     "shadow:snapdir": versionsDirectory(share),
-    "ceph:config_file": cephConf,
-    "ceph:filesystem": share.fs,
-    "ceph:user_id": cephUser,
+    [`${ceph}:config_file`]: cephConf,
+    [`${ceph}:filesystem`]: share.fs,
+    [`${ceph}:user_id`]: cephUser,
     "kernel share modes": "no",
     "posix locking": "no",
     // Samba cannot recall a client's cache when NFS changes a file.

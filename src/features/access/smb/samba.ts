@@ -103,9 +103,8 @@ export async function configureSamba(
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
   await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
   const runtime = await sambaRuntime(node);
-  const hasShadowCopy = inLibraries("samba/vfs/shadow_copy2.so").some((file) =>
-    existsSync(join(runtime, file)),
-  );
+  const hasModule = (name: string): boolean =>
+    inLibraries(`samba/vfs/${name}.so`).some((file) => existsSync(join(runtime, file)));
   const host = {
     cephUser: smbUser(node.handle),
     cephConf: node.paths.cephConf,
@@ -113,7 +112,8 @@ export async function configureSamba(
     smbpasswd,
     log,
     signInPipe,
-    hasShadowCopy,
+    hasShadowCopy: hasModule("shadow_copy2"),
+    hasOwnModule: hasModule("microceph"),
     maxConnections,
   };
   await writeIfChanged(group, groupFile, 0o644);
@@ -164,6 +164,8 @@ function unitSpec(node: Located): UnitSpec {
       ...(isSnap() && { LD_PRELOAD: "libuid_wrapper.so libnss_wrapper.so", UID_WRAPPER: "1" }),
       // A winbindd of the host's own Samba must not answer for this one.
       _NO_WINBINDD: "1",
+      // Otherwise the C library keeps the buffers of a connection's transfers, about 40 MiB, until the connection ends.
+      MALLOC_MMAP_THRESHOLD_: "262144",
       CEPH_KEYRING: keyring,
       // Without the object cache, a write is acknowledged only when the OSDs have stored it.
       CEPH_ARGS: "--client-oc=false",
@@ -214,8 +216,21 @@ export async function sambaLocks(node: SambaNode): Promise<unknown> {
   return JSON.parse((await node.run("smbstatus", args, { deadlineMs: programTimeoutMs })).stdout);
 }
 
-export function stopSamba({ runner, handle }: Pick<SambaNode, "runner" | "handle">): Promise<void> {
-  return runner.stop(unitName("smb", handle));
+export async function stopSamba(node: Located & Pick<SambaNode, "runner">): Promise<void> {
+  await node.runner.stop(unitName("smb", node.handle));
+  await killRpcHelpers(node);
+}
+
+/** The helpers that list the shares are a process group of their own. Only systemd ends them together with smbd. */
+async function killRpcHelpers(node: Located): Promise<void> {
+  const read = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
+  const pid = Number.parseInt(await read(join(files(node).work, "pid/samba-dcerpcd.pid")), 10);
+  if ((await read(`/proc/${pid}/comm`)) !== "samba-dcerpcd\n") return;
+  try {
+    process.kill(-pid, "SIGKILL");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
 }
 
 /** Stops the gateway and deletes its files, but not its key in the monitors. Idempotent. */
@@ -223,6 +238,7 @@ export async function removeSamba(node: SambaNode): Promise<void> {
   // Without this file the gateway does not start at boot, whatever else a crash leaves behind.
   await rm(files(node).stored, { force: true });
   await removeKeyedDaemon(node, "smb", node.handle);
+  await killRpcHelpers(node);
   await removeWorkDirectory(node);
 }
 

@@ -40,6 +40,7 @@ it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j int
     smbpasswd: "/smbpasswd",
     work,
     hasShadowCopy: true,
+    hasOwnModule: true,
     log: "/log",
     signInPipe: "/pipe",
     maxConnections: 20,

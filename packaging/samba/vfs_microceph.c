@@ -1,0 +1,216 @@
+/*
+ * A module for Samba 4.25 that sits on top of its module ceph_new, and works around that module's faults
+ * (docs/design/shares.md#sambas-modules).
+ *
+ * Samba installs no headers for modules, so the parts of its interface that are needed are declared here. They hold for
+ * 64-bit Linux and for version 53 of that interface. Any other Samba refuses to load the module.
+ */
+
+#define INTERFACE_VERSION 53
+#define INTERFACE_FUNCTIONS 97
+#define AT_FDCWD (-100)
+#define AT_SYMLINK_NOFOLLOW 0x100
+#define ENOMEM 12
+#define SEEK_END 2
+/* The cache of libcephfs holds 16,384 files, so reading ahead in a much larger directory would gain nothing. */
+#define MOST_ENTRIES_READ_AHEAD 12000
+#define NULL ((void *)0)
+#define errno (*__errno_location())
+
+typedef unsigned long size_t;
+typedef long ssize_t;
+typedef long off_t;
+
+struct files_struct;
+struct tevent_context;
+struct tevent_req;
+
+struct vfs_handle {
+	struct vfs_handle *next;
+};
+
+struct smb_filename {
+	char *base_name;
+	char *stream_name;
+	unsigned flags;
+	/* The size of this struct stat_ex depends on the architecture. */
+	long st[];
+};
+
+/* The fields that follow st in a struct smb_filename. */
+struct smb_filename_end {
+	unsigned long twrp;
+	struct files_struct *fsp;
+	void *fsp_link;
+};
+
+struct vfs_aio_state {
+	int error;
+	unsigned long duration;
+};
+
+int *__errno_location(void);
+void *memcpy(void *to, const void *from, size_t size);
+int strcmp(const char *one, const char *other);
+size_t talloc_get_size(const void *pointer);
+int _talloc_free(void *pointer, const char *location);
+struct tevent_req *_tevent_req_create(void *parent, void *state, size_t size, const char *type, const char *location);
+void *_tevent_req_data(struct tevent_req *request);
+void *_tevent_req_callback_data(struct tevent_req *request);
+void tevent_req_set_callback(struct tevent_req *request, void (*callback)(struct tevent_req *), void *data);
+void _tevent_req_done(struct tevent_req *request, const char *location);
+struct tevent_req *tevent_req_post(struct tevent_req *request, struct tevent_context *events);
+struct smb_filename *cp_smb_filename(void *parent, const struct smb_filename *name);
+unsigned synthetic_pathref(void *parent, const struct files_struct *directory, const char *name, const char *stream,
+			   const void *status, unsigned long twrp, unsigned flags, struct smb_filename **result);
+int fsp_get_pathref_fd(const struct files_struct *file);
+int smb_vfs_call_stat(struct vfs_handle *handle, struct smb_filename *name);
+int smb_vfs_call_lstat(struct vfs_handle *handle, struct smb_filename *name);
+int smb_vfs_call_fstatat(struct vfs_handle *handle, const struct files_struct *directory,
+			 const struct smb_filename *name, void *status, int flags);
+int smb_vfs_call_readlinkat(struct vfs_handle *handle, const struct files_struct *directory,
+			    const struct smb_filename *name, char *target, size_t size);
+void *smb_vfs_call_fdopendir(struct vfs_handle *handle, struct files_struct *file, const char *mask, unsigned attributes);
+void *smb_vfs_call_readdir(struct vfs_handle *handle, struct files_struct *file, void *directory);
+void smb_vfs_call_rewind_dir(struct vfs_handle *handle, void *directory);
+ssize_t smb_vfs_call_pread(struct vfs_handle *handle, struct files_struct *file, void *data, size_t size, off_t offset);
+struct tevent_req *smb_vfs_call_pread_send(struct vfs_handle *handle, void *parent, struct tevent_context *events,
+					   struct files_struct *file, void *data, size_t size, off_t offset);
+ssize_t smb_vfs_call_pread_recv(struct tevent_req *request, struct vfs_aio_state *outcome);
+off_t smb_vfs_call_lseek(struct vfs_handle *handle, struct files_struct *file, off_t offset, int whence);
+unsigned smb_register_vfs(int version, const char *name, const void *functions);
+
+static struct smb_filename_end *end_of(struct smb_filename *name)
+{
+	return (struct smb_filename_end *)((char *)name + talloc_get_size(name)) - 1;
+}
+
+/*
+ * ceph_new fails if the directory is the working directory, for which it has no handle. The module fruit turns every
+ * stat into such a call.
+ */
+static int stat_at(struct vfs_handle *handle, const struct files_struct *directory, const struct smb_filename *name,
+		   void *status, int flags)
+{
+	if (name->base_name[0] != '/' && fsp_get_pathref_fd(directory) != AT_FDCWD)
+		return smb_vfs_call_fstatat(handle->next, directory, name, status, flags);
+
+	struct smb_filename *copy = cp_smb_filename(NULL, name);
+	if (copy == NULL) {
+		errno = ENOMEM;
+		return -1;
+	}
+	int result = (flags & AT_SYMLINK_NOFOLLOW ? smb_vfs_call_lstat : smb_vfs_call_stat)(handle->next, copy);
+	int error = errno;
+	if (result == 0)
+		memcpy(status, copy->st, (char *)end_of(copy) - (char *)copy->st);
+	_talloc_free(copy, __func__);
+	errno = error;
+	return result;
+}
+
+/* The same fault keeps shadow_copy2 from reading a symbolic link in a snapshot. */
+static int read_link_at(struct vfs_handle *handle, const struct files_struct *directory,
+			const struct smb_filename *name, char *target, size_t size)
+{
+	struct smb_filename *opened;
+	if (fsp_get_pathref_fd(directory) != AT_FDCWD || synthetic_pathref(NULL, directory, ".", NULL, NULL, 0, 0, &opened))
+		return smb_vfs_call_readlinkat(handle->next, directory, name, target, size);
+
+	int result = smb_vfs_call_readlinkat(handle->next, end_of(opened)->fsp, name, target, size);
+	int error = errno;
+	_talloc_free(opened, __func__);
+	errno = error;
+	return result;
+}
+
+/*
+ * For each file that a Mac lists, fruit looks for a second file with its resource fork. libcephfs asks the metadata
+ * server each time, unless it has already read the directory to its end.
+ */
+static void *open_directory(struct vfs_handle *handle, struct files_struct *file, const char *mask, unsigned attributes)
+{
+	void *directory = smb_vfs_call_fdopendir(handle->next, file, mask, attributes);
+	if (directory == NULL || mask == NULL || strcmp(mask, "*") != 0)
+		return directory;
+	for (int entries = 0; entries < MOST_ENTRIES_READ_AHEAD; entries++)
+		if (smb_vfs_call_readdir(handle->next, file, directory) == NULL)
+			break;
+	smb_vfs_call_rewind_dir(handle->next, directory);
+	return directory;
+}
+
+struct read_state {
+	struct vfs_handle *next;
+	struct files_struct *file;
+	void *data;
+	size_t size;
+	off_t offset;
+	ssize_t result;
+	int error;
+};
+
+static void read_synchronously(struct read_state *state)
+{
+	state->result = smb_vfs_call_pread(state->next, state->file, state->data, state->size, state->offset);
+	state->error = state->result < 0 ? errno : 0;
+}
+
+/* An asynchronous read of libcephfs stops at a hole, as if the file ended there. Such a read is repeated. */
+static void check_read(struct tevent_req *attempt)
+{
+	struct tevent_req *request = _tevent_req_callback_data(attempt);
+	struct read_state *state = _tevent_req_data(request);
+	struct vfs_aio_state outcome;
+	state->result = smb_vfs_call_pread_recv(attempt, &outcome);
+	_talloc_free(attempt, __func__);
+	if (state->result != (ssize_t)state->size)
+		read_synchronously(state);
+	_tevent_req_done(request, __func__);
+}
+
+/*
+ * A read beyond the end of the file is synchronous. libcephfs would otherwise ask the metadata server for the size
+ * while it blocks all other completions, and without releasing the capability that the server may be waiting for.
+ */
+static struct tevent_req *begin_read(struct vfs_handle *handle, void *parent, struct tevent_context *events,
+				     struct files_struct *file, void *data, size_t size, off_t offset)
+{
+	struct read_state *state;
+	struct tevent_req *request = _tevent_req_create(parent, &state, sizeof(*state), "struct read_state", __func__);
+	if (request == NULL)
+		return NULL;
+	*state = (struct read_state){handle->next, file, data, size, offset, 0, 0};
+	if (size > 0 && offset <= smb_vfs_call_lseek(handle->next, file, 0, SEEK_END) - (off_t)size) {
+		struct tevent_req *attempt = smb_vfs_call_pread_send(handle->next, state, events, file, data, size, offset);
+		if (attempt != NULL) {
+			tevent_req_set_callback(attempt, check_read, request);
+			return request;
+		}
+	}
+	read_synchronously(state);
+	_tevent_req_done(request, __func__);
+	return tevent_req_post(request, events);
+}
+
+static ssize_t finish_read(struct tevent_req *request, struct vfs_aio_state *outcome)
+{
+	const struct read_state *state = _tevent_req_data(request);
+	*outcome = (struct vfs_aio_state){.error = state->error};
+	return state->result;
+}
+
+/* The positions of fdopendir_fn, pread_send_fn, pread_recv_fn, fstatat_fn and readlinkat_fn in struct vfs_fn_pointers. */
+static void *const functions[INTERFACE_FUNCTIONS] = {
+	[12] = open_directory,
+	[21] = begin_read,
+	[22] = finish_read,
+	[36] = stat_at,
+	[52] = read_link_at,
+};
+
+unsigned samba_init_module(void *context)
+{
+	(void)context;
+	return smb_register_vfs(INTERFACE_VERSION, "microceph", functions);
+}

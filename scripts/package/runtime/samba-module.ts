@@ -1,0 +1,49 @@
+// Compiles our module for Samba (docs/design/shares.md#sambas-modules). scripts/lab/tree.sh does the same for the lab.
+import { globSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import type { Archive } from "../archive.ts";
+import type { RuntimePackage } from "./inventory.ts";
+import { loaderIn, unpackTools } from "./tools.ts";
+
+export const sambaModuleSource: string = join(
+  import.meta.dirname,
+  "../../../packaging/samba/vfs_microceph.c",
+);
+/** The versions of Debian's Samba whose interface the module declares. */
+const supportedSamba = /^(?:\d+:)?4\.25\./;
+
+/**
+ * Adds the module to a runtime, unless its Samba has another interface. The gateway then uses Samba's slower module.
+ * @param native the archive of this machine's architecture, which has the cross compilers
+ * @param cache a directory in which the compiler is kept
+ */
+export function addSambaModule(
+  tree: string,
+  packages: readonly RuntimePackage[],
+  native: Archive,
+  cache: string,
+): void {
+  if (!supportedSamba.test(packages.find(({ source }) => source === "samba")?.sourceVersion ?? "")) return;
+  const libraries = dirname(loaderIn(tree));
+  const triplet = basename(libraries);
+  const runTool = unpackTools(
+    native,
+    ["cpp", "binutils"].map((name) => `${name}-${triplet.replace("_", "-")}`),
+    cache,
+  );
+  // gcc's driver would start these programs without their own dynamic loader.
+  const [compiler = "cc1"] = globSync(`usr/libexec/gcc*/${triplet}/*/cc1`, { cwd: cache });
+  // On RISC-V, only the driver knows the defaults.
+  const target = triplet.startsWith("riscv64") ? ["-march=rv64gc", "-mabi=lp64d"] : [];
+  const work = mkdtempSync(join(tmpdir(), "microceph-module-"));
+  const [assembly, object] = [join(work, "module.s"), join(work, "module.o")];
+  try {
+    runTool(compiler, ["-quiet", "-nostdinc", "-O2", "-fPIC", ...target, "-o", assembly, sambaModuleSource]);
+    runTool(`usr/bin/${triplet}-as`, [...target, "-o", object, assembly]);
+    const module = join(tree, libraries, "samba/vfs/microceph.so");
+    runTool(`usr/bin/${triplet}-ld.bfd`, ["-shared", "-s", "-z", "relro", "-z", "now", "-o", module, object]);
+  } finally {
+    rmSync(work, { recursive: true });
+  }
+}
