@@ -24,12 +24,13 @@ kernelSuite("shares on a client with Linux 6.12", () => shareTests(shareClientRe
 function shareTests(image: ImageRecipe, retriesSmbWrites: boolean): void {
   let setup: KernelLab;
 
-  /** The commands that `share create` has printed, each with a mount point of its own. */
+  /** The commands that `share create` has printed, each with a mount point of its own and without a special timeout. */
   const mountCommands: string[] = [];
 
   async function createShare(share: string, ...options: string[]): Promise<void> {
     const output = await setup.cluster.run("n1", "share", "create", share, ...options);
-    mountCommands.push(`mkdir -p /mnt/${share}; ${/mount -t .* \/mnt$/m.exec(output)?.[0]}/${share}`);
+    const command = /mount -t .* \/mnt$/m.exec(output)?.[0].replace("-o timeo=50 ", "");
+    mountCommands.push(`mkdir -p /mnt/${share}; ${command}/${share}`);
   }
 
   async function mountShares(): Promise<void> {
@@ -72,7 +73,7 @@ function shareTests(image: ImageRecipe, retriesSmbWrites: boolean): void {
     const table = await setup.client.ok("cat /proc/mounts");
     expect(table).toContain(`//${clusterName}/photos /mnt/photos cifs rw`);
     expect(table).toContain(`${clusterName}:/builds /mnt/builds nfs4 rw`);
-    expect(table).toMatch(/ nfs4 .*,timeo=50\b/);
+    expect(table).toMatch(/ nfs4 .*,timeo=600\b/);
   });
 
   it("complete the requests that the gateways had received but not answered when their host lost power", async () => {

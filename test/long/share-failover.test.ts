@@ -234,8 +234,16 @@ run(lambda client, _: (print(client.get_instance_id(), flush=True), os._exit(0))
     await untilWritable();
   });
 
-  it("keeps every acknowledged file when the gateway and the metadata server lose power together", async () => {
+  it("keeps every acknowledged file, and wakes silent clients, when the gateway and the metadata server lose power together", async () => {
     const host = await gatewayHost();
+    const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
+    const silentClient = lab.exec(
+      "n4",
+      ["python3", "-c", `import socket; socket.create_connection(("${vip}", 445), 240).recv(1)`],
+      minutes(5),
+    );
+    // The other members ask for the holder's connections every ten seconds, and do not show what they have learned.
+    const isConnectionKnown = delay(15_000);
     await cluster.run("n1", "enable", "mds", "--target", host);
     await cluster.ceph("n1", "config", "set", `mds.${host}`, "mds_join_fs", "shares");
     await lab.waitFor(
@@ -256,8 +264,12 @@ run(lambda client, _: (print(client.get_instance_id(), flush=True), os._exit(0))
     const saved = async (): Promise<string[]> =>
       (await lab.run("n4", ["cat", "/tmp/saved"])).match(/(?<=^ {2})file\d+(?= .* 300001 )/gm) ?? [];
     await lab.waitFor("twenty saved files", async () => (await saved()).length >= 20, minutes(1));
+    await isConnectionKnown;
+    // A host without power does not close its connections.
+    await lab.cut(host);
     await lab.kill(host, "all");
     await untilWritable();
+    expect((await silentClient).stderr).toContain("ConnectionResetError");
     const files = await saved();
     await smb.run("alice", "work", "lcd /tmp; prompt; mget file*");
     const check = 'cd /tmp; for file; do cmp -s data "$file" || echo "$file"; done';

@@ -41,6 +41,15 @@ export const enableIngressRequest = z.strictObject({
     ),
 });
 
+/** As many connections as fit into one environment variable, in which they are passed to tickle.py. */
+export const maxConnections = 1000;
+const clientConnection = z.object({
+  port: z.int().min(1).max(65_535).describe("the port at the virtual IP"),
+  client: z.string().max(64),
+  clientPort: z.int().min(1).max(65_535),
+});
+export type ClientConnection = z.infer<typeof clientConnection>;
+
 export const ingressEndpoints = {
   ingress: {
     summary: "The virtual IP of the gateways, and the members that can hold it",
@@ -58,6 +67,11 @@ export const ingressEndpoints = {
           "an unused address with its prefix length. A DHCP server might still assign this address later. The value is null if a virtual IP is already configured or no unused address was found",
         ),
     }),
+  },
+  virtualIpConnections: {
+    summary:
+      "The TCP connections that this member has at the virtual IP. The member that takes the address over resets them",
+    reply: z.array(clientConnection).max(maxConnections),
   },
   enableIngress: {
     summary:

@@ -7,6 +7,7 @@ import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
+import { ownConnections } from "./tickles.ts";
 
 /** The virtual IP in front of the gateways. */
 export const feature: Feature<typeof ingressEndpoints> = {
@@ -16,6 +17,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
   handlers: {
     ingress: (_, { cluster }) => placedReport(cluster, ingressKind),
     suggestVirtualIp: (_, { cluster, signal }) => suggestVirtualIp(cluster, signal),
+    virtualIpConnections: (_, { cluster, signal }) => ownConnections(cluster.deps.cephNode.deps, signal),
     enableIngress: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, ingressKind, request, signal);
       return start(serviceJob, await configureIngress(daemon, request, signal));

@@ -11,6 +11,7 @@ import { frontOf } from "./backends.ts";
 import { ingressKind } from "./kind.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
 import { Precedence } from "./precedence.ts";
+import { resetInheritedConnections } from "./tickles.ts";
 
 const pollIntervalMs = 500;
 
@@ -19,6 +20,7 @@ export const ingressReconcilers: ReconcilerFactory = (member) => [
   publishVirtualIp(member),
   publishObstacle(member),
   updatePrecedence(member),
+  resetInheritedConnections(member),
 ];
 
 /** Keeps this node's haproxy in line with the gateways that are deployed. */

@@ -1,0 +1,113 @@
+// A client that awaits a reply sends nothing, so it does not notice that the virtual IP has moved to another host. The
+// other members therefore keep a list of the holder's connections, and its successor resets them, as CTDB does.
+import { setTimeout as delay } from "node:timers/promises";
+import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
+import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
+import { listens } from "../../../ceph/daemons/listens.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { heldVirtualIps } from "../../../node/member/held-virtual-ips.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { Reconciler } from "../../../node/member/reconciler.ts";
+import { readFrom } from "../../../node/member-job.ts";
+import { virtualIpHolders } from "../../../node/services/placed-report.ts";
+import { runProgram } from "../../../process/run-program.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
+import { type ClientConnection, ingressEndpoints, maxConnections } from "./contract.ts";
+import { ingressKind } from "./kind.ts";
+import { routes } from "./routes.ts";
+
+const deadlineMs = 5_000;
+/** Changes of the document run the reconciler too, and need not each cause a request. */
+const refreshIntervalMs = 5_000;
+/** After this time, the clients have noticed the failure by themselves. */
+const gatewayTimeoutMs = 180_000;
+/** A segment can be lost, and a client answers at most two such segments in a second. */
+const repeatDelaysMs = [0, 1_000, 2_000];
+
+/** Matches a line of `ss`. A socket that accepts both families shows an IPv4 client as `[::ffff:192.0.2.1]`. */
+const connectionLine =
+  /^\s*\d+\s+\d+\s+\S+:(\d+)\s+\[?(?:::ffff:(?=\d+\.))?([\da-f.:]+?)\]?(?:%\S+)?:(\d+)\s*$/gm;
+
+/** Parses the output of `ss`. The lowest ports come first, so that the limit drops outgoing connections before clients'. */
+export function parseConnections(output: string): ClientConnection[] {
+  return [...output.matchAll(connectionLine)]
+    .map(([, port, client = "", clientPort]) => ({
+      port: Number(port),
+      client,
+      clientPort: Number(clientPort),
+    }))
+    .sort((a, b) => a.port - b.port)
+    .slice(0, maxConnections);
+}
+
+/** The established connections at the virtual IP. Throws NOT_READY unless this node holds the address. */
+export async function ownConnections(
+  { run, memory }: Pick<DaemonDeps, "run"> & { readonly memory: { get(key: string): unknown } },
+  signal: AbortSignal,
+): Promise<ClientConnection[]> {
+  const [held] = heldVirtualIps(memory, [], 0);
+  if (held === undefined) throw new MicrocephError("NOT_READY", "this member does not hold the virtual IP");
+  const args = ["--tcp", "--numeric", "--no-header", "state", "established", "src", `[${held.address}]`];
+  return parseConnections((await run("ss", args, { deadlineMs, signal })).stdout);
+}
+
+/** Learns the holder's connections while another member holds the virtual IP, and resets them when this one gets it. */
+export function resetInheritedConnections(member: MemberContext): Reconciler {
+  const { cephNode, steadyNow, log } = member.deps;
+  let known: readonly ClientConnection[] = [];
+  let refreshAt = Number.NEGATIVE_INFINITY;
+  return {
+    triggers: ["document"],
+    failureMessage: "could not reset the clients' connections to the previous holder of the virtual IP",
+    run: async (signal) => {
+      if (!cephNode.daemons.of(ingressKind).isHere) return;
+      const [held] = heldVirtualIps(cephNode.deps.memory, [], 0);
+      if (held !== undefined) {
+        const isHeld = (): boolean => heldVirtualIps(cephNode.deps.memory, [], 0).length > 0;
+        const byPort = Map.groupBy(known, ({ port }) => port);
+        const resets = [...byPort].map(async ([port, connections]) => {
+          if (await reset(held.address, port, connections, isHeld, signal))
+            log.info(
+              { port, connections: connections.length },
+              "reset the connections to the previous holder of the virtual IP",
+            );
+        });
+        await Promise.all(resets);
+        // An address that this node has held only for a moment may soon come back.
+        if (isHeld()) known = [];
+        return;
+      }
+      const holder = virtualIpHolders(member).find((peer) => peer !== member.self);
+      if (holder === undefined || steadyNow() < refreshAt) return;
+      refreshAt = steadyNow() + refreshIntervalMs;
+      // A holder that has just failed or released the address sends no list, and the last list is then the one that matters.
+      const call = { deadlineMs: 1_000, signal };
+      const reply = await readFrom(member, holder, routes.virtualIpConnections.path, call).catch(() => null);
+      known = ingressEndpoints.virtualIpConnections.reply.safeParse(reply).data ?? known;
+    },
+  };
+}
+
+/**
+ * Waits until the port accepts connections, because a client that is refused waits seconds before its next attempt.
+ * @returns false if the port never did, or if this node has lost the address again
+ */
+async function reset(
+  address: string,
+  port: number,
+  connections: readonly ClientConnection[],
+  isHeld: () => boolean,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const isListening = async (): Promise<boolean | undefined> =>
+    isHeld() && ((await listens({ host: address, port })) || undefined);
+  if (!(await pollUntil(isListening, { deadlineMs: gatewayTimeoutMs, intervalMs: 200, signal })))
+    return false;
+  const { argv, env } = pythonModuleCommand(import.meta.dirname, "tickle");
+  const request = { MICROCEPH_TICKLE: JSON.stringify({ address, connections }) };
+  for (const delayMs of repeatDelaysMs) {
+    await delay(delayMs, undefined, { signal });
+    await runProgram("ceph", argv.slice(1), { deadlineMs, signal, env: { ...env, ...request } });
+  }
+  return true;
+}
