@@ -15,6 +15,7 @@ import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
 import { narrowCapabilities } from "./narrow-capabilities.ts";
 import { reconcileOlderKeys } from "./older-key-reconciler.ts";
 import { clientOptionsReconciler, limitLogs, mendSettings } from "./reconcilers.ts";
+import { scrubAtNight } from "./scrub-hours.ts";
 
 const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
   await checkConfig(cluster, request, signal);
@@ -31,6 +32,7 @@ export const feature: Feature<typeof configEndpoints> = {
     ...clientOptionsReconciler(member),
     ...limitLogs(member),
     ...mendSettings(member),
+    ...scrubAtNight(member),
     ...reconcileOlderKeys(member),
     ...narrowCapabilities(member),
   ],
