@@ -3,6 +3,7 @@ import { daemonsOf, planMemory } from "../../../ceph/plan/memory-budget.ts";
 import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { counted } from "../../../ids/counted.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import { listed } from "../../storage/capacity/words.ts";
 import type { Advice, ClassSpace, Recommendation } from "./contract.ts";
 import { diskRecommendations, type HostPlan, planDisks } from "./disk-advice.ts";
@@ -48,6 +49,7 @@ export function advise(hardware: Hardware): Advice {
     recommendations: [
       ...diskRecommendations(plans),
       ...separationRecommendations(hardware, main),
+      ...metadataRecommendations(hardware, space),
       ...poolRecommendations(hardware, space),
       ...limits.map((text): Recommendation => ({ topic: "limit", text, commands: [] })),
     ],
@@ -70,6 +72,40 @@ function separationRecommendations({ hosts, pools }: Hardware, main: ClassSpace)
       topic: "classes",
       text: `Existing pools use both fast and slow disks, so every write waits for a slow disk. Move these pools to the ${main.class} disks, which frees the other disks for separate pools. The command shows an estimate first.`,
       commands: [`microceph pool set-class --default --class ${main.class}`],
+    },
+  ];
+}
+
+/** Most of the time for a small file is spent on its metadata (docs/benchmarks.md#shares). */
+function metadataRecommendations({ pools, hosts }: Hardware, space: readonly ClassSpace[]): Recommendation[] {
+  const [main] = space;
+  const slow = pools.filter(
+    ({ holdsMetadata, deviceClass }) => holdsMetadata && (deviceClass ?? "hdd") === "hdd",
+  );
+  // Metadata is stored in the OSDs' databases, which may be on flash already.
+  const hasSlowDatabase = hosts.some(({ osds }) =>
+    osds.some(({ deviceClass, hasDb }) => deviceClass === "hdd" && !hasDb),
+  );
+  if (main?.class !== "hdd" || slow.length === 0 || !hasSlowDatabase) return [];
+  const gain =
+    "Shares and file systems would then create small files up to twice as fast, and resume sooner after a host fails.";
+  const needed = Math.min(minDomains, hosts.filter(({ osds }) => osds.length > 0).length);
+  const flash = space.find((one) => (one.class === "ssd" || one.class === "nvme") && one.hosts >= needed);
+  if (flash === undefined) {
+    const where = needed > 1 ? `each of ${needed} hosts` : "the host";
+    return [
+      {
+        topic: "limit",
+        text: `A small SSD in ${where} could hold the metadata of your files. ${gain}`,
+        commands: [],
+      },
+    ];
+  }
+  return [
+    {
+      topic: "classes",
+      text: `Move the metadata of your files to the ${flash.class} disks. ${gain}`,
+      commands: slow.map(({ name }) => `microceph pool set-class ${shellWord(name)} --class ${flash.class}`),
     },
   ];
 }

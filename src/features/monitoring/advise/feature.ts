@@ -30,7 +30,8 @@ function hardwareOf(
       name,
       osds: stayingOsds(osds, removals)
         .filter(({ host, crushWeight }) => host === handle && crushWeight > 0)
-        .map(({ deviceClass, crushWeight }) => ({
+        .map(({ id: osd, deviceClass, crushWeight }) => ({
+          hasDb: nodes[id]?.osds.find((one) => one.osd === osd)?.devices?.some(({ role }) => role === "db"),
           deviceClass: deviceClass ?? "hdd",
           bytes: crushWeight * tib,
         })),
@@ -42,8 +43,9 @@ function hardwareOf(
     hosts: hosts.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })),
     pools: pools
       .filter(({ name, applications }) => !isCephsOwn(name, applications))
-      .map(({ name, crushRule }) => ({
+      .map(({ name, crushRule, holdsMetadata }) => ({
         name,
+        holdsMetadata,
         deviceClass: rules.find(({ id }) => id === crushRule)?.deviceClass ?? null,
       })),
   };

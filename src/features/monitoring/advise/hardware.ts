@@ -4,6 +4,8 @@ import type { DaemonGroup } from "../../../ceph/plan/memory-budget.ts";
 export interface Disk {
   readonly deviceClass: string;
   readonly bytes: number;
+  /** True for an OSD whose database is on another device. */
+  readonly hasDb?: boolean | undefined;
 }
 
 export interface HostHardware {
@@ -19,7 +21,12 @@ export interface HostHardware {
 export interface Hardware {
   readonly hosts: readonly HostHardware[];
   /** The users' pools, with the class of each; null means all disks alike. */
-  readonly pools: readonly { readonly name: string; readonly deviceClass: string | null }[];
+  readonly pools: readonly {
+    readonly name: string;
+    readonly deviceClass: string | null;
+    /** Set for the metadata pool of a file system. */
+    readonly holdsMetadata?: true | undefined;
+  }[];
 }
 
 export function totalBytes(disks: readonly Pick<Disk, "bytes">[]): number {

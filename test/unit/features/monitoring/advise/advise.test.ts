@@ -97,3 +97,16 @@ it.each([
 ])("fills hosts of %j with %i copies", (capacities, places, expected) => {
   expect(bytesPerPlace(capacities, places)).toBe(expected);
 });
+
+it("recommends flash for the metadata of files on hard disks, with one command once three hosts have it", () => {
+  const disk = (deviceClass: string, size: number) => ({ deviceClass, bytes: size * tib });
+  const metadataAdvice = (deviceClass: string, host: Partial<HostHardware>) =>
+    advise({ hosts: hosts(3, host), pools: [{ name: "meta", deviceClass, holdsMetadata: true }] })
+      .recommendations.filter(({ text }) => text.includes("metadata of your files"))
+      .map(({ commands }) => commands);
+  const mixed = { osds: [disk("hdd", 4), disk("ssd", 0.25)] };
+  expect(metadataAdvice("hdd", { osds: [disk("hdd", 4)] })).toEqual([[]]);
+  expect(metadataAdvice("hdd", mixed)).toEqual([["microceph pool set-class meta --class ssd"]]);
+  expect(metadataAdvice("ssd", mixed)).toEqual([]);
+  expect(metadataAdvice("hdd", { osds: [{ ...disk("hdd", 4), hasDb: true }] })).toEqual([]);
+});
