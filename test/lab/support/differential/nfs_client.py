@@ -32,9 +32,10 @@ libnfs.nfs_readdir.restype = POINTER(DirectoryEntry)
 
 
 class NfsClient:
-    def __init__(self, server: str, share: str) -> None:
+    def __init__(self, server: str, share: str, port: int) -> None:
         self.context = c_void_p(libnfs.nfs_init_context())
-        libnfs.nfs_set_version(self.context, 4)
+        # libnfs 5 takes the port only from a URL.
+        libnfs.nfs_parse_url_dir(self.context, f"nfs://{server}/{share}?version=4&nfsport={port}".encode())
         libnfs.nfs4_set_client_name(self.context, str(uuid.uuid4()).encode())
         libnfs.nfs_set_uid(self.context, USER_ID)
         libnfs.nfs_set_gid(self.context, USER_ID)
@@ -114,4 +115,4 @@ class NfsClient:
 
 
 def connect(place: dict[str, Any], number: int) -> Client:
-    return NfsClient(place["server"], place["share"])
+    return NfsClient(place["server"], place["share"], place.get("port", 2049))
