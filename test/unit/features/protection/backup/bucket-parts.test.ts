@@ -187,7 +187,10 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
     expect(reads).toHaveLength(40);
   });
 
-  it("reads a denied and a replaced object again, and lists an object that stays unreadable", async () => {
+  // restic 0.19 sometimes crashes after these read errors. The backup of the bucket then fails with an error.
+  it("reads a denied and a replaced object again, and lists an object that stays unreadable", {
+    retry: 3,
+  }, async () => {
     s3.objects.set("large", randomBytes(17 * mib));
     let isReplaced = false;
     onRead = (key, { headers }, response) => {
