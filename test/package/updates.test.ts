@@ -286,3 +286,20 @@ it("updates a member that was off when it returns", { timeout: halfHour }, async
   await expectRunning(next);
   await n1.until(isHealthy);
 });
+
+it("rolls out a package that root has built, with one command", { timeout: halfHour }, async () => {
+  const own = await releases.next({ isSmall: true });
+  n1.put(own.file, "/var/tmp/own.deb");
+  await n1.ok("systemd-run microceph update run --package /var/tmp/own.deb");
+  expect(await finished(own)).toMatchObject({ state: "succeeded" });
+  await expectRunning(own);
+});
+
+it("installs a release by itself within the weekly window", { timeout: halfHour }, async () => {
+  const next = await releases.next({ isSmall: true });
+  repository.publish(next.file);
+  await n1.until(isHealthy);
+  await n1.ok(`microceph update channel --window "$(LC_ALL=C date -u '+%a %H:%M')" --time-zone UTC`);
+  expect(await finished(next)).toMatchObject({ state: "succeeded", cause: "window" });
+  await expectRunning(next);
+});
