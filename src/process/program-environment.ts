@@ -18,7 +18,8 @@ export function programEnvironment(
     const value = own[name];
     return value === undefined ? [] : [[name, value] as const];
   });
-  // The runtime is added when a program starts. As part of a unit's spec, a new runtime would restart the gateways.
+  // This environment is part of each unit's spec, and a changed spec restarts a gateway. The PATH therefore omits the
+  // runtime, which is added only when a program starts.
   const path = pathWithoutRuntime(own.PATH ?? systemPath, own.MICROCEPH_ACTIVE_RUNTIME);
   return { ...Object.fromEntries(inherited), PATH: path, LANG: "C.UTF-8" };
 }

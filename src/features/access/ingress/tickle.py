@@ -2,7 +2,7 @@
 
 Each client gets a segment that claims to belong to its connection, but has a wrong sequence number. The client answers
 with the right numbers (RFC 9293, section 3.10.7.4). This host's kernel does not know the connection, and resets it with
-these numbers. A connection that this host does know is not disturbed.
+these numbers. A connection that is open on this host ignores the client's answer, and stays open.
 """
 
 import contextlib

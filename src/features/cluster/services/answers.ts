@@ -85,8 +85,8 @@ async function requestProbe(
 }
 
 /**
- * Why a daemon of this kind makes its clients wait although it answers; null if none reports that. A host that does not
- * reply at once is ignored, because its daemon may serve without microcephd.
+ * Why a daemon of this kind makes its clients wait although it answers; null if no host reports a delay.
+ * A host whose microcephd does not reply in time is ignored, because the daemon keeps serving when microcephd is down.
  */
 export async function clientDelayOf(
   cluster: KnowsMembers & CallsMembers,

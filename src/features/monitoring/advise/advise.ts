@@ -82,7 +82,7 @@ function metadataRecommendations({ pools, hosts }: Hardware, space: readonly Cla
   const slow = pools.filter(
     ({ holdsMetadata, deviceClass }) => holdsMetadata && (deviceClass ?? "hdd") === "hdd",
   );
-  // Metadata is stored in the OSDs' databases, which may be on flash already.
+  // An OSD stores file metadata in its database. If every hard disk has a DB device, that metadata is already on flash.
   const hasSlowDatabase = hosts.some(({ osds }) =>
     osds.some(({ deviceClass, hasDb }) => deviceClass === "hdd" && !hasDb),
   );
