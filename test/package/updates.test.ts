@@ -23,6 +23,7 @@ const bootId = "cat /proc/sys/kernel/random/boot_id";
 const isUnpacking = "ls /opt/microceph/packaged/bin/*.dpkg-new";
 const halfHour = 1_800_000;
 
+let tree: string;
 let network: StockNetwork;
 let hosts: StockMachine[] = [];
 let n1: StockMachine;
@@ -90,7 +91,7 @@ async function offerSystemUpdate(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const tree = await stockTree("trixie", [builtPackage(), ...Writers.packages]);
+  tree = await stockTree("trixie", [builtPackage(), ...Writers.packages]);
   network = await StockNetwork.create();
   const deriving = DerivedReleases.of(builtPackage(), network.directory).then(async (derived) => {
     releases = derived;
@@ -285,6 +286,23 @@ it("updates a member that was off when it returns", { timeout: halfHour }, async
   expect(await finished(next)).toMatchObject({ state: "succeeded" });
   await expectRunning(next);
   await n1.until(isHealthy);
+});
+
+it("offers the cluster's version to a newly admitted node with an older build", {
+  timeout: halfHour,
+}, async () => {
+  const release = await releases.next();
+  repository.publish(release.file);
+  await n1.ok("microceph update run");
+  await expectRunning(release);
+  const newcomer = await network.add(tree, "24G");
+  newcomer.put(builtPackage(), "/root/first.deb");
+  await newcomer.ok("apt-get install -y ./first.deb && rm first.deb");
+  await n1.until(`microceph doctor | grep '${newcomer.name} runs .*version is ${release.build}'`, 300);
+  await n1.until(isHealthy);
+  await n1.ok("microceph update run");
+  await expectRunning(release, [newcomer]);
+  hosts.push(newcomer);
 });
 
 it("rolls out a package that root has built, with one command", { timeout: halfHour }, async () => {
