@@ -8,7 +8,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
 import { pollUntil } from "../../process/wait-until.ts";
 import { writableDirectories } from "./account.ts";
-import { isAlive, type ProcessRecord } from "./processes.ts";
+import { isAlive, type ProcessRecord, signalProcess } from "./processes.ts";
 import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "./runner.ts";
 import { type StartSupervisor, startDetached } from "./start-supervisor.ts";
 import { defaultStopSeconds, specHash, UnitDirectory, unitNames } from "./unit-directory.ts";
@@ -346,13 +346,5 @@ async function endProcess(
       signalProcess(record.pid, waited >= deadlineMs ? "SIGKILL" : "SIGTERM");
     }
     await delay(Math.min(200, 10 + waited / 10));
-  }
-}
-
-function signalProcess(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
 }

@@ -65,3 +65,12 @@ export async function childrenOf(parent: number): Promise<ProcessRecord[]> {
   }
   return children;
 }
+
+/** Sends a signal to a process, or with a negative PID to a process group. It is no error if none exists any more. */
+export function signalProcess(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}

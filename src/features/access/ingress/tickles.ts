@@ -4,6 +4,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
+import { portOf, tcpSockets } from "../../../ceph/daemons/tcp-sockets.ts";
+import { hostOf } from "../../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { heldVirtualIps } from "../../../node/member/held-virtual-ips.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -24,31 +26,36 @@ const gatewayTimeoutMs = 180_000;
 /** A segment can be lost, and a client answers at most two such segments in a second. */
 const repeatDelaysMs = [0, 1_000, 2_000];
 
-/** Matches a line of `ss`. A socket that accepts both families shows an IPv4 client as `[::ffff:192.0.2.1]`. */
-const connectionLine =
-  /^\s*\d+\s+\d+\s+\S+:(\d+)\s+\[?(?:::ffff:(?=\d+\.))?([\da-f.:]+?)\]?(?:%\S+)?:(\d+)\s*$/gm;
-
-/** Parses the output of `ss`. The lowest ports come first, so that the limit drops outgoing connections before clients'. */
-export function parseConnections(output: string): ClientConnection[] {
-  return [...output.matchAll(connectionLine)]
-    .map(([, port, client = "", clientPort]) => ({
-      port: Number(port),
-      client,
-      clientPort: Number(clientPort),
-    }))
-    .sort((a, b) => a.port - b.port)
+/** The connections that clients have opened to an address of this host. */
+export async function clientConnections(
+  deps: Pick<DaemonDeps, "run">,
+  address: string,
+  signal: AbortSignal,
+): Promise<ClientConnection[]> {
+  const [listeners, established] = await Promise.all([
+    tcpSockets(deps, "listening", [], signal),
+    tcpSockets(deps, "established", ["src", `[${address}]`], signal),
+  ]);
+  const ports = new Set(listeners.map(({ own }) => portOf(own)));
+  return established
+    .map(({ own, peer }) => ({ port: portOf(own), client: plainHost(peer), clientPort: portOf(peer) }))
+    .filter(({ port }) => ports.has(port))
     .slice(0, maxConnections);
 }
 
-/** The established connections at the virtual IP. Throws NOT_READY unless this node holds the address. */
+/** A socket that accepts both families shows an IPv4 client as `[::ffff:192.0.2.1]`, and a link-local one with its interface. */
+function plainHost(endpoint: string): string {
+  return hostOf(endpoint.replace(/%[^\]:]+/, "")).replace(/^::ffff:(?=\d+\.)/, "");
+}
+
+/** The clients' connections to the virtual IP. Throws NOT_READY unless this node holds the address. */
 export async function ownConnections(
-  { run, memory }: Pick<DaemonDeps, "run"> & { readonly memory: { get(key: string): unknown } },
+  deps: Pick<DaemonDeps, "run"> & { readonly memory: { get(key: string): unknown } },
   signal: AbortSignal,
 ): Promise<ClientConnection[]> {
-  const [held] = heldVirtualIps(memory, [], 0);
+  const [held] = heldVirtualIps(deps.memory, [], 0);
   if (held === undefined) throw new MicrocephError("NOT_READY", "this member does not hold the virtual IP");
-  const args = ["--tcp", "--numeric", "--no-header", "state", "established", "src", `[${held.address}]`];
-  return parseConnections((await run("ss", args, { deadlineMs, signal })).stdout);
+  return await clientConnections(deps, held.address, signal);
 }
 
 /** Learns the holder's connections while another member holds the virtual IP, and resets them when this one gets it. */

@@ -9,6 +9,7 @@ import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
+import { signalProcess } from "../../../ceph/runner/processes.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
@@ -278,11 +279,7 @@ export async function runsNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle):
  */
 export async function killNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
   const pid = (await runner.status(unitName("nfs", handle)))?.pid;
-  try {
-    if (pid != null) process.kill(pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
+  if (pid != null) signalProcess(pid, "SIGKILL");
 }
 
 /** Stops the gateway and deletes its data directory, but not its key in the monitors. Idempotent. */

@@ -9,7 +9,7 @@ import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daem
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { childrenOf } from "../../../ceph/runner/processes.ts";
+import { childrenOf, signalProcess } from "../../../ceph/runner/processes.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
 import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
 import type { Package } from "../../../control/services/service-kind.ts";
@@ -225,12 +225,7 @@ export async function stopSamba(node: Located & Pick<SambaNode, "runner">): Prom
 async function killRpcHelpers(node: Located): Promise<void> {
   const read = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
   const pid = Number.parseInt(await read(join(files(node).work, "pid/samba-dcerpcd.pid")), 10);
-  if ((await read(`/proc/${pid}/comm`)) !== "samba-dcerpcd\n") return;
-  try {
-    process.kill(-pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
+  if ((await read(`/proc/${pid}/comm`)) === "samba-dcerpcd\n") signalProcess(-pid, "SIGKILL");
 }
 
 /** Stops the gateway and deletes its files, but not its key in the monitors. Idempotent. */

@@ -21,7 +21,7 @@ const groupsSchema = z.object({
  * Whether the nights are too short. Ceph reads each placement group in full every 4 to 10 days, and warns after 12. It
  * compares only their metadata every day, and warns after 10.
  */
-export function areScrubsBehind(groups: z.output<typeof groupsSchema>["pg_stats"], nowMs: number): boolean {
+function areScrubsBehind(groups: z.output<typeof groupsSchema>["pg_stats"], nowMs: number): boolean {
   const unreadFor = (days: number): number =>
     groups.filter((group) => nowMs - group.last_deep_scrub_stamp > days * dayMs).length;
   const isCompared = groups.every((group) => nowMs - group.last_scrub_stamp <= 5 * dayMs);
