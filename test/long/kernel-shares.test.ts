@@ -110,6 +110,29 @@ function shareTests(image: ImageRecipe, retriesSmbWrites: boolean): void {
     expect(results.match(/exit code 0 /g)).toHaveLength(mountPoints.length);
   });
 
+  it("reconnect by NFS while they are idle, so that the new gateway ends its grace period early", async () => {
+    const { lab, cluster, client } = setup;
+    const [host = ""] = await hostsOf("nfs");
+    const survivor = trio.find((node) => node !== host) ?? "";
+    await client.ok("touch /mnt/builds/last-request");
+    const lostAt = performance.now();
+    await setup.loseHost(host);
+    const isServed = async (): Promise<boolean> => {
+      const { nodes } = (await lab.get(survivor, "/1.0/services/nfs")) as PlacedReport;
+      if (!nodes.some(({ node, state }) => node !== host && state === "placed")) return false;
+      return /State: +served/.test(await cluster.run(survivor, "share", "show", "builds"));
+    };
+    await lab.waitFor("the share to be served", isServed, { ...minutes(3), everyMs: 1000 });
+    process.stderr.write(
+      `served ${Math.round((performance.now() - lostAt) / 1000)} s after the power loss\n`,
+    );
+    const { nodes } = (await lab.get(survivor, "/1.0/services/nfs")) as PlacedReport;
+    const successor = nodes.find(({ node }) => node !== host)?.node ?? "";
+    const log = await lab.run(successor, ["sh", "-c", "cat /var/lib/microceph/supervisors/nfs.*/log"]);
+    await setup.restoreHost(host);
+    expect(log).toMatch(/reclaim complete\(([1-9])\) clid count\(\1\)/);
+  });
+
   it("finish the copies in progress when the host with both gateways and the active MDS loses power", async () => {
     const [host = ""] = await hostsOf("smb");
     expect(await hostsOf("nfs")).toEqual([host]);

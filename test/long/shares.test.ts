@@ -211,6 +211,9 @@ labSuite("shares", () => {
       everyMs: 1000,
     });
     expect(text).toBe("microcephd is not in the data path");
+    // The NFS gateway waits for the client that has used it before.
+    const state = expect.poll(() => run("share", "show", "photos"), { timeout: 120_000, interval: 1000 });
+    await state.toMatch(/State: +NFS: .*grace period/);
     await run("disable", "smb");
     expect(await run("share", "list")).toContain("the SMB gateway is disabled");
     await lab.waitFor(
