@@ -410,8 +410,10 @@ labSuite("a cluster in operation", () => {
     };
     const before = pids();
     // The OSDs would take it back (Ceph doc: mclock-config-ref).
-    await failed(4, "SETTING_REFUSED", "set", "osd_max_backfills", "5", "--section", "osd");
     const override = "osd_mclock_override_recovery_settings";
+    for (const key of ["osd_max_backfills", override])
+      await cluster.run("n1", "cluster", "config", "reset", key);
+    await failed(4, "SETTING_REFUSED", "set", "osd_max_backfills", "5", "--section", "osd");
     await cluster.run("n1", "cluster", "config", "set", override, "true", "--section", "osd");
     await cluster.run("n2", "cluster", "config", "set", "osd_max_backfills", "5", "--section", "osd");
     await lab.waitFor(

@@ -40,11 +40,16 @@ const settings = [
   ["mds", "mds_log_max_segments", "32"],
   // Ceph still warns only at 256 segments, which is twice its default.
   ["mds", "mds_log_warn_factor", "8"],
+  // An OSD that rebuilds one placement group at a time leaves its disk idle for most of the time. The scheduler still
+  // reserves half of the disk for clients. It would reset the second option if the first one were not set before it.
+  ["global", "osd_mclock_override_recovery_settings", "true"],
+  ["global", "osd_max_backfills", "3"],
 ] as const;
 
 /** Whether `firstSettings` gives this option this value. Ceph stores some numbers with decimals, such as 6.000000. */
 export function isFirstSetting(section: string, option: string, value: string): boolean {
-  return settings.some((one) => one[0] === section && one[1] === option && Number(one[2]) === Number(value));
+  const own = settings.find((one) => one[0] === section && one[1] === option)?.[2];
+  return own === value || Number(own) === Number(value);
 }
 
 /**

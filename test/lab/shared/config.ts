@@ -3,6 +3,11 @@ import { reconcileScrubHours } from "../../../src/features/cluster/config/scrub-
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {
+  it("lets an OSD rebuild three placement groups at once, which its scheduler does not undo", async () => {
+    const get = ["tell", "osd.1", "config", "get", "osd_max_backfills"];
+    expect(await shared.cluster.cephJson("n1", ...get)).toEqual({ osd_max_backfills: "3" });
+  });
+
   // The leader waits an hour before its first check, so the test calls that check itself.
   it("restricts the OSDs' scrubs to the night, until they fall behind", async () => {
     const { cluster } = shared;
@@ -13,7 +18,7 @@ export function gate(shared: SharedCluster): void {
       run: (args) => (args[0] === "pg" ? cluster.cephJson("n1", ...args) : cluster.ceph("n1", ...args)),
     };
     const beginHour = () =>
-      expect.poll(() => cluster.cephJson("n1", "tell", "osd.0", "config", "get", "osd_scrub_begin_hour"), {
+      expect.poll(() => cluster.cephJson("n1", "tell", "osd.1", "config", "get", "osd_scrub_begin_hour"), {
         timeout: 30_000,
       });
     expect(await reconcileScrubHours(ceph, Date.now(), {})).toBe(true);
