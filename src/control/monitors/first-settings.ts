@@ -1,4 +1,5 @@
-import type { CephCommands } from "../../ceph/command/commands.ts";
+import { tolerate } from "../../ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { applyEncryption } from "../../ceph/command/network-encryption.ts";
 import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
 import { ourRules } from "../../ceph/plan/failure-domain.ts";
@@ -40,15 +41,20 @@ const settings = [
   ["mds", "mds_log_max_segments", "32"],
   // Ceph still warns only at 256 segments, which is twice its default.
   ["mds", "mds_log_warn_factor", "8"],
-  // An OSD that rebuilds one placement group at a time leaves its disk idle for most of the time. The scheduler still
-  // reserves half of the disk for clients. It would reset the second option if the first one were not set before it.
+] as const;
+
+/**
+ * An OSD that rebuilds one placement group at a time leaves its disk idle for most of the time. The scheduler mClock
+ * still reserves half of the disk for clients. It would reset the second option if the first one were not set before it.
+ */
+const rebuildSettings = [
   ["global", "osd_mclock_override_recovery_settings", "true"],
   ["global", "osd_max_backfills", "3"],
 ] as const;
 
 /** Whether `firstSettings` gives this option this value. Ceph stores some numbers with decimals, such as 6.000000. */
 export function isFirstSetting(section: string, option: string, value: string): boolean {
-  const own = settings.find((one) => one[0] === section && one[1] === option)?.[2];
+  const own = [...settings, ...rebuildSettings].find((one) => one[0] === section && one[1] === option)?.[2];
   return own === value || Number(own) === Number(value);
 }
 
@@ -72,6 +78,15 @@ export async function firstSettings(
   if (current === -1) await ceph.configSet("global", "osd_pool_default_crush_rule", String(rule), call);
   for (const [index, [section, option, value]] of settings.entries()) {
     if (values[index] === undefined) await ceph.configSet(section, option, value, call);
+  }
+  // Ceph 16 refuses the first of these options. Its scheduler reserves nothing for clients, so it keeps its default.
+  await speedUpRebuilds(ceph, call).catch(tolerate("EINVAL"));
+}
+
+async function speedUpRebuilds(ceph: CephCommands, call: CallOptions): Promise<void> {
+  for (const [section, option, value] of rebuildSettings) {
+    if ((await ceph.configGet(section, option, call)) === undefined)
+      await ceph.configSet(section, option, value, call);
   }
 }
 

@@ -1,13 +1,18 @@
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { firstSettings } from "../../../../src/control/monitors/first-settings.ts";
+import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 
-async function configAfter(before: Readonly<Record<string, string>>): Promise<Record<string, string>> {
+async function configAfter(
+  before: Readonly<Record<string, string>>,
+  unknown = "",
+): Promise<Record<string, string>> {
   const config = { ...before };
   const ceph: Pick<CephCommands, "createReplicatedRule" | "configGet" | "configSet"> = {
     createReplicatedRule: async () => 1,
     configGet: async (who, option) => config[`${who} ${option}`],
     configSet: async (who, option, value) => {
+      if (option === unknown) throw new MicrocephError("CEPH_REFUSED", option, { data: { errno: "EINVAL" } });
       config[`${who} ${option}`] = value;
     },
   };
@@ -32,6 +37,12 @@ it("shortens the metadata journal, without an earlier warning than Ceph's defaul
   const segments = Number(config["mds mds_log_max_segments"]);
   expect(segments).toBeLessThan(128);
   expect(segments * Number(config["mds mds_log_warn_factor"])).toBe(256);
+});
+
+it("leaves the speed of rebuilds alone on a Ceph whose scheduler reserves nothing for clients", async () => {
+  expect(await configAfter({})).toHaveProperty(["global osd_max_backfills"], "3");
+  const onCeph16 = await configAfter({}, "osd_mclock_override_recovery_settings");
+  expect(onCeph16).not.toHaveProperty(["global osd_max_backfills"]);
 });
 
 it("keeps what is set already, and sets the rest", async () => {
