@@ -735,7 +735,7 @@ export const errorCodes = {
     exit: 1,
     meaning: "The repository or a package could not be read.",
     remedy:
-      "Make sure that one member can reach the server or has mounted the disk that `microceph update channel` shows, and run the command again. A download continues where it stopped.",
+      "Check that the repository that `microceph update channel` shows is spelt correctly, and that one member can reach its server or has mounted its disk. Then run the command again. A download continues where it stopped.",
   },
   UPDATE_UNVERIFIED: {
     http: 409,

@@ -309,6 +309,7 @@ it("rolls out a package that root has built, with one command", { timeout: halfH
   const own = await releases.next({ isSmall: true });
   n1.put(own.file, "/var/tmp/own.deb");
   await n1.ok("systemd-run microceph update run --package /var/tmp/own.deb");
+  await named("n2").until("microceph update status | grep 'n1 is preparing an update'");
   expect(await finished(own)).toMatchObject({ state: "succeeded" });
   await expectRunning(own);
 });

@@ -13,10 +13,11 @@ export function gate(shared: SharedCluster): void {
     const { cluster } = shared;
     const ceph = {
       configDump: async () =>
-        (await cluster.cephJson("n1", "config", "dump")).map((row) => ({ mask: "", ...row })),
-      configSet: (...args) => cluster.ceph("n1", "config", "set", ...args.slice(0, 3)),
-      run: (args) => (args[0] === "pg" ? cluster.cephJson("n1", ...args) : cluster.ceph("n1", ...args)),
-    };
+        (await cluster.cephJson<object[]>("n1", "config", "dump")).map((row) => ({ mask: "", ...row })),
+      configSet: (...args: string[]) => cluster.ceph("n1", "config", "set", ...args.slice(0, 3)),
+      run: (args: string[]) =>
+        args[0] === "pg" ? cluster.cephJson("n1", ...args) : cluster.ceph("n1", ...args),
+    } as never;
     const beginHour = () =>
       expect.poll(() => cluster.cephJson("n1", "tell", "osd.1", "config", "get", "osd_scrub_begin_hour"), {
         timeout: 30_000,

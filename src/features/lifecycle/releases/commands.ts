@@ -154,9 +154,9 @@ function availability({ source, channel, checkedAt, available, isHeld }: UpdateO
   if (available === null) {
     return checkedAt === null
       ? "To check the repository now, run: microceph update check"
-      : `The last successful check found no update for this cluster in the channel ${channel}.`;
+      : `The check at ${moment(checkedAt)} UTC found no update for this cluster in the channel ${channel}.`;
   }
   const { build, ceph, securityFixes } = available;
   const fixes = securityFixes === 0 ? "" : ` It fixes ${counted(securityFixes, "security problem")}.`;
-  return `${build} with Ceph ${ceph} is available.${fixes}${isHeld ? "" : " To install it, run: microceph update run"}`;
+  return `Version ${build}, with Ceph ${ceph}, is available.${fixes}${isHeld ? "" : " To install it, run: microceph update run"}`;
 }

@@ -52,7 +52,7 @@ export async function obtainRelease({ cluster, signal, report }: Work): Promise<
     const { channel } = updateSettings(cluster);
     throw new MicrocephError(
       "NO_RELEASE",
-      `the channel ${channel} has no release that is as new as the cluster's build ${clusterBuild(members) ?? "(unknown)"}`,
+      `the channel ${channel} has no update for the cluster's build ${clusterBuild(members) ?? "(unknown)"}`,
     );
   }
   recordPackage(cluster, next);

@@ -3,6 +3,7 @@ import type { Job } from "../../../api/contract/jobs.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { UpdateOffer } from "../releases/contract.ts";
 import { requireDebianPackage } from "../releases/other-installations.ts";
 import type { RolloutPlan, RolloutStart } from "./contract.ts";
 import { followRollout } from "./follow.ts";
@@ -47,11 +48,14 @@ export const commands: CliCommand[] = [
       await requireDebianPackage(session);
       const reboot = options.ifNeeded ? "if-needed" : options.reboot ? "always" : "never";
       const system_updates = options.systemUpdates ?? false;
-      if (options.dryRun)
+      if (options.dryRun) {
+        if (options.package === undefined && session.format === "table")
+          session.tell(await client.updateOffer(), offerText);
         return showPlan(
           session,
           client.planRollout({ update: "true", reboot, system_updates: `${system_updates}` }),
         );
+      }
       const request = { reboot, system_updates, accept_downtime: options.yes } as const;
       return follow(
         session,
@@ -64,7 +68,7 @@ export const commands: CliCommand[] = [
   command("update status", "Show the progress or the result of the newest update or reboot of the cluster")
     .option("--watch", "show the status again every two seconds, until you press Ctrl-C")
     .run(({ client, print, show }, { watch }) =>
-      show(watch, () => print(client.rolloutStatus({}), ({ rollout }) => statusText(rollout))),
+      show(watch, () => print(client.rolloutStatus({}), statusText)),
     ),
 
   command(
@@ -90,6 +94,12 @@ export const commands: CliCommand[] = [
     }),
 ];
 
+function offerText({ available }: UpdateOffer): string {
+  return available === null
+    ? "The cluster knows of no update. If `microceph update check` finds one, the update takes these steps:\n"
+    : `The update to ${available.build} takes these steps:\n`;
+}
+
 async function showPlan({ print }: Session, answer: Promise<RolloutPlan>): Promise<void> {
   const plan = await answer;
   await print(plan, planText);
@@ -104,7 +114,7 @@ async function cancel(
   await printResult<Pick<RolloutStart, "rollout">>(client.cancelRollout(), ({ rollout }) =>
     rollout === null
       ? "No update or reboot is in progress, and none has failed.\n"
-      : "No further step begins. A step that has begun is completed. To see it, run: microceph update status\n",
+      : "No further step begins. The current step runs to its end. To follow it, run: microceph update status\n",
   );
 }
 
@@ -118,12 +128,16 @@ async function follow(session: Session, job: Promise<Job>): Promise<void> {
   }
   if (format === "table")
     tell(
-      "The cluster takes the steps by itself, even if this command ends or this host reboots.\n",
-      (clean) => clean,
+      null,
+      () => "The cluster takes the steps by itself, even if this command ends or this host reboots.\n",
     );
   const report = await followRollout(session, rollout);
   if (report.state === "succeeded" || format !== "table")
     await print({ rollout: report }, ({ rollout }) => summaryText(rollout));
+  if (report.state === "cancelled")
+    throw new MicrocephError("CANCELLED", summaryText(report).split("\n")[0] ?? "", {
+      hint: "To see which hosts were changed before that, run `microceph update status`.",
+    });
   if (report.state !== "succeeded")
     throw new MicrocephError("ROLLOUT_FAILED", summaryText(report).split("\n")[0] ?? "");
 }

@@ -71,7 +71,13 @@ const rollout = z.object({
 });
 export type RolloutReport = Shape<typeof rollout>;
 
-const rolloutStatus = z.object({ rollout: rollout.nullable().describe("the newest rollout") });
+const rolloutStatus = z.object({
+  rollout: rollout.nullable().describe("the newest rollout"),
+  preparation: z
+    .object({ node: name, step: text })
+    .optional()
+    .describe("the member that is fetching and checking the package for the next rollout"),
+});
 export type RolloutStatus = Shape<typeof rolloutStatus>;
 
 export const rolloutRecord = z.strictObject({

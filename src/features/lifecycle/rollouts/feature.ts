@@ -4,7 +4,15 @@ import { readFrom } from "../../../node/member-job.ts";
 import { agentSteps } from "./agent-step.ts";
 import { rolloutConditions } from "./conditions.ts";
 import { rolloutEndpoints } from "./contract.ts";
-import { automaticJob, cancelJob, cancellable, packageJob, rebootJob, updateJob } from "./jobs.ts";
+import {
+  automaticJob,
+  cancelJob,
+  cancellable,
+  packageJob,
+  preparations,
+  rebootJob,
+  updateJob,
+} from "./jobs.ts";
 import { decisions } from "./leader.ts";
 import { openTurnOf, reportOf, rolloutsOf } from "./progress.ts";
 import { record } from "./record.ts";
@@ -12,12 +20,14 @@ import { routes } from "./routes.ts";
 import { survey } from "./survey.ts";
 import { activitySubject } from "./turn-work.ts";
 
+const answerTimeoutMs = 1_500;
+
 /** What the open turn is doing according to the leader; empty if the leader does not answer at once. */
 async function leadersActivity(cluster: MemberContext, signal: AbortSignal): Promise<string> {
   const { holder } = cluster.quorum.report();
   if (holder === null) return "waiting for a leader";
   const reply = await readFrom(cluster, holder, `${routes.rolloutStatus.path}?local=true`, {
-    deadlineMs: 1_500,
+    deadlineMs: answerTimeoutMs,
     signal,
   }).catch(() => null);
   const steps = rolloutEndpoints.rolloutStatus.reply.safeParse(reply).data?.rollout?.steps;
@@ -34,8 +44,15 @@ export const feature: Feature<typeof rolloutEndpoints> = {
   handlers: {
     rolloutStatus: async ({ local }, { cluster, signal }) => {
       const rollout = rolloutsOf(cluster.journal.entries()).at(-1);
-      if (rollout === undefined) return { rollout: null };
-      if (openTurnOf(rollout) === undefined) return { rollout: reportOf(rollout, "") };
+      if (rollout === undefined || openTurnOf(rollout) === undefined) {
+        const report = rollout === undefined ? null : reportOf(rollout, "");
+        if (local || report?.state === "running") return { rollout: report };
+        const [job] = await preparations(
+          cluster,
+          AbortSignal.any([signal, AbortSignal.timeout(answerTimeoutMs)]),
+        );
+        return { rollout: report, ...(job && { preparation: { node: job.on, step: job.step } }) };
+      }
       const own = cluster.voter.reasons().get(activitySubject)?.[0] ?? "";
       return { rollout: reportOf(rollout, local ? own : await leadersActivity(cluster, signal)) };
     },

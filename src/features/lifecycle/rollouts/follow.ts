@@ -30,7 +30,8 @@ export async function followRollout(
           step.state === "waiting" || step.state === "not-run"
             ? ""
             : stepLine(step, index, report.steps.length);
-        if (format === "table" && line !== (shown.get(index) ?? "")) tell(line, (clean) => clean);
+        if (format === "table" && line !== (shown.get(index) ?? ""))
+          tell(line, (clean) => clean && `${clean}\n`);
         shown.set(index, line);
       }
       if (report.state !== "running" || report.error !== null) return report;

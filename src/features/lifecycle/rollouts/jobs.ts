@@ -189,12 +189,19 @@ export const cancelJob = defineJob({
   },
 });
 
-/** Cancels the jobs that are still fetching a package for a rollout, and returns their IDs. */
-async function cancelPreparations(cluster: MemberContext, signal: AbortSignal): Promise<string[]> {
+/** The jobs that are still fetching a package for a rollout. */
+export async function preparations(
+  cluster: MemberContext,
+  signal: AbortSignal,
+): ReturnType<typeof jobsOfMembers> {
   const kinds = [updateJob, packageJob, automaticJob].map(({ kind }) => kind);
-  const preparing = (await jobsOfMembers(cluster, signal)).filter(
-    ({ kind, state }) => state === "running" && kinds.includes(kind),
-  );
+  const jobs = await jobsOfMembers(cluster, signal);
+  return jobs.filter(({ kind, state }) => state === "running" && kinds.includes(kind));
+}
+
+/** Returns the IDs of the cancelled jobs. */
+async function cancelPreparations(cluster: MemberContext, signal: AbortSignal): Promise<string[]> {
+  const preparing = await preparations(cluster, signal);
   for (const { id, peer } of preparing) {
     const path = `/1.0/jobs/${encodeURIComponent(id)}/cancel`;
     await askMember(cluster, peer, { method: "POST", path, body: {} }, { deadlineMs: 10_000, signal });

@@ -1,5 +1,5 @@
 import { compactTable } from "../../../cli/render/table.ts";
-import type { RolloutPlan, RolloutReport, StepStatus } from "./contract.ts";
+import type { RolloutPlan, RolloutReport, RolloutStatus, StepStatus } from "./contract.ts";
 import { stepTitle } from "./step-title.ts";
 
 const noDowngrade =
@@ -22,14 +22,16 @@ export function planText({ steps, absent, downtime, refusal }: RolloutPlan): str
 /** One line of progress, which changes whenever the step does something else. */
 export function stepLine({ action, node, state, detail }: StepStatus, index: number, count: number): string {
   const title = stepTitle(action, node);
-  return `[${index + 1}/${count}] ${state === "running" ? `${title}${detail && `: ${detail}`}` : detail}\n`;
+  return `[${index + 1}/${count}] ${state === "running" ? `${title}${detail && `: ${detail}`}` : detail}`;
 }
 
 export function summaryText(report: RolloutReport): string {
   const { build, state, error, longestPauseMs, isPausePartial, absent } = report;
   const what = build === null ? "The reboot of the cluster" : `The update to ${build}`;
+  const isEnding = report.steps.some((step) => step.state === "not-run");
+  const progress = isEnding ? "ends after the current step" : "is in progress";
   const headline = {
-    running: error === null ? `${what} is in progress.` : `${what} has stopped, because ${error}.`,
+    running: error === null ? `${what} ${progress}.` : `${what} has stopped, because ${error}.`,
     succeeded: `${what} has finished.`,
     failed: `${what} has stopped: ${error}`,
     cancelled: `${what} was cancelled.`,
@@ -42,7 +44,9 @@ export function summaryText(report: RolloutReport): string {
   return `${headline}\n${pause}${state === "succeeded" ? absentText(absent) : ""}`;
 }
 
-export function statusText(report: RolloutReport | null): string {
+export function statusText({ rollout: report, preparation }: RolloutStatus): string {
+  if (preparation !== undefined)
+    return `${preparation.node} is preparing an update: ${preparation.step}. No host has been changed yet.\n`;
   if (report === null)
     return "The cluster has not updated or rebooted itself yet. To look for a release, run: microceph update check\n";
   const rows = report.steps.map(({ action, node, state, detail }) => [

@@ -9,7 +9,7 @@ it("lists the connections of clients in both address families, but not the host'
     "0      0      192.0.2.100:41234 192.0.2.2:3300",
     "0      0      [2001:db8::100]:445 [fe80::9]%lan0:40000 timer:(keepalive,4min,0)",
   ];
-  const run = async (_program, args) => {
+  const run = async (_program: string, args: readonly string[]) => {
     const lines = args.includes("listening") ? listening : established;
     return { exitCode: 0, stdout: `${lines.join("\n")}\n`, stderr: "" };
   };
