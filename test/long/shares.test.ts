@@ -204,6 +204,9 @@ labSuite("shares", () => {
   });
 
   it("serves again after a loss of power, and stops when it is disabled", async () => {
+    await run("share", "set", "photos", "--nfs", "true", "--nfs-client", "*");
+    const readByNfs = () => onClient(`nfs-cat 'nfs://${server}/photos/meanwhile?version=4'`);
+    await lab.waitFor("NFS to serve", readByNfs, minutes(2));
     await lab.kill("n1", "all");
     await lab.start("n1");
     const text = await lab.waitFor("the share to return", () => smb.read("alice", "photos", "meanwhile"), {
