@@ -117,15 +117,17 @@ function shareTests(image: ImageRecipe, retriesSmbWrites: boolean): void {
     await client.ok("touch /mnt/builds/last-request");
     const lostAt = performance.now();
     await setup.loseHost(host);
+    let shown: string | undefined;
     const isServed = async (): Promise<boolean> => {
       const { nodes } = (await lab.get(survivor, "/1.0/services/nfs")) as PlacedReport;
       if (!nodes.some(({ node, state }) => node !== host && state === "placed")) return false;
-      return /State: +served/.test(await cluster.run(survivor, "share", "show", "builds"));
+      const state = /State: +(.*)/.exec(await cluster.run(survivor, "share", "show", "builds"))?.[1];
+      if (state !== shown)
+        process.stderr.write(`after ${Math.round((performance.now() - lostAt) / 1000)} s: ${state}\n`);
+      shown = state;
+      return state === "served";
     };
     await lab.waitFor("the share to be served", isServed, { ...minutes(3), everyMs: 1000 });
-    process.stderr.write(
-      `served ${Math.round((performance.now() - lostAt) / 1000)} s after the power loss\n`,
-    );
     const { nodes } = (await lab.get(survivor, "/1.0/services/nfs")) as PlacedReport;
     const successor = nodes.find(({ node }) => node !== host)?.node ?? "";
     const log = await lab.run(successor, ["sh", "-c", "cat /var/lib/microceph/supervisors/nfs.*/log"]);

@@ -49,7 +49,7 @@ const settings = [
  */
 const rebuildSettings = [
   ["global", "osd_mclock_override_recovery_settings", "true"],
-  ["global", "osd_max_backfills", "3"],
+  ["global", "osd_max_backfills", "2"],
 ] as const;
 
 /** Whether `firstSettings` gives this option this value. Ceph stores some numbers with decimals, such as 6.000000. */
