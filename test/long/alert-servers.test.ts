@@ -91,7 +91,7 @@ labSuite("alerts to real servers", () => {
       await trustServer();
       expect(await mail(`smtp://me:wrong@${host}`)).toEqual({
         outcome: "failed",
-        error: `cannot send mail through ${host}: the server refused the user or the password`,
+        error: expect.stringMatching(/: the server refused the login: 535 (?!.*wrong)/),
       });
     });
 

@@ -24,6 +24,13 @@ const gotifyPriorities = { error: 8, warning: 5, info: 4 } as const;
 /** ntfy treats a body of 4096 bytes or more as an attachment. */
 const maxNtfyBytes = 4000;
 
+const maxDiscordLength = 2000;
+
+/** Discord's own format is recognised by its path. The same path with `/slack` at the end takes Slack's format. */
+function isDiscord({ pathname }: URL): boolean {
+  return /^\/api(?:\/v\d+)?\/webhooks\/\d+\/[\w-]+\/?$/.test(pathname);
+}
+
 function requestFor(kind: HttpKind, url: URL, message: Message): HttpRequest {
   const { title, body, severity } = message;
   const json = (value: object): HttpRequest => ({
@@ -33,9 +40,13 @@ function requestFor(kind: HttpKind, url: URL, message: Message): HttpRequest {
   switch (kind) {
     case "heartbeat":
       return { url };
-    case "webhook":
+    case "webhook": {
+      const text = `${title}\n${body}`;
+      const content = text.slice(0, maxDiscordLength).toWellFormed();
+      const forDiscord = isDiscord(url) && { content, allowed_mentions: { parse: [] } };
       // Chat servers with a Slack-compatible webhook display the field `text`.
-      return json({ ...message, text: escapedForSlack(`${title}\n${body}`) });
+      return json({ ...message, text: escapedForSlack(text), ...forDiscord });
+    }
     case "gotify":
       return json({ title, message: body, priority: gotifyPriorities[severity] });
     case "ntfy": {

@@ -14,7 +14,8 @@ export async function sendMail(
   // Nodemailer never gets the URL itself, because it would take options such as `sendmail` from the query.
   const url = new URL(destination.url);
   const auth = credentialsOf(url);
-  const secure = url.protocol === "smtps:";
+  // A server on port 465 expects TLS at once (RFC 8314, section 3.3).
+  const secure = url.protocol === "smtps:" || url.port === "465";
   const { to = "" } = destination;
   const from = destination.from ?? (auth?.user.includes("@") ? auth.user : to);
   const transport = createTransport({
@@ -55,16 +56,22 @@ export async function sendMail(
       return { outcome: "unconfirmed", error: `${url.host} received the mail but did not answer` };
     }
     const reason = signal.aborted ? "the server did not answer in time" : reasonOf(error as NodemailerError);
-    const safe = auth?.pass ? reason.replaceAll(auth.pass, "***") : reason;
+    const safe = auth?.pass ? withoutPassword(reason, auth.pass) : reason;
     return { outcome: "failed", error: `cannot send mail through ${url.host}: ${safe}`.slice(0, 300) };
   } finally {
     transport.close();
   }
 }
 
-function reasonOf({ code, command, message }: NodemailerError): string {
-  // The answer to a failed login can quote the credentials.
-  if (code === "EAUTH") return "the server refused the user or the password";
+/** The answer to a failed login can quote the credentials, also in the Base64 form in which they were sent. */
+function withoutPassword(text: string, password: string): string {
+  const hide = (word: string): string => (Buffer.from(word, "base64").includes(password) ? "***" : word);
+  return text.replace(/[A-Za-z0-9+/]{4,}=*/g, hide).replaceAll(password, "***");
+}
+
+function reasonOf({ code, command, message, response }: NodemailerError): string {
+  if (code === "EAUTH")
+    return `the server refused the login: ${(response ?? message).replace(/[\r\n]+/g, " ")}`;
   if (command === "STARTTLS") return "the server does not offer TLS, so the password was not sent";
   return message.replace(/\s+/g, " ");
 }

@@ -86,3 +86,12 @@ it("distinguishes a server that does not answer from one that never got the mess
     outcome: "failed",
   });
 });
+
+it("gives Discord a text within its limit, which can mention nobody", async () => {
+  const body = `@everyone ${"x".repeat(3000)}`;
+  await send({ kind: "webhook", url: `http://${host}/api/webhooks/123/a-B_c` }, { ...message, body }, signal);
+  expect(JSON.parse(requests[0]?.body ?? "")).toMatchObject({
+    content: `${message.title}\n${body}`.slice(0, 2000),
+    allowed_mentions: { parse: [] },
+  });
+});

@@ -29,3 +29,18 @@ it.each([
     outcome,
   });
 });
+
+it("begins with TLS on port 465, also if the URL says smtp", async () => {
+  const { promise: firstByte, resolve } = Promise.withResolvers<number | undefined>();
+  await using server = createServer((socket) =>
+    socket.once("data", (data: Buffer) => {
+      resolve(data[0]);
+      socket.destroy();
+    }),
+  );
+  await once(server.listen(465, "127.4.6.5"), "listening");
+  const destination = { kind: "mail", url: "smtp://127.4.6.5:465", to: "me@example.org" } as const;
+  await send(destination, testMessage({ cluster: "home", node: "n1" }, 0), AbortSignal.timeout(5000));
+  const tlsHandshake = 22;
+  expect(await firstByte).toBe(tlsHandshake);
+});
