@@ -63,6 +63,9 @@ struct tevent_req *tevent_req_post(struct tevent_req *request, struct tevent_con
 struct smb_filename *cp_smb_filename(void *parent, const struct smb_filename *name);
 unsigned synthetic_pathref(void *parent, const struct files_struct *directory, const char *name, const char *stream,
 			   const void *status, unsigned long twrp, unsigned flags, struct smb_filename **result);
+unsigned parent_pathref(void *parent, struct files_struct *directory, const struct smb_filename *path,
+			struct smb_filename **opened, struct smb_filename **name);
+int map_errno_from_nt_status(unsigned status);
 int fsp_get_pathref_fd(const struct files_struct *file);
 int smb_vfs_call_stat(struct vfs_handle *handle, struct smb_filename *name);
 int smb_vfs_call_lstat(struct vfs_handle *handle, struct smb_filename *name);
@@ -70,6 +73,11 @@ int smb_vfs_call_fstatat(struct vfs_handle *handle, const struct files_struct *d
 			 const struct smb_filename *name, void *status, int flags);
 int smb_vfs_call_readlinkat(struct vfs_handle *handle, const struct files_struct *directory,
 			    const struct smb_filename *name, char *target, size_t size);
+int smb_vfs_call_mkdirat(struct vfs_handle *handle, struct files_struct *directory, const struct smb_filename *name,
+			 unsigned mode);
+int smb_vfs_call_renameat(struct vfs_handle *handle, struct files_struct *old_directory,
+			  const struct smb_filename *old_name, struct files_struct *directory,
+			  const struct smb_filename *name, const void *how);
 void *smb_vfs_call_fdopendir(struct vfs_handle *handle, struct files_struct *file, const char *mask, unsigned attributes);
 void *smb_vfs_call_readdir(struct vfs_handle *handle, struct files_struct *file, void *directory);
 void smb_vfs_call_rewind_dir(struct vfs_handle *handle, void *directory);
@@ -122,6 +130,56 @@ static int read_link_at(struct vfs_handle *handle, const struct files_struct *di
 	_talloc_free(opened, __func__);
 	errno = error;
 	return result;
+}
+
+/*
+ * The same fault would make the module recycle delete each file instead of moving it. This replaces a path from the
+ * working directory with its parent directory and its last name. The caller passes *opened to close_parent.
+ */
+static int open_parent(struct files_struct **directory, const struct smb_filename **path, struct smb_filename **opened)
+{
+	*opened = NULL;
+	if (fsp_get_pathref_fd(*directory) != AT_FDCWD)
+		return 0;
+	struct smb_filename *name;
+	unsigned status = parent_pathref(NULL, *directory, *path, opened, &name);
+	if (status != 0) {
+		errno = map_errno_from_nt_status(status);
+		return -1;
+	}
+	*directory = end_of(*opened)->fsp;
+	*path = name;
+	return 0;
+}
+
+static int close_parent(struct smb_filename *opened, const struct smb_filename *name, int result)
+{
+	int error = errno;
+	if (opened != NULL) {
+		_talloc_free((void *)name, __func__);
+		_talloc_free(opened, __func__);
+	}
+	errno = error;
+	return result;
+}
+
+static int make_directory_at(struct vfs_handle *handle, struct files_struct *directory,
+			     const struct smb_filename *name, unsigned mode)
+{
+	struct smb_filename *opened;
+	if (open_parent(&directory, &name, &opened) != 0)
+		return -1;
+	return close_parent(opened, name, smb_vfs_call_mkdirat(handle->next, directory, name, mode));
+}
+
+static int rename_at(struct vfs_handle *handle, struct files_struct *old_directory, const struct smb_filename *old_name,
+		     struct files_struct *directory, const struct smb_filename *name, const void *how)
+{
+	struct smb_filename *opened;
+	if (open_parent(&directory, &name, &opened) != 0)
+		return -1;
+	return close_parent(opened, name,
+			    smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, name, how));
 }
 
 /*
@@ -200,11 +258,16 @@ static ssize_t finish_read(struct tevent_req *request, struct vfs_aio_state *out
 	return state->result;
 }
 
-/* The positions of fdopendir_fn, pread_send_fn, pread_recv_fn, fstatat_fn and readlinkat_fn in struct vfs_fn_pointers. */
+/*
+ * The positions of fdopendir_fn, mkdirat_fn, pread_send_fn, pread_recv_fn, renameat_fn, fstatat_fn and readlinkat_fn in
+ * struct vfs_fn_pointers.
+ */
 static void *const functions[INTERFACE_FUNCTIONS] = {
 	[12] = open_directory,
+	[15] = make_directory_at,
 	[21] = begin_read,
 	[22] = finish_read,
+	[29] = rename_at,
 	[36] = stat_at,
 	[52] = read_link_at,
 };

@@ -12,18 +12,26 @@ export interface ServiceView {
   readonly read: (client: ApiClient) => Promise<PlacedReport>;
   /** The sentence that is printed if the service runs nowhere. */
   readonly none: string;
+  /** What has stopped working, if the service runs nowhere; empty if nothing has. */
+  readonly consequence?: (client: ApiClient) => Promise<string>;
 }
 
 /** Starts a job, waits for it, and shows where the service runs. `--target` names the service's hosts here, not the member to ask. */
 export function changeService<Options extends { readonly wait: boolean }>(
-  { read, none }: ServiceView,
+  { read, none, consequence }: ServiceView,
   start: (client: ApiClient, options: Options) => Promise<Job>,
 ): (session: Session, options: Options) => Promise<void> {
   return async (session, options) => {
     const client = session.client.withoutTarget();
     const job = await start(client, options);
     if (options.wait) await session.finish(job, client);
-    await session.print(read(client), (report: PlacedReport) => placedText(report, none));
+    const placed = await read(client);
+    await session.print(placed, (report: PlacedReport) => placedText(report, none));
+    if (placed.wanted === null && consequence !== undefined)
+      session.tell(
+        await consequence(client).catch(() => ""),
+        (warning) => warning && `Warning: ${warning}\n`,
+      );
   };
 }
 

@@ -85,6 +85,13 @@ export const errorCodes = {
     meaning: "The account uses two-step sign-in, and the request has no code.",
     remedy: "Enter the six digits that your authenticator app shows.",
   },
+  PASSWORD_WRONG: {
+    http: 403,
+    exit: 4,
+    meaning:
+      "A share user's password was not changed, because the user name or the current password is wrong.",
+    remedy: "Try again, or ask an administrator to set a new password for you.",
+  },
   TOO_MANY_ATTEMPTS: {
     http: 429,
     exit: 3,
@@ -476,6 +483,27 @@ export const errorCodes = {
     exit: 4,
     meaning: "The directory has a snapshot schedule that was created with Ceph's own commands.",
     remedy: "Keep that schedule, or remove it with `ceph fs snap-schedule remove` and set the policy again.",
+  },
+  IMPORT_SOURCE_FAILED: {
+    http: 502,
+    exit: 1,
+    meaning: "The directory, disk or server from which files are imported cannot be read, or is empty.",
+    remedy:
+      "Check the source's address, the user and the password, and that the disk is connected. Then run the command again. The files that have arrived are not copied again.",
+  },
+  IMPORT_REFUSED: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "The files do not fit into the cluster or the share's quota, or the destination is not a folder.",
+    remedy: "Free some space, raise the quota, or choose another folder with --path or --to.",
+  },
+  IMPORT_INCOMPLETE: {
+    http: 500,
+    exit: 1,
+    meaning: "An import has ended, but the share lacks some files of the source.",
+    remedy:
+      "Correct the reported causes, and run the command again. To keep both versions of files with the same name, import into another folder with --to.",
   },
   RESTORE_REFUSED: {
     http: 409,

@@ -58,6 +58,7 @@ export const list = {
   "storage/pools": { api: await import("./storage/pools/routes.ts"), words: ["pool"] },
   "storage/file-systems": { api: await import("./storage/file-systems/routes.ts"), words: ["fs"] },
   "access/shares": { api: await import("./access/shares/routes.ts"), words: ["share"] },
+  "lifecycle/share-import": { api: await import("./lifecycle/share-import/routes.ts"), words: ["share"] },
   "storage/snapshots": { api: await import("./storage/snapshots/routes.ts"), words: ["snapshot"] },
   "access/users": { api: await import("./access/users/routes.ts"), words: ["user"] },
   "protection/backup": { api: await import("./protection/backup/routes.ts"), words: ["backup"] },

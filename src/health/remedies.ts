@@ -241,6 +241,8 @@ export const remedies = {
   listExports: { view: "shares", command: "microceph nfs export list" },
   removeExport: { view: "shares", command: ({ name }: Named) => sh`microceph nfs export remove ${name}` },
   offerShare: { view: "shares", command: ({ name }: Named) => sh`microceph share set ${name} --smb true` },
+  createHomeFolders: { view: "users", command: "microceph share home-folders true" },
+  emptyRecycleBin: { view: "shares", command: "microceph share empty-bin NAME" },
   setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user set-password ${name}` },
   setLanName: { ...terminalOnly, command: "microceph name set NAME" },
   connectClient: {

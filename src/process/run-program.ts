@@ -8,6 +8,8 @@ export interface RunOptions {
   /** Milliseconds after which the program is killed, or `Infinity`. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
+  /** Milliseconds between SIGTERM and SIGKILL when the program is stopped; default 2000. */
+  readonly killAfterMs?: number;
   /** Text for its standard input. */
   readonly input?: string;
   readonly cwd?: string;
@@ -56,7 +58,7 @@ export async function runProgram(
     buffer: onLine === undefined,
     // What is left of a lease is no whole number, and execa takes nothing else.
     timeout: options.deadlineMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.ceil(options.deadlineMs)),
-    forceKillAfterDelay: 2000,
+    forceKillAfterDelay: options.killAfterMs ?? 2000,
     maxBuffer: outputLimit,
     stripFinalNewline: true,
     ...(options.signal ? { cancelSignal: options.signal } : {}),

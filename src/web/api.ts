@@ -134,6 +134,12 @@ export function obtainSession(
   return obtained;
 }
 
+export function changeSharePassword(
+  request: DraftOf<Endpoints["changeUserPassword"]>,
+): Promise<{ readonly applied: boolean }> {
+  return send("/share-password", request, changeMs);
+}
+
 export function describeSession(): Promise<SessionReport> {
   return post("/session", {}, answerMs);
 }

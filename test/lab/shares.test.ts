@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { longTest } from "../support/exhaustive.ts";
 import { BackupHost } from "./support/backup-data.ts";
-import { LabCluster } from "./support/cluster.ts";
+import { LabCluster, minutes } from "./support/cluster.ts";
 import {
   DifferentialTrial,
   nfsAccess,
@@ -79,6 +79,15 @@ labSuite("shares on one host", () => {
   it("refuses a wrong password, and a write by a user who may only read", async () => {
     expect(await smb.try("alice", "photos", "ls", "wrong password")).toContain("NT_STATUS_LOGON_FAILURE");
     expect(await smb.try("bob", "photos", "mkdir new")).toContain("NT_STATUS_ACCESS_DENIED");
+  });
+
+  // Gate: share-import
+  it("imports files of a foreign owner, which users can then read and delete", async () => {
+    const script = `mkdir -p /run/old/album; cd /run/old; echo film >'album/Film: 2'; chmod -R go= .
+      microceph share import photos /run/old --to imported --yes`;
+    expect(await lab.run("n1", ["sh", "-ec", script], minutes(1))).toContain("Imported 1 file,");
+    expect(await smb.read("bob", "photos", "imported/album/Film\uf022 2")).toBe("film\n");
+    await smb.run("alice", "photos", "deltree imported");
   });
 
   // Gate: snapshots

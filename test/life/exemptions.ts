@@ -52,6 +52,14 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
     ...["purgeSnapshots", "addUser", "setUserPassword", "removeUser"],
     ...[
+      "setUserGroups",
+      "changeUserPassword",
+      "setHomeFolders",
+      "importShare",
+      "repairShare",
+      "emptyRecycleBin",
+    ],
+    ...[
       "setBackupPassphrase",
       "verifyBackup",
       "disconnectClient",

@@ -159,10 +159,14 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     await host.sh(`
       ceph fs rm_data_pool shares extra; ceph config set mon mon_allow_pool_delete true
       ceph osd pool rm extra extra --yes-i-really-really-mean-it`);
-    for (const _ of [1, 2])
-      expect(await host.refusal("microceph backup run")).toMatch(
-        new RegExp(`lacks 1 path.*lost \\[1.*data pool \\d+ was deleted.*${good.id}`, "s"),
+    for (const _ of [1, 2]) {
+      const error = await host.refusal("microceph backup run");
+      // Viewers and alerts get this error too.
+      expect(error).not.toContain("lost [1]");
+      expect(await host.sh(/`(microceph backup list .*?)`/.exec(error)?.[1] ?? "false")).toMatch(
+        new RegExp(`lost \\[1.*data pool \\d+ was deleted.*${good.id}`, "s"),
       );
+    }
     const restic = `restic -r ${repository} --no-lock`;
     expect(await host.sh(`${restic} ls latest --tag share:photos`)).toMatch(/^(?!.*lost).*later/s);
     await host.sh(`microceph backup restore photos --backup ${good.id} --path 'lost [1]'`);

@@ -25,6 +25,7 @@ const restored: Readonly<Record<string, readonly string[]>> = {
   ],
   "saved-accounts.ts": ["secret page.accounts", "local ui/shared"],
   "saved-policies.ts": ["entry snapshot-policy."],
+  "shares/home-folders.ts": ["entry home-folders"],
   "releases/saved-settings.ts": ["entry update.policy"],
   "saved-targets.ts": ["entry backup.target.", "config-key microceph/backup/"],
 };
@@ -80,6 +81,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
   "The new cluster needs an SSH key of its own before it can read the backup, as docs/backup.md says.": [
     "config-key microceph/backup/ssh-key",
   ],
+  "It exists only while an import runs.": ["config-key microceph/imports/"],
   "It pairs the lost cluster with another site, which knows that cluster's ID and keys.": [
     ...of("entry", "remote. known-cluster. mirror-state rbd-mirror cephfs-mirror"),
     ...of("config-key", "microceph/remote/ cephfs/mirror/peer/ rbd/mirror/site_name"),
@@ -121,7 +123,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
   "It is an observation or the history of the lost cluster, and would be false for the new one.": [
     ...of(
       "entry",
-      "lan-name.renamed snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored.",
+      "lan-name.renamed recycle-bin. snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored.",
     ),
     ...of("entry", "update.check update.packages"),
     ...of("secret", "page.activity page.removed"),

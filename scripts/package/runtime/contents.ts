@@ -1,7 +1,7 @@
 const packages: readonly string[] = `
   ceph-common ceph-mds ceph-mgr ceph-mgr-dashboard ceph-mon ceph-osd cephfs-mirror radosgw rbd-mirror
   nfs-ganesha nfs-ganesha-ceph haproxy keepalived etcd-client etcd-server openssl python3
-  samba samba-vfs-ceph libnss-wrapper libuid-wrapper restic openssh-client
+  samba samba-vfs-ceph libnss-wrapper libuid-wrapper rclone restic openssh-client
   cryptsetup-bin dmsetup fdisk iproute2 iputils-ping kmod libatomic1 mount procps smartmontools util-linux`
   .trim()
   .split(/\s+/);
@@ -44,7 +44,7 @@ export const runtimePrograms: readonly string[] = [
   ...userTools,
   ...`
   ceph-mds ceph-mgr ceph-mon ceph-osd cephfs-mirror radosgw rbd-mirror ceph-rbdnamer mount.ceph mount.fuse.ceph
-  ganesha.nfsd haproxy keepalived etcd etcdctl etcdutl openssl restic smbcontrol smbd smbstatus`
+  ganesha.nfsd haproxy keepalived etcd etcdctl etcdutl openssl rclone restic smbcontrol smbd smbstatus`
     .trim()
     .split(/\s+/),
 ];
@@ -68,7 +68,7 @@ export const unusedPaths: readonly string[] = [
   // These helpers list the shares, and answer the other requests that Windows sends to a file server.
   "usr/libexec/samba/!(samba-dcerpcd|rpcd_classic|rpcd_lsad|rpcd_winreg)",
   "usr/lib/*-linux-gnu/samba/{auth,bind9,gensec,process_model,service}",
-  "usr/lib/*-linux-gnu/samba/vfs/!(ceph.so|ceph_new.so|ceph_snapshots.so|fruit.so|microceph.so|shadow_copy2.so|streams_xattr.so)",
+  "usr/lib/*-linux-gnu/samba/vfs/!(catia.so|ceph.so|ceph_new.so|ceph_snapshots.so|fruit.so|microceph.so|recycle.so|shadow_copy2.so|streams_xattr.so)",
   "usr/lib/{openssh,systemd,sysusers.d,tmpfiles.d,udev,modprobe.d,modules-load.d,mime}",
   "usr/lib/*-linux-gnu/{audit,gconv,perl,security,tc,ceph/denc}",
   "usr/share/{bug,doc-base,icons,info,initramfs-tools,javascript,lintian,locale,man,perl,perl5,vim,zsh}",

@@ -39,6 +39,7 @@ export const testedPrograms: readonly TestedProgram[] = [
   { source: "haproxy", binary: "haproxy", series: "3.2" },
   { source: "keepalived", binary: "keepalived", series: "2.3" },
   { source: "restic", binary: "restic", series: "0.19" },
+  { source: "rclone", binary: "rclone", series: "1" },
   { source: "openssh", binary: "openssh-client", series: "10" },
   { source: "openssl", binary: "openssl", series: "3" },
 ];

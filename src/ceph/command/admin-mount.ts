@@ -6,13 +6,26 @@ import { pythonModuleCommand } from "./python-module.ts";
 
 export type AdminPaths = Pick<CephPaths, "cephConf" | "adminKeyring">;
 
+/** A module that handles SIGTERM gets this long to close its session, which would otherwise block other clients. */
+const closeTimeoutMs = 20_000;
+
 export interface AdminMountTask {
   /** The Python module whose `main` calls `admin_mount.run`, and the module's directory. */
   readonly module: string;
   readonly directory: string;
-  readonly request: { readonly fs: string } & Readonly<Record<string, string | readonly string[]>>;
+  readonly request: Readonly<Record<string, unknown>> & {
+    readonly fs: string;
+    /** Only this directory is mounted, so that no symbolic link leads out of it. */
+    readonly root?: string;
+    /** Ceph's options for this client. */
+    readonly options?: Readonly<Record<string, string>>;
+  };
   /** The start of the error message if the module gives no result. */
   readonly failure: string;
+  /** Receives each line that the module prints, except the line with the result. */
+  readonly onLine?: (line: string) => void;
+  /** A command that starts the module, such as `unshare --mount`. */
+  readonly launcher?: readonly string[];
 }
 
 /**
@@ -21,20 +34,24 @@ export interface AdminMountTask {
  */
 export async function runOnAdminMount(
   { cephConf: conf, adminKeyring: keyring }: AdminPaths,
-  { module, directory, request, failure }: AdminMountTask,
+  { module, directory, request, failure, onLine, launcher = [] }: AdminMountTask,
   { deadlineMs = 60_000, signal }: CallOptions,
 ): Promise<string> {
   const python = pythonModuleCommand(directory, module);
   const env = { ...python.env, MICROCEPH_ADMIN_MOUNT: JSON.stringify({ ...request, conf, keyring }) };
-  const args = ["--pdeathsig", "KILL", ...python.argv];
-  const { stdout, stderr } = await runProgram("setpriv", args, {
+  let result: string | undefined;
+  const { stderr } = await runProgram("setpriv", ["--pdeathsig", "TERM", ...launcher, ...python.argv], {
     deadlineMs,
     env,
+    killAfterMs: closeTimeoutMs,
+    onLine: (line) => {
+      if (line.startsWith("result: ")) result = line.slice("result: ".length);
+      else onLine?.(line);
+    },
     ...(signal && { signal }),
   });
   // The exit code does not show whether the module ran. If Python cannot import the module, Python prints the error and
   // then runs `ceph --version`, which succeeds.
-  const result = /^result: (.*)$/m.exec(stdout)?.[1];
   if (result === undefined) throw new MicrocephError("PROGRAM_FAILED", `${failure}: ${stderr.trim()}`);
   return result;
 }

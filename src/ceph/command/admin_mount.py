@@ -16,12 +16,12 @@ LABEL = "microceph=helper"
 def run(work: Callable[[Any, dict[str, Any]], str], **options: str) -> NoReturn:
     """Calls `work` with the client and the request, prints the result, and ends the process."""
     try:
-        request = json.loads(os.environ["MICROCEPH_ADMIN_MOUNT"])
+        request = json.loads(os.environ.pop("MICROCEPH_ADMIN_MOUNT"))
         client = cephfs.LibCephFS(conffile=request["conf"], auth_id="admin")
         defaults = {"keyring": request["keyring"], "admin_socket": "", "log_file": "", "client_metadata": LABEL}
-        for option, value in {**defaults, **options}.items():
+        for option, value in {**defaults, **options, **request.get("options", {})}.items():
             client.conf_set(option, value)
-        client.mount(filesystem_name=request["fs"])
+        client.mount(mount_root=request.get("root", "/").encode(), filesystem_name=request["fs"])
         try:
             result = work(client, request)
         finally:

@@ -1,5 +1,5 @@
 import { foundKind } from "../../control/monitors/origin.ts";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { unseenMs } from "../../mesh/membership/admission-plan.ts";
 import { formatInForce } from "../../state/journal/format.ts";
 import { admitKind } from "../../state/journal/members.ts";
@@ -15,6 +15,16 @@ import type { HasClocks, KnowsMembers, ReadsJournal, UsesLocalStore, WritesLog }
  */
 export function formatOf({ journal, deps }: ReadsJournal & UsesLocalStore): number {
   return Math.max(formatInForce(journal.entries()), deps.store.requiredFormat());
+}
+
+/** Throws MEMBERS_NOT_UPGRADED. `subject` names what needs the format, such as "a recycle bin". */
+export function requireFormat(inForce: number, needed: number, subject: string): void {
+  if (inForce >= needed) return;
+  throw new MicrocephError(
+    "MEMBERS_NOT_UPGRADED",
+    `${subject} needs the cluster's format ${needed}, but the cluster uses format ${inForce}`,
+    { hint: "Run `microceph mesh status` to see what the switch of the format is waiting for." },
+  );
 }
 
 /**

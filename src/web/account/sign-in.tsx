@@ -8,6 +8,7 @@ import { Check, Field, type Fields, Form } from "../kit/form.tsx";
 import { Icon } from "../kit/icon.tsx";
 import { Card } from "../kit/layout.tsx";
 import { NewPasswordFields, newPassword } from "./new-password.tsx";
+import { SharePasswordForm } from "./share-password.tsx";
 
 interface EntranceProps {
   readonly title: string;
@@ -35,6 +36,7 @@ export function Entrance({ title, children }: EntranceProps): VNode {
 export function SignIn({ linkRefusal }: { readonly linkRefusal: Refusal | undefined }): VNode {
   const [needsCode, setNeedsCode] = useState(false);
   const [isUntouched, setUntouched] = useState(true);
+  const [changesSharePassword, setChangesSharePassword] = useState(false);
   const form = useRef<HTMLDivElement>(null);
   useEffect(() => {
     form.current?.querySelector<HTMLElement>(`[name=${needsCode ? "code" : "name"}]`)?.focus();
@@ -53,6 +55,13 @@ export function SignIn({ linkRefusal }: { readonly linkRefusal: Refusal | undefi
       setNeedsCode(true);
     }
   };
+  if (changesSharePassword) {
+    return (
+      <Entrance title="Change your password for shares">
+        <SharePasswordForm onBack={() => setChangesSharePassword(false)} />
+      </Entrance>
+    );
+  }
   return (
     <Entrance title="Sign in">
       {isUntouched && <Refused refusal={linkRefusal} />}
@@ -68,6 +77,7 @@ export function SignIn({ linkRefusal }: { readonly linkRefusal: Refusal | undefi
         If you have no account yet or cannot sign in, run <code>sudo microceph ui</code> on a node, and open
         the link that it prints.
       </p>
+      <Button label="Change your password for shares" onClick={() => setChangesSharePassword(true)} />
     </Entrance>
   );
 }

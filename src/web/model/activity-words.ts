@@ -12,6 +12,7 @@ const buttonNames: Readonly<Record<string, string>> = {
   "create page authority": "create the cluster's certificate",
   "enable gateway": "turn S3 on",
   "enable ingress": "add virtual IP",
+  "import share": "import files into",
   "raise full ratio": "use the reserve",
   "reboot cluster": "reboot the nodes",
   "remove member": "remove node",

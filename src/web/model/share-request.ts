@@ -2,6 +2,7 @@ import type { DraftOf } from "../../api/contract/endpoint.ts";
 import type { ShareRow } from "../../features/access/shares/contract.ts";
 import { allowedClients } from "../../features/access/shares/share-text.ts";
 import type { Endpoints } from "../../features/routes.ts";
+import { effectOnFiles } from "../../features/storage/share-volumes/rights.ts";
 
 /** What the form for a share contains. */
 export interface ShareForm {
@@ -17,6 +18,11 @@ export interface ShareForm {
   /** Null: no limit; undefined: unchanged. */
   readonly quota: number | null | undefined;
   readonly timeMachine: boolean;
+  /** Undefined if the form offers no choice. */
+  readonly writer?: ShareRow["writer"] | undefined;
+  readonly squash?: ShareRow["squash"];
+  /** How long the recycle bin keeps a file; null for no bin. */
+  readonly recycleSeconds?: number | null | undefined;
 }
 
 export function offers({ endpoints }: ShareRow, wanted: "smb" | "nfs"): boolean {
@@ -50,6 +56,9 @@ export function createRequest(name: string, form: ShareForm): DraftOf<Endpoints[
     ...(form.smb && form.smbClients.length > 0 && { smb_clients: [...form.smbClients] }),
     ...(form.nfs && { nfs_clients: [...form.nfsClients] }),
     time_machine: form.timeMachine,
+    ...(form.writer && { writer: form.writer }),
+    ...(form.squash && { squash: form.squash }),
+    ...(form.recycleSeconds ? { recycle_seconds: form.recycleSeconds } : {}),
     ...(typeof form.quota === "number" && { quota_bytes: form.quota }),
   };
 }
@@ -97,5 +106,17 @@ export function changeRequest(before: ShareRow, form: ShareForm): DraftOf<Endpoi
     ...(setsList("nfs", form.nfsClients) && { nfs_clients: [...form.nfsClients] }),
     ...(form.quota !== undefined && { quota_bytes: form.quota }),
     ...(form.timeMachine !== before.time_machine && { time_machine: form.timeMachine }),
+    ...(form.writer && form.writer !== before.writer && { writer: form.writer }),
+    // Another writer would otherwise bring its own default.
+    ...(form.squash &&
+      (form.squash !== before.squash || form.writer !== before.writer) && { squash: form.squash }),
+    ...(effectOnFiles(before, {
+      writer: form.writer ?? before.writer,
+      squash: form.squash ?? before.squash,
+    }) !== null && { consent: true }),
+    ...(form.recycleSeconds !== undefined &&
+      form.recycleSeconds !== (before.recycle_bin?.seconds ?? null) && {
+        recycle_seconds: form.recycleSeconds,
+      }),
   };
 }

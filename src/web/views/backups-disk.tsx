@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { BackupDisk } from "../../features/protection/backup/contract.ts";
 import { call, Refusal } from "../api.ts";
 import { useStatus } from "../context.ts";
-import { useAnswer } from "../hooks.ts";
+import { type Answer, useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { Check, Choice } from "../kit/form.tsx";
 import { Notice } from "../kit/layout.tsx";
@@ -19,13 +19,10 @@ interface DiskSelection {
   readonly fields: VNode;
 }
 
-/** The choice of a backup disk among the disks of all nodes. The nodes are asked only while `isShown` is true. */
-export function useDiskSelection(isShown: boolean): DiskSelection {
+/** The unused disks of all nodes. The nodes are asked only while `isShown` is true. */
+export function useUnusedDisks(isShown: boolean): Answer<{ disks: ListedDisk[]; faults: string[] }> {
   const { members } = useStatus();
-  const [key, setKey] = useState<string>();
-  // The consent holds only for the disk and the contents that the user saw.
-  const [erasedId, setErasedId] = useState<string>();
-  const answer = useAnswer(
+  return useAnswer(
     async () => {
       const asked = members.filter(({ presence }) => isShown && presence === "alive");
       const faults: string[] = [];
@@ -42,6 +39,14 @@ export function useDiskSelection(isShown: boolean): DiskSelection {
     3,
     String(isShown),
   );
+}
+
+/** The choice of a backup disk among the disks of all nodes. */
+export function useDiskSelection(isShown: boolean): DiskSelection {
+  const [key, setKey] = useState<string>();
+  // The consent holds only for the disk and the contents that the user saw.
+  const [erasedId, setErasedId] = useState<string>();
+  const answer = useUnusedDisks(isShown);
   const disk = answer.value?.disks.find((one) => one.key === key);
   const wipe = disk?.erasable === true && disk.contents !== null && (!disk.mountable || erasedId === disk.id);
   const fields = (
@@ -51,7 +56,7 @@ export function useDiskSelection(isShown: boolean): DiskSelection {
           {disks.length === 0 ? (
             <Notice tone="info">No unused disk was found. Connect one to a node, and it appears here.</Notice>
           ) : (
-            <Choice label="Disk" name="disk" options={disks.map(optionOf)} value={key} onChange={setKey} />
+            <Choice label="Disk" name="disk" options={disks.map(diskOption)} value={key} onChange={setKey} />
           )}
           {faults.map((fault) => (
             <Notice key={fault} tone="warning">
@@ -75,7 +80,11 @@ export function useDiskSelection(isShown: boolean): DiskSelection {
   return { disk, wipe, fields };
 }
 
-function optionOf({ key, device, node, size_bytes: bytes, type, model, contents }: ListedDisk) {
+export function diskOption({ key, device, node, size_bytes: bytes, type, model, contents }: ListedDisk): {
+  value: string;
+  label: string;
+  hint: string;
+} {
   return {
     value: key,
     label: `${device} in ${node}, ${size(bytes)}`,

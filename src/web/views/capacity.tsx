@@ -43,6 +43,9 @@ export function FreeSpace({ report }: Props): VNode {
             `At the current rate, the cluster is full on ${new Date(main.fullAt).toLocaleDateString()}.`}
         </p>
       )}
+      {report.recycledBytes !== undefined && (
+        <p class="quiet">The recycle bins of your shares hold {size(report.recycledBytes)}.</p>
+      )}
       {full.length > 0 && <Notice tone="error">No more data fits in {listed(full)}.</Notice>}
       <Details>
         {usage && (

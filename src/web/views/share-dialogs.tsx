@@ -3,13 +3,14 @@ import { useState } from "preact/hooks";
 import type { ShareEndpoint, ShareRow } from "../../features/access/shares/contract.ts";
 import { connectionsTo } from "../../features/access/shares/share-text.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Dialog } from "../kit/dialog.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Choice } from "../kit/form.tsx";
-import { ConfirmDialog } from "../kit/form-dialog.tsx";
+import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Notice } from "../kit/layout.tsx";
 import { size } from "../model/words.ts";
 
@@ -95,6 +96,46 @@ export function RemoveShare({ share: { name, used_bytes } }: { readonly share: S
           },
         ]}
       />
+    </ConfirmDialog>
+  );
+}
+
+export function RepairShare({ name }: { readonly name: string }): VNode {
+  return (
+    <FormDialog
+      title={`Repair the files of ${name}`}
+      submit="Repair files"
+      onSubmit={async (_, report) => {
+        const job = await finish(await call("repairShare", { name, consent: true }), report);
+        const { repaired, renamed } = job.result as unknown as { repaired: number; renamed: number };
+        return `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`;
+      }}
+    >
+      <p>
+        Use this if somebody has copied files into the share from a node's terminal, and people cannot open or
+        delete them. Everybody who has access to the share can then read those files. Files whose names do not
+        work on Windows or macOS are renamed.
+      </p>
+    </FormDialog>
+  );
+}
+
+export function EmptyRecycleBin({ name }: { readonly name: string }): VNode {
+  const request = { name, confirmed: true };
+  return (
+    <ConfirmDialog
+      title={`Empty the recycle bin of ${name}`}
+      submit="Empty recycle bin"
+      phrase={confirmationOf("emptyRecycleBin", request)}
+      onConfirm={async (typed, report) => {
+        await finish(await callConfirmed("emptyRecycleBin", request, typed), report);
+        return `Emptied the recycle bin of ${name}.`;
+      }}
+    >
+      <p>
+        The files in the bin are deleted. A file that a snapshot contains can still be restored, and still
+        uses space.
+      </p>
     </ConfirmDialog>
   );
 }

@@ -2,12 +2,19 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ShareChange, ShareRow } from "../../features/access/shares/contract.ts";
 import { allowedClients } from "../../features/access/shares/share-text.ts";
-import { call, finish, Refusal } from "../api.ts";
+import type { UserRow } from "../../features/access/users/contract.ts";
+import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import { defaultRecycleSeconds, recycleBinName } from "../../features/storage/share-volumes/bin-defaults.ts";
+import { isGroup } from "../../features/storage/share-volumes/rights.ts";
+import { durationInWords } from "../../ids/duration.ts";
+import { householdFormat } from "../../version/formats.ts";
+import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import { useStatus } from "../context.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { Check, Choice, Field, type Fields, Select } from "../kit/form.tsx";
-import { FormDialog, type Outcome } from "../kit/form-dialog.tsx";
-import { Details, Notice } from "../kit/layout.tsx";
+import { ConfirmDialog, type Outcome } from "../kit/form-dialog.tsx";
+import { Details } from "../kit/layout.tsx";
 import { useToast } from "../kit/toast.tsx";
 import {
   changeRequest,
@@ -19,6 +26,7 @@ import {
 } from "../model/share-request.ts";
 import { enteredQuota, QuotaField } from "./quota.tsx";
 import { ConnectShare } from "./share-dialogs.tsx";
+import { useWriters } from "./share-writers.tsx";
 import { enteredPassword, PasswordFields } from "./users.tsx";
 import { useVirtualIpOffer, VirtualIpOfferFields } from "./virtual-ip.tsx";
 
@@ -30,7 +38,7 @@ interface Props {
 }
 
 export function ShareDialog({ share }: Props): VNode {
-  const users = useAnswer(async () => (await call("users", {})).map(({ name }) => name), 60);
+  const users = useAnswer(() => call("users", {}), 60);
   const offer = useVirtualIpOffer(share === undefined);
   const toast = useToast();
   const [smb, setSmb] = useState(share === undefined || offers(share, "smb"));
@@ -41,9 +49,18 @@ export function ShareDialog({ share }: Props): VNode {
   const [nfsClients, setNfsClients] = useState(
     share && offers(share, "nfs") ? allowedClients(share, "nfs").join(", ") || "*" : "",
   );
-  const losesWriter = share !== undefined && !{ smb, nfs }[share.writer];
-  const save = async (fields: Fields, report: Report): Promise<Outcome> => {
-    const form = readForm(fields, who, users.value ?? [], share);
+  const writers = useWriters(share, smb, nfs);
+  const [timeMachine, setTimeMachine] = useState(share?.time_machine ?? false);
+  const mayHaveBin = smb && writers.writer !== "nfs" && !timeMachine;
+  const format = useStatus().cluster?.format?.inForce ?? 0;
+  const binSeconds = share?.recycle_bin?.seconds ?? defaultRecycleSeconds;
+  const enteredBin = (fields: Fields): number | null => (fields.checked("recycleBin") ? binSeconds : null);
+  const save = async (typed: string, report: Report, fields: Fields): Promise<Outcome> => {
+    const form = {
+      ...readForm(fields, who, usersAndGroups(users.value ?? [], share), share),
+      ...{ writer: writers.writer, squash: writers.squash },
+      recycleSeconds: timeMachine ? null : mayHaveBin ? enteredBin(fields) : undefined,
+    };
     const problem = shareFormProblem(form);
     if (problem !== null) throw new Refusal("USAGE", problem);
     const [vip, user] = [fields.text("vip"), fields.text("user")];
@@ -53,7 +70,7 @@ export function ShareDialog({ share }: Props): VNode {
       ...(user !== "" && { new_user: { name: user, password: enteredPassword(fields) } }),
     };
     const change = share && changeRequest(share, form);
-    const job = await (change ? call("setShare", change) : call("createShare", create)).catch(
+    const job = await (change ? callConfirmed("setShare", change, typed) : call("createShare", create)).catch(
       (error: unknown) => {
         const common = withCommonList(change ?? create, form);
         if (common === null || Refusal.of(error).code !== "MEMBERS_NOT_UPGRADED") throw error;
@@ -62,16 +79,19 @@ export function ShareDialog({ share }: Props): VNode {
     );
     const { name, applied } = (await finish(job, report)).result as unknown as ShareChange;
     if (!applied) toast(`The settings of ${name} are saved, but are not in effect yet.`, "warning");
+    if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
+      toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");
     if (share !== undefined) return `Saved ${name}.`;
     toast(`Created the share ${name}.`);
     return <ConnectShare name={name} />;
   };
   return (
-    <FormDialog
+    <ConfirmDialog
+      phrase={confirmationOf("setShare", { consent: writers.changesFiles })}
       title={share ? `Edit ${share.name}` : "New share"}
       submit={share ? "Save" : "Create share"}
       ready={users.value !== undefined && (offer.value !== undefined || offer.refusal !== undefined)}
-      onSubmit={save}
+      onConfirm={save}
     >
       {share === undefined && (
         <Field label="Share name" name="name" hint="The name that your computers show, such as Photos." />
@@ -88,17 +108,12 @@ export function ShareDialog({ share }: Props): VNode {
         <Check
           name="nfs"
           label="NFS"
-          hint={`For Linux servers. There is no password.${(share?.writer ?? (smb ? "smb" : "nfs")) === "smb" ? " The share is read-only through NFS, because SMB has the write access." : ""}`}
+          hint="For Linux servers. There is no password."
           checked={nfs}
           onChange={setNfs}
         />
       </fieldset>
-      {losesWriter && (
-        <Notice tone="warning">
-          If you turn {share.writer.toUpperCase()} off, the share becomes read-only, because the other
-          protocol has no write access.
-        </Notice>
-      )}
+      {writers.fields}
       {/* These fields must keep what the user has chosen, even if a later request for the users fails. */}
       {users.value === undefined ? (
         <Shown answer={users}>{() => null}</Shown>
@@ -107,7 +122,7 @@ export function ShareDialog({ share }: Props): VNode {
         (users.value.length === 0 && !share ? (
           <FirstUser />
         ) : (
-          <Access names={users.value} share={share} who={who} onChange={setWho} />
+          <Access users={users.value} share={share} who={who} onChange={setWho} />
         ))
       )}
       {nfs && (
@@ -117,6 +132,14 @@ export function ShareDialog({ share }: Props): VNode {
           value={nfsClients}
           onInput={setNfsClients}
           hint="Addresses or networks such as 192.0.2.7, or * for all computers. These computers need no password."
+        />
+      )}
+      {mayHaveBin && (
+        <Check
+          name="recycleBin"
+          label="Recycle bin"
+          hint={`Files that are deleted by SMB stay in the folder “${recycleBinName}” for ${durationInWords(1000 * binSeconds)}.`}
+          checked={(share === undefined && format >= householdFormat) || share?.recycle_bin !== undefined}
         />
       )}
       <VirtualIpOfferFields offer={offer} />
@@ -134,12 +157,20 @@ export function ShareDialog({ share }: Props): VNode {
           <Check
             name="timeMachine"
             label="Offer the share for Time Machine backups"
-            checked={share?.time_machine}
+            checked={timeMachine}
+            onChange={setTimeMachine}
           />
         </Details>
       )}
-    </FormDialog>
+    </ConfirmDialog>
   );
+}
+
+/** A group that has no members any more is listed as long as the share names it. */
+function usersAndGroups(users: readonly UserRow[], share: ShareRow | undefined): string[] {
+  const groups = users.flatMap((user) => user.groups ?? []).map((group) => `@${group}`);
+  const named = [...(share?.users ?? []), ...(share?.read_only_users ?? [])].filter(isGroup);
+  return [...new Set([...groups, ...named].sort()), ...users.map(({ name }) => name)];
 }
 
 function readForm(
@@ -189,16 +220,21 @@ const accessOptions = [
 ] as const;
 
 interface AccessProps extends Props {
-  readonly names: readonly string[];
+  readonly users: readonly UserRow[];
   readonly who: Who;
   readonly onChange: (who: Who) => void;
 }
 
-function Access({ names, share, who, onChange }: AccessProps): VNode {
+function Access({ users, share, who, onChange }: AccessProps): VNode {
   const readers = share?.read_only_users ?? [];
   const accessOf = (name: string): string => {
     if (readers.includes(name)) return "read";
-    return share?.all_users || share?.users.includes(name) ? "write" : "none";
+    // A user's own entry would override a group that may only read.
+    const isRestricted = users
+      .find((user) => user.name === name)
+      ?.groups?.some((group) => readers.includes(`@${group}`));
+    const isAdmitted = share?.all_users && !isGroup(name) && !isRestricted;
+    return isAdmitted || share?.users.includes(name) ? "write" : "none";
   };
   const exception = readers.length > 0 ? ` ${readers.join(", ")} will keep read-only access.` : "";
   return (
@@ -210,15 +246,19 @@ function Access({ names, share, who, onChange }: AccessProps): VNode {
         onChange={onChange}
         options={[
           { value: "all", label: "All users", hint: `This includes users whom you add later.${exception}` },
-          { value: "chosen", label: "Only chosen users" },
+          {
+            value: "chosen",
+            label: "Only chosen users",
+            hint: "A user who has no access of their own gets the access of their groups.",
+          },
         ]}
       />
       {who === "chosen" && (
         <div class="field-pairs">
-          {names.map((name) => (
+          {usersAndGroups(users, share).map((name) => (
             <Select
               key={name}
-              label={name}
+              label={isGroup(name) ? `Group ${name.slice(1)}` : name}
               name={`access:${name}`}
               options={accessOptions}
               value={accessOf(name)}

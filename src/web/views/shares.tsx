@@ -1,4 +1,4 @@
-import { FolderOpen, History, Pencil, Plug, Plus, Trash2 } from "lucide";
+import { FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
 import type { VNode } from "preact";
 import type { ShareRow } from "../../features/access/shares/contract.ts";
 import { allowedClients } from "../../features/access/shares/share-text.ts";
@@ -10,11 +10,13 @@ import { Shown } from "../kit/feedback.tsx";
 import { Badge, Card, Empty, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { offers } from "../model/share-request.ts";
+import { size } from "../model/words.ts";
 import { linkTo } from "../router.ts";
 import { Exports } from "./exports.tsx";
 import { QuotaUsage } from "./quota.tsx";
-import { ConnectShare, RemoveShare } from "./share-dialogs.tsx";
+import { ConnectShare, EmptyRecycleBin, RemoveShare, RepairShare } from "./share-dialogs.tsx";
 import { ShareDialog } from "./share-form.tsx";
+import { ImportFiles } from "./share-import.tsx";
 
 export function Shares(): VNode {
   const hasDisks = useStatus().disks.length > 0;
@@ -46,8 +48,13 @@ export function Shares(): VNode {
                 {
                   title: "Used",
                   class: "number",
-                  cell: ({ name, used_bytes, quota_bytes }) => (
-                    <QuotaUsage name={name} used={used_bytes} quota={quota_bytes} />
+                  cell: ({ name, used_bytes, quota_bytes, recycle_bin }) => (
+                    <>
+                      <QuotaUsage name={name} used={used_bytes} quota={quota_bytes} />
+                      {recycle_bin?.bytes ? (
+                        <small>{size(recycle_bin.bytes)} in the recycle bin</small>
+                      ) : null}
+                    </>
                   ),
                 },
                 { title: "State", cell: (share) => <ShareState share={share} /> },
@@ -67,8 +74,34 @@ export function Shares(): VNode {
           )}
         </Shown>
       </Card>
+      {shares.value && <RemovedShares key={shares.value.length} />}
       {(shares.value || shares.refusal) && <Exports shares={shares.value ?? []} />}
     </View>
+  );
+}
+
+function RemovedShares(): VNode | null {
+  const removed = useAnswer(() => call("formerShares", {}), 300).value ?? [];
+  if (removed.length === 0) return null;
+  return (
+    <Card title="Files of removed shares">
+      <p class="quiet">
+        These files still use space. To reach or delete them, create a share with the former name.
+      </p>
+      <Table
+        label="Files of removed shares"
+        rows={removed}
+        keyOf={({ name, fs }) => `${fs} ${name}`}
+        columns={[
+          { title: "Share", cell: ({ name }) => <b>{name}</b> },
+          {
+            title: "Used",
+            class: "number",
+            cell: ({ used_bytes: used }) => (used === null ? "Unknown" : size(used)),
+          },
+        ]}
+      />
+    </Card>
   );
 }
 
@@ -129,6 +162,17 @@ function ShareActions({ share }: { readonly share: ShareRow }): VNode {
           <ShareDialog share={share} />
         </DialogButton>
         <LinkButton label="Restore files" icon={History} href={linkTo("snapshots", name)} />
+        <DialogButton label="Import files" icon={FolderInput}>
+          <ImportFiles name={name} />
+        </DialogButton>
+        <DialogButton label="Repair files" icon={Wrench}>
+          <RepairShare name={name} />
+        </DialogButton>
+        {share.recycle_bin && (
+          <DialogButton label="Empty recycle bin" icon={Trash2}>
+            <EmptyRecycleBin name={name} />
+          </DialogButton>
+        )}
         <DialogButton label="Remove" icon={Trash2} tone="danger">
           <RemoveShare share={share} />
         </DialogButton>

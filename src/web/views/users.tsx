@@ -1,10 +1,11 @@
 import { KeyRound, Plus, Trash2, Users as UsersIcon } from "lucide";
 import type { VNode } from "preact";
 import type { ShareRow } from "../../features/access/shares/contract.ts";
-import type { ChangedUser } from "../../features/access/users/contract.ts";
+import type { ChangedUser, UserRow } from "../../features/access/users/contract.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { call, callConfirmed, Refusal } from "../api.ts";
-import { useAnswer } from "../hooks.ts";
+import { accessOf } from "../../features/storage/share-volumes/rights.ts";
+import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Field, type Fields } from "../kit/form.tsx";
@@ -19,25 +20,13 @@ export function Users(): VNode {
   const shares = useAnswer(() => call("shares", {}), 30).value;
   const add = (
     <DialogButton label="New user" icon={Plus} tone="primary">
-      <FormDialog
-        title="New user"
-        submit="Add user"
-        onSubmit={async (fields) =>
-          success(
-            "Added",
-            await call("addUser", { name: fields.text("name"), password: enteredPassword(fields) }),
-          )
-        }
-      >
-        <Field label="User name" name="name" hint="Up to 20 letters and digits, such as alice." />
-        <PasswordFields />
-      </FormDialog>
+      <NewUser />
     </DialogButton>
   );
   return (
     <View
       title="Share users"
-      lead="The people who sign in to shares. They cannot sign in to this page."
+      lead="The people who sign in to shares. They cannot sign in to this page, but can change their own password on its sign-in screen."
       actions={add}
     >
       <Card title="Users">
@@ -49,14 +38,15 @@ export function Users(): VNode {
               keyOf={({ name }) => name}
               columns={[
                 { title: "User", cell: ({ name }) => <b>{name}</b> },
-                { title: "Shares", cell: ({ name }) => shares && sharesText(name, shares) },
+                { title: "Groups", cell: ({ groups = [] }) => groups.join(", ") },
+                { title: "Shares", cell: (user) => shares && sharesText(user, shares) },
                 {
                   title: "Password set",
                   class: "number",
                   cell: ({ password_set_at }) => localTime(password_set_at),
                 },
               ]}
-              actions={({ name }) => <UserMenu name={name} />}
+              actions={(user) => <UserMenu user={user} />}
               empty={
                 <Empty icon={UsersIcon} title="No users yet">
                   Give each person their own user. You can then decide for each share who may read it and who
@@ -67,21 +57,99 @@ export function Users(): VNode {
           )}
         </Shown>
       </Card>
+      <HomeFolders />
     </View>
   );
 }
 
-function sharesText(user: string, shares: readonly ShareRow[]): string {
+function NewUser(): VNode {
+  const add = async (fields: Fields, report: Report): Promise<string> => {
+    const groups = enteredGroups(fields);
+    const request = { name: fields.text("name"), password: enteredPassword(fields) };
+    const user = await call("addUser", { ...request, ...(groups.length > 0 && { groups }) });
+    if (user.home_job !== undefined) await finish(await call("job", { id: user.home_job }), report);
+    return success("Added", user);
+  };
+  return (
+    <FormDialog title="New user" submit="Add user" onSubmit={add}>
+      <Field label="User name" name="name" hint="Up to 20 letters and digits, such as alice." />
+      <PasswordFields />
+      <GroupsField groups={[]} />
+    </FormDialog>
+  );
+}
+
+function GroupsField({ groups }: { readonly groups: readonly string[] }): VNode {
+  return (
+    <Field
+      label="Groups"
+      name="groups"
+      optional
+      value={groups.join(", ")}
+      hint="Names such as family or kids. You can give a whole group access to a share."
+    />
+  );
+}
+
+function enteredGroups(fields: Fields): string[] {
+  return fields
+    .text("groups")
+    .toLowerCase()
+    .split(/[\s,;@]+/)
+    .filter(Boolean);
+}
+
+function HomeFolders(): VNode {
+  const answer = useAnswer(() => call("homeFolders", {}), 10);
+  const set = (enabled: boolean, label: string, text: string): VNode => (
+    <DialogButton label={label}>
+      <FormDialog
+        title={label}
+        submit={label}
+        onSubmit={async (_, report) => {
+          await finish(await call("setHomeFolders", { enabled }), report);
+          return enabled ? "Every user has a home folder." : "New users get no home folder.";
+        }}
+      >
+        <p>{text}</p>
+      </FormDialog>
+    </DialogButton>
+  );
+  return (
+    <Card title="Home folders">
+      <Shown answer={answer}>
+        {({ enabled }) => (
+          <>
+            <p>
+              {enabled ? "Each new user gets a private share." : "Users have no private share of their own."}
+            </p>
+            <div class="row">
+              {set(
+                true,
+                enabled ? "Create missing home folders" : "Turn home folders on",
+                "Each present and future user gets a share that only this user can open.",
+              )}
+              {enabled &&
+                set(false, "Turn home folders off", "The existing home folders and their files are kept.")}
+            </div>
+          </>
+        )}
+      </Shown>
+    </Card>
+  );
+}
+
+function sharesText(user: UserRow, shares: readonly ShareRow[]): string {
   const names = shares
     .filter((share) => offers(share, "smb"))
-    .flatMap(({ name, all_users, users, read_only_users }) => {
-      if (read_only_users.includes(user)) return `${name} (read only)`;
-      return all_users || users.includes(user) ? name : [];
+    .flatMap(({ name, all_users: allUsers, users, read_only_users: readOnlyUsers }) => {
+      const access = accessOf({ allUsers, users, readOnlyUsers }, user);
+      return access === null ? [] : `${name}${access === "read" ? " (read only)" : ""}`;
     });
   return names.join(", ") || "None";
 }
 
-function UserMenu({ name }: { readonly name: string }): VNode {
+function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): VNode {
   return (
     <Menu label={`Actions for ${name}`}>
       <DialogButton label="Change password" icon={KeyRound}>
@@ -96,6 +164,23 @@ function UserMenu({ name }: { readonly name: string }): VNode {
           }
         >
           <PasswordFields />
+        </FormDialog>
+      </DialogButton>
+      <DialogButton label="Change groups" icon={UsersIcon}>
+        <FormDialog
+          title={`Change the groups of ${name}`}
+          submit="Save"
+          onSubmit={async (fields) => {
+            const entered = enteredGroups(fields);
+            const added = entered.filter((group) => !groups.includes(group));
+            const removed = groups.filter((group) => !entered.includes(group));
+            return success(
+              "Changed the groups of",
+              await call("setUserGroups", { name, add_groups: added, remove_groups: removed }),
+            );
+          }}
+        >
+          <GroupsField groups={groups} />
         </FormDialog>
       </DialogButton>
       <DialogButton label="Remove" icon={Trash2} tone="danger">

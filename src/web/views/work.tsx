@@ -28,6 +28,10 @@ const jobTitles: Readonly<Record<string, string>> = {
   "share.create": "Creating a share",
   "share.set": "Changing a share",
   "share.remove": "Removing a share",
+  "share.import": "Importing files",
+  "share.repair": "Repairing the files of a share",
+  "share.empty-bin": "Emptying a recycle bin",
+  "share.create-homes": "Creating home folders",
   "s3.bucket.create": "Creating a bucket",
   "s3.bucket.remove": "Deleting a bucket",
   "snapshot.purge": "Deleting snapshots",
@@ -41,6 +45,7 @@ const jobTitles: Readonly<Record<string, string>> = {
 };
 const cancellableKinds = [
   "disk.remove",
+  "share.import",
   "cluster.remove",
   "cluster.upgrade",
   "update.run",

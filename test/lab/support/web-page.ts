@@ -72,16 +72,24 @@ export class WebPage implements AsyncDisposable {
       browserOn(lab, viewer, directory),
       lab.run(member, ["microceph", "ui"], { deadlineMs: waitMs }),
     ]);
+    return WebPage.through(browser, output, directory);
+  }
+
+  /** Opens the link in the output of `microceph ui`. `directory` has the browser's files, and is deleted at the end. */
+  static async through(browser: Browser, output: string, directory: string): Promise<WebPage> {
     return new WebPage(browser, await visit(browser, /https:\S+/.exec(output)?.[0] ?? ""), directory);
   }
 
   /** Like `atLink`, and creates the first administrator. */
   static async open(lab: Lab, member: string, viewer = member): Promise<WebPage> {
-    const web = await WebPage.atLink(lab, member, viewer);
-    await web.fill({ ...administrator, "Repeat the password": administrator.Password });
-    await web.button("Create account").click();
-    await web.page.getByText(administrator.Name, { exact: true }).waitFor();
-    return web;
+    return (await WebPage.atLink(lab, member, viewer)).createAdministrator();
+  }
+
+  async createAdministrator(): Promise<this> {
+    await this.fill({ ...administrator, "Repeat the password": administrator.Password });
+    await this.button("Create account").click();
+    await this.page.getByText(administrator.Name, { exact: true }).waitFor();
+    return this;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,3 +1,4 @@
+import type { ApiClient } from "../../../api/client.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { collect, portNumber } from "../../../cli/option-values.ts";
 import {
@@ -68,10 +69,15 @@ export const commands: CliCommand[] = [
 
   disableCommand(
     command("disable ingress", disableDescription("the ingress (virtual IP)")),
-    view,
+    { ...view, consequence: sharesWarning },
     (client, request) => client.disableIngress(request),
   ),
 ];
+
+async function sharesWarning(client: ApiClient): Promise<string> {
+  if ((await client.shares()).length === 0) return "";
+  return "the shares no longer answer at the virtual IP, and do not survive the loss of their host. `microceph share show NAME` shows their new address. To undo this, run: microceph enable ingress --vip ADDRESS";
+}
 
 function frontedServices(text: string, before: readonly Fronted[] = []): Fronted[] {
   return collect(text, before).map((name) => {

@@ -4,6 +4,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { ipAddress, isIpNetwork } from "../../../ids/address.ts";
 import { distinctClients } from "../../storage/share-volumes/common-clients.ts";
 import { clientAddress } from "../../storage/share-volumes/names.ts";
+import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
 import { type NfsIdentity, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
 
 const port = z.int().min(1).max(65_535);
@@ -142,6 +143,9 @@ function exportBlock(one: NfsExport, user: string): string[] {
     `\tPath = "${one.path}";`,
     `\tAccess_Type = ${isOpen ? access : "None"};`,
     `\t${squash}`,
+    ...(one.ofShare && one.squash === "all"
+      ? [`\tAnonymous_Uid = ${fileOwnerId};`, `\tAnonymous_Gid = ${fileOwnerId};`]
+      : []),
     // Other gateways and CephFS mounts change files too. This also makes ganesha check a cached directory before each
     // use. Not `Dir_Chunk = 0`, as in ganesha's sample: with it, listings show outdated sizes.
     "\tAttr_Expiration_Time = 0;",

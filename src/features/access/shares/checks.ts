@@ -4,12 +4,15 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { Call } from "../../../node/call.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
 import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import { daemonLimit } from "../../../node/member/voter-control.ts";
 import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
+import { householdFormat } from "../../../version/formats.ts";
 import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { sendingSite } from "../../storage/share-volumes/received-copy.ts";
+import { accessOf, effectOnFiles, isGroup, writerOf } from "../../storage/share-volumes/rights.ts";
 import { type Share, type ShareSettings, shareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, pseudoPathOf, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import {
@@ -27,7 +30,7 @@ import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spe
 import { refuseHiddenClients } from "../nfs/stored-exports.ts";
 import { checkSmbGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
-import { accountNamed } from "../users/users.ts";
+import { accountNamed, requireGroup } from "../users/users.ts";
 import { chooseFileSystem } from "./choose-file-system.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
@@ -71,15 +74,16 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   const settings = newSettings(request, fs);
   refuseOtherShare(call.cluster, settings);
   for (const user of [...settings.users, ...settings.readOnlyUsers]) {
-    if (user !== request.new_user?.name) accountNamed(call.cluster, user);
+    if (user !== request.new_user?.name) requireUserOrGroup(call.cluster, user);
   }
+  requireFormatFor(settings, false, call.cluster);
   refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, settings, call);
   if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
   return settings;
 }
 
-async function defaultFileSystem({ cluster, ceph, signal }: Request): Promise<string> {
+export async function defaultFileSystem({ cluster, ceph, signal }: Request): Promise<string> {
   const { all, standby } = readFileSystems(
     await ceph.run(["fs", "dump"], { deadlineMs: callTimeoutMs, signal }),
   );
@@ -145,14 +149,56 @@ export async function refuseExposingRetainedFiles(
 export async function checkChange(name: string, change: SetShareRequest, call: Request): Promise<void> {
   const before = shareNamed(call.cluster, name);
   const settings = changedSettings(before, change);
-  for (const user of [...change.add_users, ...change.add_read_only_users]) accountNamed(call.cluster, user);
+  for (const user of [...change.add_users, ...change.add_read_only_users])
+    requireUserOrGroup(call.cluster, user);
   // A misspelt name would otherwise look as if the user had lost access.
   for (const user of change.remove_users) {
-    if (![...before.users, ...before.readOnlyUsers].includes(user)) accountNamed(call.cluster, user);
+    if ([...before.users, ...before.readOnlyUsers].includes(user)) continue;
+    requireUserOrGroup(call.cluster, user);
+    if (!isGroup(user) && accessOf(settings, accountNamed(call.cluster, user)) !== null) {
+      throw new MicrocephError("USAGE", `${user} would still have access as a member of a group`, {
+        hint: `Remove the user from that group with \`microceph user set ${user} --remove-group GROUP\`.`,
+      });
+    }
+  }
+  requireFormatFor(settings, writerOf(settings) !== writerOf(before), call.cluster);
+  const effect = effectOnFiles(
+    { ...before, writer: writerOf(before) },
+    { ...settings, writer: writerOf(settings) },
+  );
+  if (effect !== null && !change.consent) {
+    throw new MicrocephError(
+      "CONSENT_NEEDED",
+      `this would change the files of the share ${before.name}. ${effect}`,
+      {
+        hint: "To accept that, run the command again with --yes. Nothing was changed.",
+      },
+    );
   }
   // An existing share must stay changeable after a downgrade, for example to take access away.
   if (before.clientsByProtocol === undefined) refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, change, call);
+}
+
+function requireUserOrGroup(cluster: ReadsDocument, name: string): void {
+  if (isGroup(name)) requireGroup(cluster, name.slice(1));
+  else accountNamed(cluster, name);
+}
+
+/** Throws MEMBERS_NOT_UPGRADED. */
+export function requireFormatFor(
+  settings: ShareSettings,
+  changesWriter: boolean,
+  cluster: Call["cluster"],
+): void {
+  const uses = {
+    "a group": [...settings.users, ...settings.readOnlyUsers].some(isGroup),
+    "a recycle bin": settings.recycleSeconds !== undefined,
+    "this choice of --writer": changesWriter || settings.isMixed,
+    "--squash": settings.squash !== undefined,
+  };
+  for (const [subject, isUsed] of Object.entries(uses))
+    if (isUsed) requireFormat(formatOf(cluster), householdFormat, subject);
 }
 
 /** Throws MEMBERS_NOT_UPGRADED if a member would lock clients out, because it cannot keep the two lists apart. */
@@ -237,6 +283,6 @@ async function fileSystemWithKeptFiles(name: string, call: Request): Promise<str
   );
 }
 
-async function fileSystemNames({ ceph, signal }: Request): Promise<string[]> {
+export async function fileSystemNames({ ceph, signal }: Request): Promise<string[]> {
   return (await fileSystemsOf(ceph, { deadlineMs: callTimeoutMs, signal })).map(({ name }) => name);
 }

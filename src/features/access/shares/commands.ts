@@ -1,18 +1,25 @@
 import type { Job } from "../../../api/contract/jobs.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
+import { parseDuration } from "../../../cli/duration.ts";
 import { collect, confirmOption, truth } from "../../../cli/option-values.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
+import type { RepairCounts } from "../../storage/share-volumes/repair.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
-import type { ShareChange } from "./contract.ts";
-import { shareTable, shareText } from "./share-text.ts";
+import type { CreatedHomes, ShareChange } from "./contract.ts";
+import { removedShareTable, shareTable, shareText } from "./share-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
 
 const clientHelp = (protocols: string): string =>
   `address or network that is allowed to connect by ${protocols}, such as 192.0.2.0/24, or '*' for all; repeatable`;
+const writers = ["smb", "nfs", "both"] as const;
+const writerHelp = "protocol that has write access; with 'both', SMB and NFS do not see each other's locks";
+const squashModes = ["root", "none", "all"] as const;
+const squashHelp =
+  "NFS users who lose their identity; 'none' lets containers change the owners of files, and 'all' makes everybody act as one owner";
 const unlessEmpty = (list: string[]): string[] | undefined => (list.length === 0 ? undefined : list);
 
 export const commands: CliCommand[] = [
@@ -22,23 +29,25 @@ export const commands: CliCommand[] = [
     .argument("<name>", "name under which clients see the share")
     .option("--smb", "offer the share by SMB (default, unless --nfs is given)")
     .option("--nfs", "offer the share by NFS; requires --nfs-client or --client")
-    .option(
-      "--writer <protocol>",
-      "protocol that has write access if the share is offered by both SMB and NFS; the other protocol is read-only (default: smb)",
-      ["smb", "nfs"],
-    )
+    .option("--writer <protocol>", `${writerHelp} (default: smb, if the share is offered by SMB)`, writers)
+    .option("--squash <users>", `${squashHelp} (default: root)`, squashModes)
     .preset(
       "--user <name>",
-      "user who gets read-write access; repeatable (default: all users, unless --read-only is given)",
+      "user or @group that gets read-write access; repeatable (default: all users, unless --read-only is given)",
       collect,
       [],
     )
-    .preset("--read-only <name>", "user who gets read-only access; repeatable", collect, [])
+    .preset("--read-only <name>", "user or @group that gets read-only access; repeatable", collect, [])
     .preset("--smb-client <address>", `${clientHelp("SMB")} (default: all)`, collect, [])
     .preset("--nfs-client <address>", clientHelp("NFS"), collect, [])
     .preset("--client <address>", clientHelp("SMB and NFS"), collect, [])
     .option("--quota <size>", "maximum size of the share, such as 500G or 2T", quota)
     .option("--time-machine", "offer the share to macOS as a backup target")
+    .option(
+      "--recycle-bin <duration>",
+      "keep the files that SMB clients delete for this long, such as 7d",
+      lifetime,
+    )
     .option(
       "--fs <name>",
       'file system to use or create (default: that of the other shares, or the only one that no key of `microceph connect` reaches, or a new one named "shares")',
@@ -61,6 +70,8 @@ export const commands: CliCommand[] = [
         smb: options.smb,
         nfs: options.nfs,
         writer: options.writer,
+        squash: options.squash,
+        recycle_seconds: options.recycleBin || undefined,
         fs: options.fs,
         users: options.user,
         read_only_users: options.readOnly,
@@ -78,9 +89,11 @@ export const commands: CliCommand[] = [
       await remindOfAdmission(session);
     }),
 
-  command("share list", "List the shares, their usage, and whether they are served").list(
-    ({ client, print }) => print(client.shares(), shareTable),
-  ),
+  command("share list", "List the shares, their usage, and whether they are served")
+    .option("--removed", "list the removed shares whose files are still kept")
+    .list(({ client, print }, { removed }) =>
+      removed ? print(client.formerShares(), removedShareTable) : print(client.shares(), shareTable),
+    ),
 
   command("share show", "Show a share's settings, and how to connect to it")
     .argument("<name>", "share to show")
@@ -88,9 +101,9 @@ export const commands: CliCommand[] = [
 
   command("share set", "Change a share; if anybody loses access, the share's SMB clients have to reconnect")
     .argument("<name>", "share to change")
-    .preset("--user <name>", "give this user read-write access; repeatable", collect, [])
-    .preset("--read-only <name>", "give this user read-only access; repeatable", collect, [])
-    .preset("--remove-user <name>", "remove this user from the share; repeatable", collect, [])
+    .preset("--user <name>", "give this user or @group read-write access; repeatable", collect, [])
+    .preset("--read-only <name>", "give this user or @group read-only access; repeatable", collect, [])
+    .preset("--remove-user <name>", "remove this user or @group from the share; repeatable", collect, [])
     .option(
       "--all-users <bool>",
       "whether all users have read-write access, including those not given with --user",
@@ -103,11 +116,23 @@ export const commands: CliCommand[] = [
     .option("--smb <bool>", "whether the share is offered by SMB", truth)
     .option("--nfs <bool>", "whether the share is offered by NFS", truth)
     .option("--time-machine <bool>", "whether the share is offered to macOS as a backup target", truth)
+    .option("--writer <protocol>", writerHelp, writers)
+    .option("--squash <users>", squashHelp, squashModes)
+    .option("--yes", "accept that the files of NFS clients lose their owners and modes, or are renamed")
+    .option(
+      "--recycle-bin <duration>",
+      "keep the files that SMB clients delete for this long, such as 7d, or 'none'",
+      lifetime,
+    )
     .run(async (session, name, options) => {
       const job = session.client.setShare({
         name,
         smb: options.smb,
         nfs: options.nfs,
+        writer: options.writer,
+        squash: options.squash,
+        consent: options.yes,
+        recycle_seconds: options.recycleBin === 0 ? null : options.recycleBin,
         all_users: options.allUsers,
         add_users: options.user,
         add_read_only_users: options.readOnly,
@@ -134,7 +159,51 @@ export const commands: CliCommand[] = [
         (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : unconfirmedText}`,
       ),
     ),
+
+  command("share repair", "Make files that were copied into a share by hand usable for the share's clients")
+    .argument("<name>", "share to repair")
+    .option("--yes", "accept that such files lose their owners and modes, and may be renamed")
+    .run(({ client, printResult }, name, { yes }) =>
+      printResult<RepairCounts>(
+        client.repairShare({ name, consent: yes }),
+        ({ checked, repaired, renamed }) =>
+          `Checked ${checked} files and folders, repaired the owner or mode of ${repaired}, and renamed ${renamed}.\n`,
+      ),
+    ),
+
+  command("share empty-bin", "Delete the files in a share's recycle bin")
+    .argument("<name>", "share whose recycle bin is emptied")
+    .option(confirmOption, "agree to delete these files")
+    .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
+      printResult<{ name: string }>(
+        client.emptyRecycleBin({ name, confirmed }),
+        (share) =>
+          `Emptied the recycle bin of ${share.name}. Files that a snapshot contains still use space.\n`,
+      ),
+    ),
+
+  command("share home-folders", "Show or set whether each user gets a private share")
+    .argument("[bool]", "true creates the missing home folders, and false keeps the existing ones", truth)
+    .run(({ client, print, printResult }, enabled) =>
+      enabled === undefined
+        ? print(client.homeFolders(), (setting) => homeFoldersText(setting.enabled))
+        : printResult<CreatedHomes>(client.setHomeFolders({ enabled }), ({ homes }) =>
+            [
+              homeFoldersText(enabled),
+              ...homes.map(({ user, share }) => `The home folder of ${user} is the share ${share}.\n`),
+            ].join(""),
+          ),
+    ),
 ];
+
+function homeFoldersText(isEnabled: boolean): string {
+  return `New users get ${isEnabled ? "a" : "no"} home folder.\n`;
+}
+
+/** Seconds; 0 means no recycle bin. */
+function lifetime(text: string): number {
+  return text === "none" ? 0 : parseDuration(text);
+}
 
 async function showChanged({ client, finish, print, tell }: Session, job: Job): Promise<void> {
   const { name, applied } = (await finish(job)).result as unknown as ShareChange;

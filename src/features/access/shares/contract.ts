@@ -3,12 +3,12 @@ import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../../api/contract/shape.ts";
 import { newPoolName } from "../../storage/pools/contract.ts";
 import { protocol, shareName } from "../../storage/share-volumes/names.ts";
-import { userName } from "../../storage/share-volumes/user-names.ts";
+import { userOrGroup } from "../../storage/share-volumes/user-names.ts";
 import { enableIngressRequest } from "../ingress/contract.ts";
-import { typedNfsClient } from "../nfs/names.ts";
+import { nfsSquash, typedNfsClient } from "../nfs/names.ts";
 import { newUser } from "../users/contract.ts";
 
-const userNames = z.array(userName).max(500).default([]);
+const userNames = z.array(userOrGroup).max(500).default([]);
 const clients = z.array(typedNfsClient).max(64);
 const protocolClients = (name: string) =>
   clients
@@ -18,6 +18,11 @@ const protocolClients = (name: string) =>
       `the addresses and networks that are allowed to connect by ${name}, or \`*\` for all clients; takes precedence over \`clients\``,
     );
 const quota = z.int().min(1024 ** 2, "must be at least 1 MiB");
+const writer = z.enum(["smb", "nfs", "both"]);
+const squash = nfsSquash.describe(
+  "the NFS users who lose their identity: `root` (the default), `none`, or `all`, which makes every user act as the owner of the share's files",
+);
+const recycleSeconds = z.int().min(60, "must be at least one minute");
 const fileSystem = newPoolName.max(48);
 
 const shareEndpoint = z.object({
@@ -40,13 +45,14 @@ const shareRow = z.object({
   name: z.string(),
   fs: z.string(),
   path: z.string().describe("the share's directory in the file system"),
-  writer: protocol.describe("the only protocol through which files can be changed"),
+  writer: writer.describe("the protocol through which files can be changed"),
+  squash: squash.optional(),
   all_users: z
     .boolean()
     .describe(
       "whether every user has read-write access through SMB, except those who are listed as read-only",
     ),
-  users: z.array(z.string()),
+  users: z.array(z.string()).describe("the names of users, and `@NAME` for a group"),
   read_only_users: z.array(z.string()),
   clients: z
     .array(z.string())
@@ -68,6 +74,12 @@ const shareRow = z.object({
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),
+  recycle_bin: z
+    .object({
+      seconds: z.int().describe("how long the bin keeps a file"),
+      bytes: z.number().nullable().describe("null until the bin has been measured"),
+    })
+    .optional(),
   suggested_keep: z
     .string()
     .optional()
@@ -83,14 +95,15 @@ export const createShareRequest = z.strictObject({
   name: shareName,
   smb: flag("offer the share by SMB; SMB is the default if neither `smb` nor `nfs` is set"),
   nfs: flag("offer the share by NFS"),
-  writer: protocol
+  writer: writer
     .optional()
     .describe(
       "the protocol that has write access if the share is offered by both SMB and NFS (default: smb)",
     ),
+  squash: squash.optional(),
   fs: fileSystem.optional().describe("the file system, which is created if necessary"),
   users: userNames.describe(
-    "users who get read-write access (default: all users, unless read-only users are given)",
+    "users, and groups as `@NAME`, who get read-write access (default: all users, unless read-only users are given)",
   ),
   read_only_users: userNames,
   clients: clients
@@ -102,6 +115,7 @@ export const createShareRequest = z.strictObject({
   nfs_clients: protocolClients("NFS"),
   quota_bytes: quota.optional(),
   time_machine: flag("offer the share to macOS as a backup target"),
+  recycle_seconds: recycleSeconds.optional().describe("keep the files that SMB clients delete for this long"),
   new_user: newUser
     .optional()
     .describe("a user who is added with the share; the user is not added if the share is refused"),
@@ -122,6 +136,12 @@ export type CreateShareRequest = Shape<typeof createShareRequest>;
 export const setShareRequest = z.strictObject({
   smb: z.boolean().optional(),
   nfs: z.boolean().optional(),
+  writer: writer.optional(),
+  squash: squash.optional(),
+  consent: z
+    .boolean()
+    .optional()
+    .describe("accept that the files of NFS clients lose their owners and modes, or are renamed"),
   all_users: z.boolean().optional(),
   add_users: userNames.describe("users who get read-write access"),
   add_read_only_users: userNames.describe("users who get read-only access"),
@@ -136,6 +156,7 @@ export const setShareRequest = z.strictObject({
   nfs_clients: protocolClients("NFS"),
   quota_bytes: quota.nullable().optional().describe("the maximum size of the share; null removes the quota"),
   time_machine: z.boolean().optional(),
+  recycle_seconds: recycleSeconds.nullable().optional().describe("null turns the recycle bin off"),
 });
 export type SetShareRequest = Shape<typeof setShareRequest>;
 
@@ -152,6 +173,14 @@ export interface ShareChange {
   /** False if the SMB gateway has not confirmed the change yet. */
   readonly applied: boolean;
 }
+
+/** The result of the job that creates home folders. */
+export interface CreatedHomes {
+  readonly homes: readonly { readonly user: string; readonly share: string }[];
+}
+
+const removedShare = z.object({ name: z.string(), fs: z.string(), used_bytes: z.number().nullable() });
+export type RemovedShare = Shape<typeof removedShare>;
 
 const shareParams = z.strictObject({ name: shareName });
 
@@ -179,5 +208,31 @@ export const shareEndpoints = {
     summary: "Remove a share; its files are kept by default. The job's result is {name, applied}",
     params: shareParams,
     body: removeShareRequest,
+  },
+  formerShares: {
+    summary: "The removed shares whose files are still kept",
+    reply: z.array(removedShare),
+  },
+  repairShare: {
+    summary:
+      "Make files that were copied into a share by hand usable for its clients. The job's result is {checked, repaired, renamed}",
+    params: shareParams,
+    body: z.strictObject({
+      consent: flag("accept that files lose their owners and modes, and may be renamed"),
+    }),
+  },
+  emptyRecycleBin: {
+    summary: "Delete the files in a share's recycle bin",
+    params: shareParams,
+    body: z.strictObject({ confirmed: flag("agree to delete these files") }),
+  },
+  homeFolders: {
+    summary: "Whether each user gets a private share",
+    reply: z.object({ enabled: z.boolean() }),
+  },
+  setHomeFolders: {
+    summary:
+      "Turn home folders on or off. Turning them on creates the missing ones. The job's result is {homes: [{user, share}]}",
+    body: z.strictObject({ enabled: z.boolean() }),
   },
 } as const satisfies Record<string, Endpoint>;

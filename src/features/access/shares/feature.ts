@@ -1,14 +1,30 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
+import { householdFormat } from "../../../version/formats.ts";
+import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
 import { shareEntry, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { prepareUser } from "../users/pending-user.ts";
 import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 import { checkVirtualIp } from "./gateways.ts";
 import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
+import {
+  createHomesJob,
+  hasHomeFolders,
+  homeConditions,
+  homeFoldersEntry,
+  savedHomeFolders,
+  withoutHome,
+} from "./home-folders.ts";
 import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
+import { emptyBinJob, keepRecycleBins } from "./recycle-bins.ts";
+import { formerShares } from "./removed-shares.ts";
+import { checkRepair, repairShareJob } from "./repair-job.ts";
 import { reportShare, reportShares } from "./report.ts";
 import { keepExportsAligned } from "./share-exports.ts";
 
@@ -23,13 +39,20 @@ const notOffered = defineCondition<{ name: string }>({
 /** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
 export const feature: Feature<typeof shareEndpoints> = {
   endpoints: shareEndpoints,
-  entries: [shareEntry],
-  jobs: [createShareJob, setShareJob, removeShareJob],
-  reconcilers: (member) => [...keepReadsWorking(member), ...keepExportsAligned(member)],
-  conditions: ({ cluster }) =>
-    sharesOf(cluster?.document.view().services ?? {})
-      .filter(({ smb, nfs }) => !smb && !nfs)
-      .map(notOffered.raise),
+  entries: [shareEntry, homeFoldersEntry, binSizeEntry],
+  jobs: [createShareJob, setShareJob, removeShareJob, repairShareJob, emptyBinJob, createHomesJob],
+  savedSettings: (saved, node) => savedHomeFolders(saved, runtimeOf(node)),
+  reconcilers: (member) => [
+    ...keepReadsWorking(member),
+    ...keepExportsAligned(member),
+    keepRecycleBins(member),
+  ],
+  conditions: (node) => {
+    const { cluster } = node;
+    if (cluster === null) return [];
+    const unoffered = sharesOf(cluster.document.view().services).filter(({ smb, nfs }) => !smb && !nfs);
+    return [...unoffered.map(notOffered.raise), ...homeConditions(cluster, () => node.now())];
+  },
   guards: {
     createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
       const { services } = cluster.document.view();
@@ -64,5 +87,25 @@ export const feature: Feature<typeof shareEndpoints> = {
       return call.start(setShareJob, { name, change, requestedOn });
     },
     removeShare: async (request, call) => call.join(removeShareJob, await checkRemoval(request, call)),
+    formerShares: (_, call) => formerShares(call),
+    repairShare: ({ name, consent }, { cluster, join }) => {
+      const share = shareNamed(cluster, name);
+      checkRepair(share, consent);
+      return join(repairShareJob, { name: share.name });
+    },
+    emptyRecycleBin: ({ name, confirmed }, { cluster, start }) => {
+      const share = shareNamed(cluster, name);
+      if (confirmed) return start(emptyBinJob, { name: share.name, confirmedAt: cluster.deps.now() });
+      throw new MicrocephError(
+        "DATA_LOSS_UNCONFIRMED",
+        `this would delete all files in the recycle bin of ${share.name}`,
+      );
+    },
+    homeFolders: (_, { cluster }) => ({ enabled: hasHomeFolders(cluster) }),
+    setHomeFolders: ({ enabled }, { cluster, join }) => {
+      if (enabled) requireFormat(formatOf(cluster), householdFormat, "a home folder");
+      if (enabled !== hasHomeFolders(cluster)) homeFoldersEntry.put(cluster.document, { isEnabled: enabled });
+      return join(createHomesJob, { users: withoutHome(cluster).map(({ name }) => name) });
+    },
   },
 };

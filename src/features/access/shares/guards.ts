@@ -2,7 +2,7 @@ import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { findShare, pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { subvolumeDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
 import { exportsOf } from "../nfs/stored-exports.ts";
@@ -22,6 +22,9 @@ function isSecondWriter({ fs, path, readOnly }: Exported, share: ShareSettings):
 /** Throws SECOND_WRITER or NAME_TAKEN if an existing NFS export conflicts with a share. */
 export function refuseConflictingExports(services: DesiredServices, share: ShareSettings): void {
   for (const one of exportsOf(services)) {
+    const isOwn = one.fs === share.fs && contains(subvolumeDirectory(share), one.path);
+    // The export of an existing share follows that share's settings.
+    if (isOwn && one.pseudo === pseudoPathOf(share) && findShare(services, share.name)?.nfs) continue;
     if (isSecondWriter(one, share)) {
       throw new MicrocephError(
         "SECOND_WRITER",
@@ -29,7 +32,6 @@ export function refuseConflictingExports(services: DesiredServices, share: Share
         { data: { share: share.name, pseudo_path: one.pseudo } },
       );
     }
-    const isOwn = one.fs === share.fs && contains(subvolumeDirectory(share), one.path);
     if (share.nfs && one.pseudo === pseudoPathOf(share) && !isOwn) {
       throw new MicrocephError("NAME_TAKEN", `the NFS export ${one.pseudo} already exists`, {
         hint: "Choose another name for the share, or remove the export with `microceph nfs export remove`.",
@@ -58,7 +60,7 @@ export function refuseSecondWriter(services: DesiredServices, requested: Exporte
   if (share === undefined) return;
   throw new MicrocephError(
     "SECOND_WRITER",
-    `the export ${requested.pseudo} would let NFS clients change the files of the share ${share.name}, which is writable only through SMB`,
+    `the export ${requested.pseudo} would let NFS clients change the files of the share ${share.name}, which is writable ${share.isMixed ? "only through SMB and its own export" : "only through SMB"}`,
     { data: { share: share.name, pseudo_path: requested.pseudo } },
   );
 }

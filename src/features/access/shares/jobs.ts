@@ -11,6 +11,8 @@ import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file
 import { whileDisksSettle } from "../../storage/pools/first-disks.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { pauseReceiving } from "../../storage/share-volumes/received-copy.ts";
+import { repairFiles } from "../../storage/share-volumes/repair.ts";
+import { canWrite, hasOneOwner, squashOf } from "../../storage/share-volumes/rights.ts";
 import {
   type Share,
   type ShareSettings,
@@ -76,7 +78,10 @@ export const createShareJob = defineJob({
   },
 });
 
-async function runCreation(request: Shape<typeof shareCreation>, work: CephWork): Promise<ShareChange> {
+export async function runCreation(
+  request: Shape<typeof shareCreation>,
+  work: CephWork,
+): Promise<ShareChange> {
   const { cluster, ceph, report, signal } = work;
   const settings = shareSettings.parse(request);
   refuseOtherShare(cluster, settings);
@@ -137,7 +142,16 @@ export const setShareJob = defineJob({
       return result;
     };
     if (change.quota_bytes !== undefined) await setQuota(work.ceph, changed(), work.signal);
-    return publish(changed(), change, work);
+    const before = share.parse(requestedOn ?? changed());
+    // NFS clients that get their own user IDs need a directory in which everybody may create files.
+    if (hasOneOwner(before) && !hasOneOwner(changed()))
+      await ensureSubvolume(work.ceph, changed(), work.signal);
+    const stored = changed();
+    const result = await publish(stored, change, work);
+    // The consent also completes a repair that has failed after an earlier command had stored the change.
+    if (change.consent && (change.writer ?? change.squash) !== undefined && hasOneOwner(stored))
+      await repairFiles(stored, work);
+    return result;
   },
 });
 
@@ -250,13 +264,15 @@ async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise
   const { cluster, signal } = work;
   // No export may outlive the setting that it belongs to.
   if (!stored.nfs) removeExportOf(cluster, stored);
+  const isNew = findShare(cluster.document.view().services, stored.name) === undefined;
   shareEntry.put(cluster.document, stored);
   if (stored.nfs) {
-    const { fs, path, writer } = stored;
+    if (!isNew) await untilSmbYields(stored, work);
+    const { fs, path } = stored;
     const clients = clientListsOf(stored).nfs;
     const access = {
-      read_only: writer !== "nfs",
-      squash: "root",
+      read_only: !canWrite(stored, "nfs"),
+      squash: squashOf(stored),
       clients,
       update: true,
       ofShare: true,
@@ -265,6 +281,18 @@ async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise
   }
   await enableGateways(enabled, work);
   return { name: stored.name, applied: await untilApplied(cluster, signal) };
+}
+
+/** SMB clients must have given up their cached files before NFS clients may write. Throws NOT_READY. */
+async function untilSmbYields(stored: Share, { cluster, signal }: CephWork): Promise<void> {
+  const exports = exportsOf(cluster.document.view().services);
+  const isWritable = exports.some((one) => isExportOf(stored, one) && !one.readOnly);
+  if (isWritable || !stored.smb || !canWrite(stored, "nfs") || (await untilApplied(cluster, signal))) return;
+  throw new MicrocephError(
+    "NOT_READY",
+    `NFS clients cannot write to the share ${stored.name} yet, because the SMB gateway has not confirmed the change`,
+    { hint: "Run the command again when the SMB gateway answers." },
+  );
 }
 
 function removeExportOf(cluster: Pick<WritesDocument, "document">, stored: Share): void {

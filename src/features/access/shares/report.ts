@@ -18,10 +18,12 @@ import {
   virtualIpHolders,
 } from "../../../node/services/placed-report.ts";
 import { clientDelayOf } from "../../cluster/services/answers.ts";
+import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "../../storage/share-volumes/common-clients.ts";
+import { canWrite, squashOf, writerOf } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { pseudoPathOf } from "../../storage/share-volumes/stored-shares.ts";
+import { pseudoPathOf, shareId } from "../../storage/share-volumes/stored-shares.ts";
 import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
 import { suggestedKeep } from "../../storage/snapshots/stored-policies.ts";
 import { clientRecords } from "../connect/records.ts";
@@ -96,7 +98,8 @@ export async function reportShare(
     name: share.name,
     fs: share.fs,
     path: share.path,
-    writer: share.writer,
+    writer: writerOf(share),
+    squash: squashOf(share),
     all_users: share.allUsers,
     users: share.users,
     read_only_users: share.readOnlyUsers,
@@ -107,10 +110,16 @@ export async function reportShare(
     quota_bytes: share.quotaBytes,
     used_bytes: usedBytes,
     time_machine: share.timeMachine,
+    ...(share.recycleSeconds !== undefined && {
+      recycle_bin: {
+        seconds: share.recycleSeconds,
+        bytes: binSizeEntry.get(cluster.document.view().services, shareId(share.name))?.bytes ?? null,
+      },
+    }),
     suggested_keep: suggestedKeep(cluster.document.view().services, share),
     endpoints: gateways.map((gateway) => ({
       protocol: gateway.protocol,
-      read_only: gateway.protocol !== share.writer,
+      read_only: !canWrite(share, gateway.protocol),
       address: gateway.address,
       host_name: hostNameOf(gateway.address),
       port: gateway.port,
@@ -173,13 +182,16 @@ function smbGateway(cluster: Member, share: Share, isCurrent: boolean): Gateway 
 function nfsGateway(cluster: Member, share: Share, delay: string | null): Gateway {
   const report = placedReport(cluster, nfsKind);
   const pseudo = pseudoPathOf(share);
+  const shown = shownExports(clusterState(cluster)).find((one) => one.pseudo === pseudo);
   const isExported =
-    shownExports(clusterState(cluster)).some((one) => one.pseudo === pseudo) &&
-    !memberFacts(cluster).some(([, facts]) => facts.missingExports?.includes(pseudo));
+    shown !== undefined && !memberFacts(cluster).some(([, facts]) => facts.missingExports?.includes(pseudo));
   const problem =
     gatewayProblem(report, nfsKind.title) ??
     lockout(share, "nfs") ??
     (isExported ? null : "the NFS gateway does not export the share") ??
+    (shown?.readOnly && canWrite(share, "nfs")
+      ? "the share is still read-only; set its writer again"
+      : null) ??
     delay;
   const ingress = specOf(cluster, ingressKind);
   if (ingress?.nfsPort !== undefined) {

@@ -1,5 +1,13 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { clientListsOf, withClientLists } from "../../storage/share-volumes/client-lists.ts";
+import {
+  canWrite,
+  type Squash,
+  squashOf,
+  type Writer,
+  withWriter,
+  writerOf,
+} from "../../storage/share-volumes/rights.ts";
 import type { ClientLists, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 
@@ -8,23 +16,25 @@ export function newSettings(request: CreateShareRequest, fs: string): ShareSetti
   const { name, nfs, users, read_only_users: readOnlyUsers } = request;
   const smb = request.smb || !nfs;
   const writer = request.writer ?? (smb ? "smb" : "nfs");
-  if (!{ smb, nfs }[writer]) throw usage(`--writer ${writer} requires --${writer}`);
+  checkWriter({ ...request, writer }, { smb, nfs }, writer);
   if (nfs && (request.nfs_clients ?? request.clients).length === 0) throw clientsRequired();
   refuseRepeated(users, readOnlyUsers);
   if (!smb) refuseUsersForNfs([...users, ...readOnlyUsers]);
-  const settings = checked({
+  const base: ShareSettings = {
     name,
     fs,
     smb,
     nfs,
-    writer,
+    writer: "smb",
     allUsers: users.length + readOnlyUsers.length === 0,
     users: sorted(users),
     readOnlyUsers: sorted(readOnlyUsers),
     clients: [],
     quotaBytes: request.quota_bytes ?? null,
     timeMachine: request.time_machine,
-  });
+    ...(request.recycle_seconds !== undefined && { recycleSeconds: request.recycle_seconds }),
+  };
+  const settings = checked(withWriter(base, writer, request.squash ?? "root"), request);
   return withClientLists<ShareSettings>(settings, changedLists({ smb: [], nfs: [] }, request, settings));
 }
 
@@ -47,8 +57,10 @@ export function changedSettings<Settings extends ShareSettings>(
     throw clientsRequired();
   const named = [...writers, ...readers, ...removed];
   const others = (names: readonly string[]): string[] => names.filter((name) => !named.includes(name));
-  const settings = checked({
-    ...before,
+  const writer = change.writer ?? writerOf(before);
+  checkWriter(change, { smb, nfs }, writer);
+  const changed = {
+    ...withWriter(before, writer, change.squash ?? squashAfter(before, writer)),
     smb,
     nfs,
     allUsers,
@@ -56,7 +68,10 @@ export function changedSettings<Settings extends ShareSettings>(
     readOnlyUsers: sorted([...others(before.readOnlyUsers), ...readers]),
     quotaBytes: change.quota_bytes === undefined ? before.quotaBytes : change.quota_bytes,
     timeMachine: change.time_machine ?? before.timeMachine,
-  });
+  };
+  if (change.recycle_seconds === null) delete changed.recycleSeconds;
+  else if (change.recycle_seconds !== undefined) changed.recycleSeconds = change.recycle_seconds;
+  const settings = checked(changed, change);
   // NFS must not inherit a list that was chosen for SMB and is being replaced.
   const dropsNfsList = !before.nfs && !nfs && change.smb_clients && before.clientsByProtocol === undefined;
   return withClientLists(
@@ -78,12 +93,42 @@ function changedLists(
   return { smb: clientList(smb ?? clients ?? before.smb), nfs: clientList(nfs ?? clients ?? before.nfs) };
 }
 
-function checked<Settings extends ShareSettings>(settings: Settings): Settings {
-  const { smb, nfs, writer, timeMachine } = settings;
+/** NFS clients can change the files of SMB clients only by acting as the owner of those files. */
+function squashAfter(before: ShareSettings, writer: Writer): Squash {
+  if (writer === writerOf(before)) return squashOf(before);
+  return writer === "nfs" ? "all" : "root";
+}
+
+function checkWriter(
+  request: Pick<SetShareRequest, "writer" | "squash">,
+  { smb, nfs }: Pick<ShareSettings, "smb" | "nfs">,
+  writer: Writer,
+): void {
+  if (request.writer !== undefined && !{ smb, nfs, both: smb && nfs }[writer])
+    throw usage(`--writer ${writer} requires ${writer === "both" ? "--smb and --nfs" : `--${writer}`}`);
+  if (request.squash === undefined) return;
+  if (!nfs) throw usage("--squash requires a share that is offered by NFS; turn NFS on with --nfs");
+  if (writer === "both" && request.squash !== "all")
+    throw usage(
+      "--writer both allows only --squash all, because SMB clients can change only files of one owner",
+    );
+}
+
+function checked<Settings extends ShareSettings>(
+  settings: Settings,
+  { recycle_seconds: recycleSeconds }: Pick<SetShareRequest, "recycle_seconds">,
+): Settings {
+  const { smb, nfs, timeMachine } = settings;
   if (!smb && !nfs)
     throw usage("a share needs SMB or NFS; to stop offering the share, run `microceph share remove NAME`");
-  if (timeMachine && !(smb && writer === "smb"))
-    throw usage("--time-machine requires a share that can be written through SMB");
+  if (timeMachine && !(smb && writerOf(settings) === "smb"))
+    throw usage("--time-machine requires a share that can be written through SMB, and not through NFS");
+  if (timeMachine && settings.recycleSeconds !== undefined)
+    throw usage(
+      "a share for Time Machine cannot have a recycle bin, because Time Machine deletes files to free space",
+    );
+  if (recycleSeconds != null && !(smb && canWrite(settings, "smb")))
+    throw usage("--recycle-bin requires a share that can be written through SMB");
   return settings;
 }
 

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { canWrite, squashOf } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, pseudoPathOf, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
@@ -29,8 +30,11 @@ export function alignExports({ document }: Pick<WritesDocument, "document">): vo
       continue;
     }
     const clients = clientListsOf(share).nfs;
-    if (!isDeepStrictEqual(clients.toSorted(), one.clients.toSorted()))
-      exportEntry.put(document, { ...one, clients });
+    // Only the job that changes the share grants write access, because it first waits for the SMB gateway.
+    const rights = { readOnly: one.readOnly || !canWrite(share, "nfs"), squash: squashOf(share) };
+    const hasRights = rights.readOnly === one.readOnly && rights.squash === one.squash;
+    if (!hasRights || !isDeepStrictEqual(clients.toSorted(), one.clients.toSorted()))
+      exportEntry.put(document, { ...one, ...rights, clients });
   }
 }
 

@@ -1,10 +1,12 @@
 import type { Table } from "../../../cli/render/table.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
+import { durationInWords } from "../../../ids/duration.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import { isGroup, mixedWritersText } from "../../storage/share-volumes/rights.ts";
 import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
 import { mountCommand } from "../nfs/mount-command.ts";
-import type { ShareEndpoint, ShareRow } from "./contract.ts";
+import type { RemovedShare, ShareEndpoint, ShareRow } from "./contract.ts";
 
 const smbPort = 445;
 
@@ -29,16 +31,41 @@ export function shareText(share: ShareRow): string {
     ["Protocols", share.endpoints.map(protocolText).join(", ")],
     ...(share.endpoints.some(({ protocol }) => protocol === "smb") ? [["SMB users", usersText(share)]] : []),
     ...clientFields(share),
+    ...(share.squash === undefined || share.squash === "root" ? [] : [["NFS squash", share.squash]]),
     ["Used", usedText(share)],
     ["Quota", quotaText(share)],
     ...(share.time_machine ? [["Time Machine", "yes"]] : []),
+    ...(share.recycle_bin ? [["Recycle bin", recycleBinText(share.recycle_bin)]] : []),
     ["Directory", `${share.path} in the file system ${share.fs}`],
   ];
   const connections = share.endpoints
     .flatMap((endpoint) => connectionsTo(share, endpoint))
     .map(({ system, text }) => [system, text]);
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+}
+
+export function recycleBinText({ seconds, bytes }: NonNullable<ShareRow["recycle_bin"]>): string {
+  const lifetime = `keeps deleted files for ${durationInWords(1000 * seconds)}`;
+  return bytes === null ? lifetime : `${lifetime}, and holds ${formatBytes(bytes)}`;
+}
+
+/** Null unless the share has used up its quota. */
+export function quotaWarning({ used_bytes: used, quota_bytes: quota }: ShareRow): string | null {
+  if (used === null || quota === null || used < quota) return null;
+  return `The share's files use ${formatBytes(used)}, but its quota is ${formatBytes(quota)}, so clients cannot store anything more.`;
+}
+
+function quotaNote(share: ShareRow): string {
+  const warning = quotaWarning(share);
+  return warning === null ? "" : `\n${warning}\n`;
+}
+
+export function removedShareTable(shares: readonly RemovedShare[]): Table {
+  return {
+    header: ["NAME", "FILE SYSTEM", "USED"],
+    rows: shares.map((share) => [share.name, share.fs, usedText(share)]),
+  };
 }
 
 function clientFields(share: ShareRow): string[][] {
@@ -72,7 +99,7 @@ function snapshotNote({ name, suggested_keep: keep }: ShareRow): string {
 }
 
 function readOnlyNote({ name, writer, endpoints }: ShareRow): string {
-  if (endpoints.some(({ protocol }) => protocol === writer)) return "";
+  if (writer === "both" || endpoints.some(({ protocol }) => protocol === writer)) return "";
   return `\nNobody can change this share's files, because only ${writer.toUpperCase()} has write access, and it is turned off. To turn it on, run: microceph share set ${shellWord(name)} --${writer} true\n`;
 }
 
@@ -109,7 +136,7 @@ export function connectionsTo(share: ShareRow, endpoint: ShareEndpoint): Connect
   // A UNC path cannot contain colons.
   const uncHost = address.includes(":") ? `${address.replaceAll(":", "-")}.ipv6-literal.net` : address;
   const unc = `\\\\${uncHost}\\${name}`;
-  const user = share.users[0] ?? share.read_only_users[0] ?? "USER";
+  const user = [...share.users, ...share.read_only_users].find((one) => !isGroup(one)) ?? "USER";
   // Without `hard`, Linux reports an error once the server has been unreachable for ten seconds, as in a failover.
   const options = `username=${user},hard${isDefault ? "" : `,port=${port}`}`;
   return [
@@ -136,7 +163,7 @@ function usersText({ all_users, users, read_only_users }: ShareRow): string {
   return [...(all_users ? ["all users"] : users), ...readers].join(", ") || "none";
 }
 
-function usedText({ used_bytes }: ShareRow): string {
+function usedText({ used_bytes }: Pick<ShareRow, "used_bytes">): string {
   return used_bytes === null ? "unknown" : formatBytes(used_bytes);
 }
 

@@ -2,7 +2,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { portNumber } from "../../../cli/option-values.ts";
 import { changeService, type ServiceView, waitOption } from "../../../cli/service-commands.ts";
 
-const view: ServiceView = { read: (client) => client.smb(), none: "No SMB gateway configured." };
+const view: ServiceView = { read: (client) => client.smb(), none: "The SMB gateway is disabled." };
 
 export const commands: CliCommand[] = [
   command(

@@ -174,15 +174,21 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       if (before === null) return;
       const { logins, missing } = await readLogins(node.commands(), desired.accounts, before.logins);
       const stored = { ...before, logins, shares: servedShares(desired.shares, logins), maxConnections };
-      await configureSamba(node, stored);
+      const withoutBin = await configureSamba(node, stored);
       if ((await sambaPid(node)) !== null)
         await reloadSamba(node, sharesToClose(before.shares, stored.shares));
       // This is stored last, so that the connections are closed again after a crash.
       await writeStored(node, stored);
       this.#appliedLimit = maxConnections;
-      this.#applied = missing.length === 0 ? digest : null;
+      this.#applied = missing.length + withoutBin.length === 0 ? digest : null;
       if (missing.length > 0)
         throw new MicrocephError("NOT_READY", `could not read the password of ${missing.join(", ")}`);
+      if (withoutBin.length > 0) {
+        throw new MicrocephError(
+          "MISSING_PROGRAM",
+          `the running Samba is too old for the recycle bin of ${withoutBin.join(", ")}; run \`microceph cluster upgrade check\``,
+        );
+      }
     });
   }
 

@@ -1,6 +1,7 @@
 import { dirname } from "node:path";
 import { configText } from "../../../ceph/config/config-text.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
 import { versionsDirectory } from "../../storage/share-volumes/previous-versions.ts";
 import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
 import { fileOwnerName } from "../../storage/share-volumes/user-names.ts";
@@ -24,6 +25,8 @@ export interface SambaHost {
   readonly hasShadowCopy: boolean;
   /** Whether the runtime has our module `microceph`, without which `ceph_new` does not work. */
   readonly hasOwnModule: boolean;
+  /** False with the bundled runtime of an earlier version, which lacks the modules `catia` and `recycle`. */
+  readonly hasCatiaAndRecycle: boolean;
   readonly log: string;
   /** The pipe to which Samba logs failed sign-ins (see failed_sign_ins.py). */
   readonly signInPipe: string;
@@ -32,6 +35,13 @@ export interface SambaHost {
 
 /** Samba counts its helpers `notifyd` and `cleanupd` among the processes that it limits. */
 export const helperProcesses = 2;
+
+/**
+ * NFS clients can store the characters `" * : < > ? \ |`, for which Samba would show a scrambled name. SMB clients see a
+ * similar character instead. A stored name with one of those cannot be opened by SMB, so they are very rare ones.
+ */
+const lookalikes =
+  "0x22:0x301e,0x2a:0xfe61,0x3a:0xfe55,0x3c:0xfe64,0x3e:0xfe65,0x3f:0xfe56,0x5c:0xfe68,0x7c:0xffe8";
 
 type Parameters = Readonly<Record<string, string | number>>;
 
@@ -98,14 +108,28 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
 
 /** Every parameter is always written, because a running smbd keeps the previous value of one that is omitted. */
 function shareParameters(share: ServedShare, host: SambaHost): Parameters {
-  const { cephUser, cephConf, hasShadowCopy, hasOwnModule } = host;
+  const { cephUser, cephConf, hasShadowCopy, hasOwnModule, hasCatiaAndRecycle } = host;
   const ceph = hasOwnModule ? "ceph_new" : "ceph";
-  const versions = hasShadowCopy ? "shadow_copy2" : "ceph_snapshots";
+  const modules = [
+    hasCatiaAndRecycle && share.isWrittenByNfs && "catia",
+    // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.
+    "fruit",
+    "streams_xattr",
+    hasCatiaAndRecycle && share.hasRecycleBin && "recycle",
+    hasShadowCopy ? "shadow_copy2" : "ceph_snapshots",
+    hasOwnModule && "microceph",
+    ceph,
+  ];
   const { writers, readers, timeMachine, quotaBytes } = share;
   return {
     path: share.path,
-    // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.
-    "vfs objects": `fruit streams_xattr ${versions} ${hasOwnModule ? "microceph " : ""}${ceph}`,
+    "vfs objects": modules.filter(Boolean).join(" "),
+    "catia:mappings": lookalikes,
+    "recycle:repository": recycleBinName,
+    "recycle:keeptree": "yes",
+    "recycle:versions": "yes",
+    "recycle:directory_mode": "0755",
+    "recycle:exclude": "~$* .DS_Store Thumbs.db",
     "shadow:mountpoint": dirname(share.path),
     "shadow:snapdir": versionsDirectory(share),
     [`${ceph}:config_file`]: cephConf,

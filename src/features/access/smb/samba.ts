@@ -93,11 +93,11 @@ export async function writeStored(node: Located, stored: StoredSamba): Promise<v
   await writeIfChanged(files(node).stored, `${JSON.stringify(stored)}\n`, 0o600);
 }
 
-/** Writes the files that Samba reads. */
+/** Writes the files that Samba reads. Returns the names of the shares whose recycle bin this Samba cannot provide. */
 export async function configureSamba(
   node: SambaNode,
   { settings, shares, logins, maxConnections }: StoredSamba,
-): Promise<void> {
+): Promise<string[]> {
   const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
   for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
@@ -114,12 +114,14 @@ export async function configureSamba(
     signInPipe,
     hasShadowCopy: hasModule("shadow_copy2"),
     hasOwnModule: hasModule("microceph"),
+    hasCatiaAndRecycle: hasModule("catia") && hasModule("recycle"),
     maxConnections,
   };
   await writeIfChanged(group, groupFile, 0o644);
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
   await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
   await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
+  return shares.flatMap(({ name, hasRecycleBin }) => (hasRecycleBin && !host.hasCatiaAndRecycle ? name : []));
 }
 
 /** The runtime from which the gateway loads its modules. A gateway keeps its runtime until it is stopped. */

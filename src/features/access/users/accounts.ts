@@ -3,8 +3,8 @@ import { z } from "zod";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { byProperty } from "../../../state/document/merge-rule.ts";
-import { userName } from "../../storage/share-volumes/user-names.ts";
+import { shareName } from "../../storage/share-volumes/names.ts";
+import { groupName, userName } from "../../storage/share-volumes/user-names.ts";
 
 /** Neither Debian nor systemd assigns the numbers in this range to a user, and an unprivileged container has them. */
 const userIds = { first: 60_601, count: 500 } as const;
@@ -18,19 +18,42 @@ export const account = z.object({
     .lt(userIds.first + userIds.count),
   /** When the password was set (RFC 3339). A gateway reads the hash again when this changes. */
   passwordSetAt: z.iso.datetime(),
+  /** A group has no entry of its own. It exists as long as a user or a share names it. */
+  groups: z.array(groupName).min(1).exactOptional(),
+  /** The name of the share that was created as the user's home folder. */
+  home: shareName.exactOptional(),
 });
 export type Account = z.output<typeof account>;
+
+const groupPrefix = "membership in ";
 
 export const accountEntry = new EntryKind<Account>({
   key: "user.",
   schema: account,
   merge: {
-    ...byProperty<Account>(),
+    split: ({ groups = [], ...others }: Account) => ({
+      ...others,
+      ...Object.fromEntries(groups.map((group) => [groupPrefix + group, true])),
+    }),
+    join: (fields) => {
+      const isMembership = (field: string): boolean => field.startsWith(groupPrefix);
+      const others = Object.entries(fields).filter(([field]) => !isMembership(field));
+      const memberships = Object.keys(fields).filter(
+        (field) => isMembership(field) && fields[field] === true,
+      );
+      const groups = memberships.map((field) => field.slice(groupPrefix.length));
+      return withGroups(Object.fromEntries(others) as Account, groups);
+    },
     explain: (field) => (field === "passwordSetAt" ? "that only the password that was set last works" : null),
   },
   title: ({ name }) => `the user ${name}`,
   idOf: ({ name }) => name,
 });
+
+/** An account without groups is stored in the format of earlier versions. */
+export function withGroups({ groups: _, ...one }: Account, groups: readonly string[]): Account {
+  return groups.length === 0 ? one : { ...one, groups: [...new Set(groups)].sort() };
+}
 
 /** Where the hash of a new user's password waits until a job adds the user (`pending-user.ts`). */
 export function pendingPasswordKey(name: string): string {

@@ -1,12 +1,26 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
+import { collect } from "../../../cli/option-values.ts";
+import type { Table } from "../../../cli/render/table.ts";
 import { readNewSecret } from "../../../cli/secret-input.ts";
+import type { CreatedHomes } from "../shares/contract.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
-import type { ChangedUser } from "./contract.ts";
+import type { ChangedUser, UserRow } from "./contract.ts";
 
 export const passwordOption = [
   "--password-file <file>",
   "file with the password on its first line (default: prompt for the password, or read it from standard input)",
+] as const;
+
+function groupNames(text: string, before: readonly string[]): string[] {
+  return collect(text, before).map((name) => name.replace(/^@/, ""));
+}
+
+const groupOption = [
+  "--group <name>",
+  "add the user to this group, which is created if it does not exist; repeatable",
+  groupNames,
+  [] as string[],
 ] as const;
 
 export const commands: CliCommand[] = [
@@ -15,10 +29,28 @@ export const commands: CliCommand[] = [
   command("user add", "Add a user who can sign in to shares")
     .argument("<name>", "user name: up to 20 letters (a to z), digits, '.', '_' and '-'")
     .option(...passwordOption)
-    .run(async ({ client, print, io }, name, { passwordFile }) => {
+    .preset(...groupOption)
+    .run(async ({ client, finish, print, io }, name, { passwordFile, group }) => {
       const password = await readPassword(io, passwordFile);
-      await print(client.addUser({ name, password }), changedText("Added the user"));
+      // A daemon of an earlier version refuses the key `groups`.
+      const added = await client.addUser({ name, password, ...(group.length > 0 && { groups: group }) });
+      if (added.home_job === undefined) return print(added, addedText);
+      const { homes } = (await finish(await client.job({ id: added.home_job })))
+        .result as unknown as CreatedHomes;
+      await print({ ...added, home: homes[0]?.share }, addedText);
     }),
+
+  command("user set", "Change a user's groups; a share admits the group NAME with --user @NAME")
+    .argument("<name>", "user to change")
+    .preset(...groupOption)
+    .preset("--remove-group <name>", "remove the user from this group; repeatable", groupNames, [])
+    .run(({ client, print }, name, { group, removeGroup }) =>
+      print(
+        client.setUserGroups({ name, add_groups: group, remove_groups: removeGroup }),
+        ({ groups = [], applied, ...user }) =>
+          `The groups of ${user.name}: ${groups.join(", ") || "none"}\n${applied ? "" : unconfirmedText}`,
+      ),
+    ),
 
   command("user set-password", "Change a user's password; existing connections stay open")
     .formerly("user passwd")
@@ -29,17 +61,29 @@ export const commands: CliCommand[] = [
       await print(client.setUserPassword({ name, password }), changedText("Changed the password of"));
     }),
 
-  command("user list", "List the users").list(({ client, print }) =>
-    print(client.users(), (users) => ({
-      header: ["NAME", "UID", "PASSWORD SET"],
-      rows: users.map(({ name, uid, password_set_at }) => [name, String(uid), password_set_at.slice(0, 10)]),
-    })),
-  ),
+  command("user list", "List the users").list(({ client, print }) => print(client.users(), userTable)),
 
   command("user remove", "Remove a user from the cluster and from all shares; the user's files are kept")
     .argument("<name>", "user to remove")
     .run(({ client, print }, name) => print(client.removeUser({ name }), changedText("Removed the user"))),
 ];
+
+/** The columns for groups and home folders appear only when they are used, so earlier scripts get the same table. */
+function userTable(users: readonly UserRow[]): Table {
+  const columns = users.some(({ groups, home }) => groups ?? home) ? 5 : 3;
+  return {
+    header: ["NAME", "UID", "PASSWORD SET", "GROUPS", "HOME FOLDER"].slice(0, columns),
+    rows: users.map(({ name, uid, password_set_at: setAt, groups = [], home = "" }) =>
+      [name, String(uid), setAt.slice(0, 10), groups.join(", "), home].slice(0, columns),
+    ),
+  };
+}
+
+function addedText(user: ChangedUser): string {
+  const groups = user.groups === undefined ? "" : `Groups: ${user.groups.join(", ")}\n`;
+  const home = user.home === undefined ? "" : `Home folder: the share ${user.home}\n`;
+  return `${changedText("Added the user")(user)}${groups}${home}`;
+}
 
 function changedText(what: string): (user: ChangedUser) => string {
   return ({ name, applied }) => `${what} ${name}.\n${applied ? "" : unconfirmedText}`;

@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { type Shape, time } from "../../../api/contract/shape.ts";
 import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
-import { userName } from "../../storage/share-volumes/user-names.ts";
+import { groupName, userName } from "../../storage/share-volumes/user-names.ts";
 
 const password = z
   .string()
@@ -15,16 +15,20 @@ const userRow = z.object({
   name: z.string(),
   uid: z.int().describe("the numeric user ID, which is the same on every host"),
   password_set_at: time,
+  groups: z.array(z.string()).optional(),
+  home: z.string().optional().describe("the share that was created as the user's home folder"),
 });
 export type UserRow = Shape<typeof userRow>;
 
 const changedUser = userRow.extend({
   applied: z.boolean().describe("false if the SMB gateway has not confirmed the change yet"),
+  home_job: z.string().optional().describe("the ID of the job that is creating the new user's home folder"),
 });
 export type ChangedUser = Shape<typeof changedUser>;
 
 export const newUser = z.strictObject({ name: userName, password });
 
+const groups = z.array(groupName).max(32).default([]);
 const userParams = z.strictObject({ name: userName });
 
 export const userEndpoints = {
@@ -34,7 +38,21 @@ export const userEndpoints = {
   },
   addUser: {
     summary: "Add a user who can sign in to shares",
-    body: newUser,
+    body: newUser.extend({
+      groups: groups.describe("the user's groups; a group is created by its first member"),
+    }),
+    reply: changedUser,
+  },
+  setUserGroups: {
+    summary: "Add a user to groups, or remove the user from groups",
+    params: userParams,
+    body: z.strictObject({ add_groups: groups, remove_groups: groups }),
+    reply: changedUser,
+  },
+  changeUserPassword: {
+    summary: "Change a user's password, provided that the current password is right",
+    params: userParams,
+    body: z.strictObject({ current_password: z.string().max(127), password }),
     reply: changedUser,
   },
   setUserPassword: {

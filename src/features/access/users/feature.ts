@@ -2,10 +2,13 @@ import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
+import { householdFormat } from "../../../version/formats.ts";
+import { createHomesJob, hasHomeFolders } from "../shares/home-folders.ts";
 import { untilApplied } from "../smb/applied.ts";
 import { accountEntry, accountsOf, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
-import { addUser, listUsers, removeUser, setPassword } from "./users.ts";
+import { addUser, changeGroups, changeOwnPassword, listUsers, removeUser, setPassword } from "./users.ts";
 
 const idConflict = defineCondition<{ name: string }>({
   code: "USER_ID_CONFLICT",
@@ -15,8 +18,15 @@ const idConflict = defineCondition<{ name: string }>({
   advice: ({ name }) => say`to set the user's password again, ${run("setPassword", { name })}`,
 });
 
-async function confirmed(change: Promise<UserRow>, { cluster, signal }: Call): Promise<ChangedUser> {
+async function confirmed(
+  change: UserRow | Promise<UserRow>,
+  { cluster, signal }: Call,
+): Promise<ChangedUser> {
   return { ...(await change), applied: await untilApplied(cluster, signal) };
+}
+
+function requireGroupsFormat(groups: readonly string[], { cluster }: Call): void {
+  if (groups.length > 0) requireFormat(formatOf(cluster), householdFormat, "a group");
 }
 
 /** The accounts with which people sign in to shares. */
@@ -30,7 +40,19 @@ export const feature: Feature<typeof userEndpoints> = {
   },
   handlers: {
     users: (_, { cluster }) => listUsers(cluster),
-    addUser: (request, call) => confirmed(addUser(request, call), call),
+    addUser: async (request, call) => {
+      requireGroupsFormat(request.groups, call);
+      const user = await addUser(request, call);
+      const job = hasHomeFolders(call.cluster)
+        ? call.join(createHomesJob, { users: [user.name] })
+        : undefined;
+      return { ...(await confirmed(user, call)), ...(job && { home_job: job.id }) };
+    },
+    setUserGroups: ({ name, add_groups: added, remove_groups: removed }, call) => {
+      requireGroupsFormat(added, call);
+      return confirmed(changeGroups(call.cluster, name, added, removed), call);
+    },
+    changeUserPassword: (request, call) => confirmed(changeOwnPassword(request, call), call),
     setUserPassword: (request, call) => confirmed(setPassword(request, call), call),
     removeUser: ({ name }, call) => confirmed(removeUser(name, call), call),
   },

@@ -5,5 +5,7 @@ export const routes: Routes<typeof userEndpoints> = {
   users: { method: "GET", path: "/1.0/users" },
   addUser: { method: "POST", path: "/1.0/users", deadline: "ceph" },
   setUserPassword: { method: "PUT", path: "/1.0/users/{name}/password", deadline: "ceph" },
+  changeUserPassword: { method: "POST", path: "/1.0/users/{name}/password", deadline: "ceph" },
+  setUserGroups: { method: "PUT", path: "/1.0/users/{name}/groups", deadline: "ceph" },
   removeUser: { method: "DELETE", path: "/1.0/users/{name}", deadline: "ceph" },
 };

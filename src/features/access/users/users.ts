@@ -1,7 +1,9 @@
+import { timingSafeEqual } from "node:crypto";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { shareEntry, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
+import { accessOf } from "../../storage/share-volumes/rights.ts";
+import { findShare, shareEntry, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
 import {
   type Account,
   accountEntry,
@@ -9,6 +11,7 @@ import {
   passwordKey,
   pendingPasswordKey,
   uidFor,
+  withGroups,
 } from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
 import { ntHash } from "./nt-hash.ts";
@@ -30,11 +33,60 @@ export function listUsers(cluster: ReadsDocument): UserRow[] {
   return accountsIn(cluster).map(rowOf);
 }
 
-/** Throws NAME_TAKEN. */
-export async function addUser(credentials: Credentials, deps: UserDeps): Promise<UserRow> {
-  refuseExistingUser(deps.cluster, credentials.name);
-  dropStaleAccess(deps.cluster, credentials.name);
-  return storeAccount(credentials, deps);
+/** The hash is stored first, so that a gateway finds it as soon as it sees the account. Throws NAME_TAKEN. */
+export async function addUser(
+  { name, password, groups }: Credentials & { readonly groups?: readonly string[] },
+  { cluster, ceph, signal }: UserDeps,
+): Promise<UserRow> {
+  refuseExistingUser(cluster, name);
+  dropStaleAccess(cluster, name);
+  await ceph.setSecret(passwordKey(name), ntHash(password), { deadlineMs: callTimeoutMs, signal });
+  return putAccount(cluster, name, groups);
+}
+
+/** Throws NOT_FOUND, USAGE. */
+export function changeGroups(
+  cluster: UserDeps["cluster"],
+  name: string,
+  added: readonly string[],
+  removed: readonly string[],
+): UserRow {
+  const before = accountNamed(cluster, name);
+  const repeated = added.find((group) => removed.includes(group));
+  if (repeated !== undefined)
+    throw new MicrocephError(
+      "USAGE",
+      `the group ${repeated} appears in two options that contradict each other`,
+    );
+  // A misspelt name would otherwise look as if the user had left the group.
+  for (const group of removed) requireGroup(cluster, group);
+  const kept = (before.groups ?? []).filter((group) => !removed.includes(group));
+  const stored = withGroups(before, [...kept, ...added]);
+  accountEntry.put(cluster.document, stored);
+  return rowOf(stored);
+}
+
+/** Throws NOT_FOUND unless a user or a share names the group. */
+export function requireGroup(cluster: ReadsDocument, group: string): void {
+  const hasMembers = accountsIn(cluster).some(({ groups }) => groups?.includes(group));
+  if (hasMembers || sharesWithout(`@${group}`, cluster.document.view().services).length > 0) return;
+  throw new MicrocephError("NOT_FOUND", `there is no group ${group}`, {
+    hint: `Run \`microceph user list\` to see the groups. To create this one, give it a member with \`microceph user set NAME --group ${group}\`.`,
+    data: { name: group },
+  });
+}
+
+/** Sets a new password for a user who knows the current one. Throws PASSWORD_WRONG, also if there is no such user. */
+export async function changeOwnPassword(
+  { current_password: current, ...credentials }: Credentials & { readonly current_password: string },
+  deps: UserDeps & { readonly ceph: Pick<CephCommands, "secret"> },
+): Promise<UserRow> {
+  const { cluster, ceph, signal } = deps;
+  const stored = await ceph.secret(passwordKey(credentials.name), { deadlineMs: callTimeoutMs, signal });
+  const given = Buffer.from(ntHash(current));
+  const isRight = stored?.length === given.length && timingSafeEqual(Buffer.from(stored), given);
+  if (isRight && hasAccount(cluster, credentials.name)) return setPassword(credentials, deps);
+  throw new MicrocephError("PASSWORD_WRONG", "the user name or the current password is wrong");
 }
 
 /** Throws NAME_TAKEN. */
@@ -52,28 +104,34 @@ export function hasAccount(cluster: ReadsDocument, name: string): boolean {
 
 /** A share can still name a removed user, if another member granted the access without knowing of the removal. */
 export function dropStaleAccess({ document }: UserDeps["cluster"], name: string): void {
-  for (const one of sharesWithout(name, document.view().services))
-    if (!one.allUsers) shareEntry.put(document, one);
+  const { services } = document.view();
+  for (const one of sharesWithout(name, services)) {
+    // On a share that admits all users, a read-only entry is a restriction, which is kept.
+    const isRestriction = one.allUsers && findShare(services, one.name)?.readOnlyUsers.includes(name);
+    if (!isRestriction) shareEntry.put(document, one);
+  }
 }
 
 /** Throws NOT_FOUND. */
-export async function setPassword(credentials: Credentials, deps: UserDeps): Promise<UserRow> {
-  accountNamed(deps.cluster, credentials.name);
-  return storeAccount(credentials, deps);
-}
-
-/** The hash is stored first, so that a gateway finds it as soon as it sees the account. */
-async function storeAccount(
+export async function setPassword(
   { name, password }: Credentials,
   { cluster, ceph, signal }: UserDeps,
 ): Promise<UserRow> {
-  await ceph.setSecret(passwordKey(name), ntHash(password), { deadlineMs: callTimeoutMs, signal });
+  const call = { deadlineMs: callTimeoutMs, signal };
+  accountNamed(cluster, name);
+  await ceph.setSecret(passwordKey(name), ntHash(password), call);
+  // The user may have been removed meanwhile, and must not return.
+  if (!hasAccount(cluster, name)) await ceph.removeSecret(passwordKey(name), call);
+  accountNamed(cluster, name);
   return putAccount(cluster, name);
 }
 
 /** Lists a user whose password hash is stored. Throws USAGE if the cluster has too many users. */
-export function putAccount(cluster: UserDeps["cluster"], name: string): UserRow {
-  const stored = { name, uid: uidFor(name, accountsIn(cluster)), passwordSetAt: new Date().toISOString() };
+export function putAccount(cluster: UserDeps["cluster"], name: string, groups?: readonly string[]): UserRow {
+  const accounts = accountsIn(cluster);
+  const before = accounts.find((one) => one.name === name);
+  const changed = { ...before, name, uid: uidFor(name, accounts), passwordSetAt: new Date().toISOString() };
+  const stored = withGroups(changed, groups ?? before?.groups ?? []);
   accountEntry.put(cluster.document, stored);
   return rowOf(stored);
 }
@@ -84,12 +142,13 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
   // With a pending hash, an interrupted job would add the user again when it resumes.
   for (const key of [pendingPasswordKey(name), passwordKey(name)])
     await ceph.removeSecret(key, { deadlineMs: callTimeoutMs, signal });
-  // A later user with this name must not inherit the access. On a share that admits all users, dropping the name lifts a
-  // restriction, so that happens only when the account is gone.
+  // A later user with this name must not inherit the access. On a share that admits all users or one of the
+  // user's groups, dropping the name can lift a restriction, so that happens only when the account is gone.
   const shares = sharesWithout(name, cluster.document.view().services);
-  for (const one of shares) if (!one.allUsers) shareEntry.put(cluster.document, one);
+  const stillAdmits = (share: (typeof shares)[number]): boolean => accessOf(share, removed) !== null;
+  for (const one of shares) if (!stillAdmits(one)) shareEntry.put(cluster.document, one);
   accountEntry.remove(cluster.document, name);
-  for (const one of shares) if (one.allUsers) shareEntry.put(cluster.document, one);
+  for (const one of shares) if (stillAdmits(one)) shareEntry.put(cluster.document, one);
   return rowOf(removed);
 }
 
@@ -107,6 +166,6 @@ function accountsIn(cluster: ReadsDocument): Account[] {
   return accountsOf(cluster.document.view().services);
 }
 
-function rowOf({ name, uid, passwordSetAt }: Account): UserRow {
-  return { name, uid, password_set_at: passwordSetAt };
+function rowOf({ name, uid, passwordSetAt, groups, home }: Account): UserRow {
+  return { name, uid, password_set_at: passwordSetAt, ...(groups && { groups }), ...(home && { home }) };
 }

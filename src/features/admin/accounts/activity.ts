@@ -103,7 +103,8 @@ export class Activity {
   async run<Reply>(account: string, call: RecordedCall, work: () => Promise<Reply>): Promise<Reply> {
     const { replica } = this.#deps;
     const { id = randomUUID(), name, input, target } = call;
-    if (input.dry_run === true || input.check_only === true) return work();
+    const isPlan = name === "importShare" && input.consent !== true;
+    if (isPlan || input.dry_run === true || input.check_only === true) return work();
     if (replica.state.activity.some((one) => one.id === id)) {
       throw new MicrocephError("REQUEST_REPEATED", "the cluster has already received this request");
     }

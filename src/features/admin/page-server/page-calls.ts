@@ -1,4 +1,5 @@
 import type { DraftOf } from "../../../api/contract/endpoint.ts";
+import { isServer, parseLocation } from "../../lifecycle/share-import/location.ts";
 import type { Endpoints, RouteName } from "../../routes.ts";
 import { adminView, type CallRule, change, view } from "./call-rule.ts";
 
@@ -20,6 +21,9 @@ const shareFields = [
   "clients",
   "quota_bytes",
   "time_machine",
+  "writer",
+  "squash",
+  "recycle_seconds",
 ] as const;
 
 /**
@@ -135,13 +139,28 @@ export const pageCalls = {
   smb: view(),
   shares: view(),
   share: view("name"),
-  createShare: change([...shareFields, "writer", "users", "read_only_users", "vip", "new_user"]),
-  setShare: change([...shareFields, "all_users", "add_users", "add_read_only_users", "remove_users"]),
+  createShare: change([...shareFields, "users", "read_only_users", "vip", "new_user"]),
+  setShare: change(
+    [...shareFields, "all_users", "add_users", "add_read_only_users", "remove_users", "consent"],
+    {
+      confirm: ({ consent }) => (consent ? "change files" : null),
+    },
+  ),
+  formerShares: view(),
+  repairShare: change(["name", "consent"]),
+  emptyRecycleBin: change(["name", "confirmed"], { confirm: () => "empty bin" }),
+  // `folder` and `to` are relative to the source and the share, and cannot name a file of the host.
+  importShare: change(["name", "from", "folder", "to", "user", "password", "checksum", "consent"], {
+    accepts: ({ from }) => typeof from === "string" && (isServer(from) || isDevice(from)),
+  }),
+  homeFolders: view(),
+  setHomeFolders: change(["enabled"]),
   removeShare: change(["name", "delete_files", "confirmed"], {
     confirm: ({ name, delete_files }) => `${delete_files ? "delete" : "remove"} ${name}`,
   }),
   users: view(),
-  addUser: change(["name", "password"]),
+  addUser: change(["name", "password", "groups"]),
+  setUserGroups: change(["name", "add_groups", "remove_groups"]),
   setUserPassword: change(["name", "password"]),
   removeUser: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
 
@@ -237,6 +256,11 @@ export function confirmationOf(name: PageCall, input: object): string | null {
 /** A path below /dev, or the size of a loop file, whose location the daemon chooses. */
 function isDisk(path: unknown): boolean {
   return typeof path === "string" && /^(?:\/dev(?:\/[^/.][^/]*)+|loop,\w+(?:,\d+)?)$/.test(path);
+}
+
+/** The daemon then checks that the path is a block device that nothing uses. */
+function isDevice(path: string): boolean {
+  return path.startsWith("/") && isDisk(path) && parseLocation(path).kind === "disk";
 }
 
 function erasePhrase(paths: unknown): string {

@@ -188,6 +188,7 @@ export class PageHost implements Resident {
       authority: () => this.#accounts.replica.state.authority?.certificate ?? null,
       nodeName: (id) => this.#accounts.nodeName(id),
       call: (call, account) => this.#call(call, account),
+      changeSharePassword: (request) => this.api.changeUserPassword(request),
     };
   }
 

@@ -8,7 +8,9 @@ import { type CertificateFor, certificateByAddress, certificateByName } from "./
 import { ConnectionLimits } from "./connection-limits.ts";
 import { pageCalls } from "./page-calls.ts";
 import { addPageFiles, sendCompressed } from "./page-files.ts";
+import { redirectHttp } from "./redirect-http.ts";
 import { addSessionRoutes, callerOf, type SessionRouteDeps } from "./session-routes.ts";
+import { addSharePasswordRoute, type PasswordChange } from "./share-password.ts";
 import { withoutFileNames } from "./viewer-jobs.ts";
 
 /** Anybody on the network reaches this server, so all that it holds for a caller is bounded. */
@@ -36,6 +38,7 @@ export interface PageServerDeps extends SessionRouteDeps {
   readonly nodeName: (id: string) => string;
   /** `account` is the name under which the history records a change. */
   readonly call: (call: CheckedCall, account: string) => Promise<unknown>;
+  readonly changeSharePassword: (request: PasswordChange) => Promise<{ readonly applied: boolean }>;
 }
 
 export interface PageServer {
@@ -58,6 +61,7 @@ export async function servePage(
     keepAliveTimeout: limits.requestMs,
   });
   certificateByAddress(app.server, deps.certificateFor);
+  redirectHttp(app.server, limits.requestMs);
   const connections = new ConnectionLimits(limits);
   app.server.on("connection", (socket: Socket) => connections.admit(socket));
   app.addHook("onRequest", async (_request, answer) => void answer.headers(headers));
@@ -68,6 +72,7 @@ export async function servePage(
 
   await addPageFiles(app, folder);
   addSessionRoutes(app, deps);
+  addSharePasswordRoute(app, deps.changeSharePassword);
   // The certificate is public, and a new device needs it before anybody signs in there.
   app.get("/microceph-ca.crt", async (_request, answer) => {
     const certificate = deps.authority();

@@ -90,7 +90,7 @@ export function plainAddress(address: string | undefined): string {
   return address?.replace(/^::ffff:(?=\d+\.)/, "") ?? "";
 }
 
-function addressOf({ socket }: FastifyRequest): string {
+export function addressOf({ socket }: FastifyRequest): string {
   return plainAddress(socket.remoteAddress);
 }
 
@@ -98,7 +98,7 @@ function tokenOf(request: FastifyRequest): string {
   return request.headers.authorization?.replace(/^Bearer /, "") ?? "";
 }
 
-function bodyOf<Body>(request: FastifyRequest, schema: z.ZodType<Body>): Body {
+export function bodyOf<Body>(request: FastifyRequest, schema: z.ZodType<Body>): Body {
   const parsed = schema.safeParse(request.body);
   if (parsed.success) return parsed.data;
   const issues = parsed.error.issues.slice(0, 1);

@@ -160,7 +160,11 @@ const backupRow = z.object({
 });
 export type BackupRow = Shape<typeof backupRow>;
 
-export const sourceFailure = z.object({ source: z.string(), error: z.string() });
+export const sourceFailure = z.object({
+  source: z.string(),
+  error: z.string(),
+  names_files: z.literal(true).optional().describe("set if the error names users' files"),
+});
 export type SourceFailure = z.output<typeof sourceFailure>;
 
 export const unreadableFile = z.object({

@@ -72,7 +72,8 @@ async function unmount(uuid: string, ...options: readonly string[]): Promise<voi
   await rmdir(mountPointOf(uuid)).catch(() => undefined);
 }
 
-async function attach(uuid: string, known: BlockDevice | undefined): Promise<void> {
+/** The device with a file system. Throws a plain Error if it is not connected, or if anything uses it or its disk. */
+export async function unusedDeviceWith(uuid: string, known: BlockDevice | undefined): Promise<BlockDevice> {
   const devices = await listBlockDevices();
   const device = known ?? (await deviceWith(uuid, devices));
   if (device === undefined) throw new Error("the disk is not connected, or is in use");
@@ -80,6 +81,11 @@ async function attach(uuid: string, known: BlockDevice | undefined): Promise<voi
   if (use !== undefined) throw new Error(`${device.path} is in use (${use})`);
   if (await readInTurn(device.path, () => isClaimed(device.path)))
     throw new Error(`${device.path} is in use by another program`);
+  return device;
+}
+
+async function attach(uuid: string, known: BlockDevice | undefined): Promise<void> {
+  const device = await unusedDeviceWith(uuid, known);
   await mkdir(mountPointOf(uuid), { recursive: true, mode: 0o700 });
   await runOnDisk(["mount", "-o", "nosuid,nodev,noexec,noatime", device.path, mountPointOf(uuid)]);
 }

@@ -5,7 +5,7 @@ import type { CephWork } from "../../../node/define-job.ts";
 import { namespaceOf } from "../../access/connect/folder-namespace.ts";
 import { type ClientRecord, clientRecords } from "../../access/connect/records.ts";
 import { reachesAllOf } from "../../access/connect/share-access.ts";
-import { checkServable, refuseOtherShare } from "../../access/shares/checks.ts";
+import { checkServable, refuseOtherShare, requireFormatFor } from "../../access/shares/checks.ts";
 import { refuseExposure } from "../../access/shares/guards.ts";
 import { createShareJob, ensureFileSystem } from "../../access/shares/jobs.ts";
 import { accountsOf } from "../../access/users/accounts.ts";
@@ -169,6 +169,7 @@ export async function restoreShare(
   const settings = { ...definition.settings, name };
   const reaching = () => clientRecords(work.cluster).filter((client) => reachesAllOf(client, settings.fs));
   if (existing === undefined) {
+    requireFormatFor(settings, false, work.cluster);
     refuseExposure(services(), settings);
     if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
   }

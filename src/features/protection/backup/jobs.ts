@@ -20,7 +20,7 @@ import { failureText, restoreBackup } from "./restore-backup.ts";
 import type { Snapshot } from "./retention.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
 import { type Target, targetNamed, type UnfinishedCheck } from "./stored-targets.ts";
-import { incompleteCopiesFormat } from "./unreadable-files.ts";
+import { incompleteCopiesFormat, withoutFileNames } from "./unreadable-files.ts";
 import { checkBudget, verifyPastInterruptions } from "./verify-backup.ts";
 import { watched } from "./watched.ts";
 
@@ -114,8 +114,9 @@ async function backUp(on: OnTarget, work: CephWork, retried: string | null): Pro
     postponedDeletion:
       reason === null ? null : { since: postponedDeletion?.since ?? new Date(now()).toISOString(), reason },
   }));
-  if (catalog.failures.length > 0)
-    throw new MicrocephError("BACKUP_INCOMPLETE", `could not back up ${failureText(catalog.failures)}`);
+  const failures = withoutFileNames(catalog.failures, id);
+  if (failures.length > 0)
+    throw new MicrocephError("BACKUP_INCOMPLETE", `could not back up ${failureText(failures)}`);
   return {
     id,
     sources: current.length,

@@ -275,7 +275,8 @@ class BackupRun {
         signal.throwIfAborted();
         const error = asFullTarget(thrown, repository.url);
         if (concernsTarget(error) || isMicrocephError(error, "LEASE_LOST")) throw error;
-        this.#failures.push({ source, error: messageOf(error) });
+        const namesFiles = isMicrocephError(error, "BACKUP_INCOMPLETE");
+        this.#failures.push({ source, error: messageOf(error), ...(namesFiles && { names_files: true }) });
       }
       this.#pending.shift();
       if (isSaved && this.#needsInterimAfter(one)) await this.#storeCatalog();

@@ -1,9 +1,12 @@
 import { z } from "zod";
 import { withTemporaryFile } from "../../../files/temporary-file.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
+import { householdFormat } from "../../../version/formats.ts";
 import { adminTimeoutMs, radosgwAdminOf } from "../../access/s3/radosgw-admin.ts";
 import { s3UsersOf } from "../../access/s3/s3-users.ts";
 import { accountEntry, accountsOf, passwordKey, uidFor } from "../../access/users/accounts.ts";
+import { accessOf } from "../../storage/share-volumes/rights.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, shareEntry, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import type { S3UserRecord, UserRecord } from "./catalog.ts";
@@ -19,18 +22,22 @@ const existing: Outcome = { skipped: "the user already exists", exists: true };
 export async function restoreUser(
   { account, hash }: UserRecord,
   backedUpShares: readonly ShareSettings[],
-  { cluster: { document }, ceph, signal }: CephWork,
+  { cluster, ceph, signal }: CephWork,
   announce: Announce,
 ): Promise<Outcome> {
   const { name } = account;
+  const { document } = cluster;
   const source = `user:${name}`;
   if (accountsOf(document.view().services).some((one) => one.name === name)) return existing;
+  if (account.groups !== undefined) requireFormat(formatOf(cluster), householdFormat, "a group");
   // The hash is stored first, so that a gateway finds it as soon as it sees the account.
   await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
-  // The user's removal has also removed it from the lists, so it could write to a share that admits all users.
+  // The user's removal has also removed it from the lists, so it could write to a share that admits all users, or
+  // one of its groups.
   for (const former of backedUpShares.filter(({ readOnlyUsers }) => readOnlyUsers.includes(name))) {
     const share = findShare(document.view().services, former.name);
-    if (share?.allUsers && ![...share.users, ...share.readOnlyUsers].includes(name))
+    if (share === undefined || [...share.users, ...share.readOnlyUsers].includes(name)) continue;
+    if (accessOf(share, account) === "write")
       shareEntry.put(document, { ...share, readOnlyUsers: [...share.readOnlyUsers, name].sort() });
   }
   const { services } = document.view();

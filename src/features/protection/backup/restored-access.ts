@@ -7,6 +7,7 @@ import { narrowCommand } from "../../access/connect/share-access.ts";
 import { servedShares } from "../../access/smb/served.ts";
 import type { Account } from "../../access/users/accounts.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { canWrite, isGroup } from "../../storage/share-volumes/rights.ts";
 import type { Share, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 
 // A backup has the passwords, keys and lists of its own time, which may have been revoked since. These texts say who gets
@@ -42,9 +43,9 @@ export function shareAccessText(
   accounts: readonly string[],
   keys: readonly string[] = [],
 ): string {
-  const { smb, nfs, writer, allUsers, users, readOnlyUsers } = share;
+  const { smb, nfs, allUsers, users, readOnlyUsers } = share;
   const clients = clientListsOf(share);
-  const rights = (protocol: string): string => (writer === protocol ? "read and write" : "read");
+  const rights = (protocol: "smb" | "nfs"): string => (canWrite(share, protocol) ? "read and write" : "read");
   const grants = [
     ...listed(
       `${rights("smb")} for`,
@@ -52,11 +53,20 @@ export function shareAccessText(
     ),
     ...listed("read only for", readOnlyUsers),
   ];
-  const missing = [...users, ...readOnlyUsers].filter((name) => smb && !accounts.includes(name));
+  const missing = [...users, ...readOnlyUsers].filter(
+    (name) => smb && !isGroup(name) && !accounts.includes(name),
+  );
   const remedy = `microceph backup restore ${missing.map((name) => shellWord(`user:${name}`)).join(" ")}`;
   return [
     ...(smb ? [`By SMB from ${addresses(clients.smb)}: ${grants.join("; ") || "no user has access"}.`] : []),
-    ...(nfs ? [`By NFS from ${addresses(clients.nfs)}: ${rights("nfs")}, without a password.`] : []),
+    ...(smb && [...users, ...readOnlyUsers].some(isGroup)
+      ? ["Each group has its present members, which `microceph user list` shows."]
+      : []),
+    ...(nfs
+      ? [
+          `By NFS from ${addresses(clients.nfs)}: ${rights("nfs")}, without a password${share.squash === "none" ? ", and also as root" : ""}.`,
+        ]
+      : []),
     ...listed("With their Ceph keys, these clients can read and write without a password:", keys).map(
       (text) => `${text}.`,
     ),

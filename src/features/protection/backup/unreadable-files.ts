@@ -51,6 +51,12 @@ export function unreadableText(files: readonly UnreadableFile[]): string {
 /** The sources whose copies lack files. */
 export function incompleteCopies(entries: readonly Entry[]): SourceFailure[] {
   return entries.flatMap(({ source, unreadable }) =>
-    unreadable === undefined ? [] : { source, error: unreadableText(unreadable) },
+    unreadable === undefined ? [] : { source, error: unreadableText(unreadable), names_files: true },
   );
+}
+
+/** Viewers and alerts get the error of a backup, and may not learn the names of users' files. */
+export function withoutFileNames(failures: readonly SourceFailure[], backup: string): SourceFailure[] {
+  const error = `some files could not be read, which \`microceph backup list --backup ${backup}\` names`;
+  return failures.map((one) => (one.names_files ? { source: one.source, error } : one));
 }

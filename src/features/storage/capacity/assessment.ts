@@ -53,6 +53,8 @@ export interface LiveFacts {
   }[];
   /** True if an operator has set a failure domain that is narrower than racks. */
   readonly ignoresRacks?: boolean;
+  /** The size of the files in the recycle bins of all shares. */
+  readonly recycledBytes?: number;
 }
 
 export interface Assessment {
@@ -146,6 +148,7 @@ export function assess(
       };
     }),
     pools,
+    ...(live.recycledBytes ? { recycledBytes: live.recycledBytes } : {}),
     hosts: usageDoubt === null ? (settled ?? now).hosts() : [],
   };
   const isWhole =
@@ -154,7 +157,7 @@ export function assess(
     live.members.every(({ alive }) => alive);
   const isQuorumWhole = live.monitors.inQuorum.length === live.monitors.total;
   const findings = [
-    ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions) : []),
+    ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions, live.recycledBytes) : []),
     ...(reading.raise === null ? [] : [ratioRaised.raise(reading.raise)]),
     ...hostPlaceFindings(now, live.members),
     ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),

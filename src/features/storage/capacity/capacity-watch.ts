@@ -15,6 +15,7 @@ import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
 import { type Reading, takeReading } from "./reading.ts";
+import { recycledBytes } from "./recycled-space.ts";
 import { UsageHistory } from "./usage-history.ts";
 
 const callMs = 8_000;
@@ -185,7 +186,7 @@ export class MemberWatch {
 
   liveFacts(): LiveFacts {
     const { cephView } = this.cluster;
-    const { labels, settings } = this.cluster.document.view();
+    const { labels, settings, services } = this.cluster.document.view();
     const members = namedMembers(this.cluster).map(({ id, ...member }) => ({
       ...member,
       zone: labels[id]?.zone ?? null,
@@ -205,6 +206,7 @@ export class MemberWatch {
       hungOsds: hungOsds(this.cluster),
       members,
       ignoresRacks: level === "osd" || level === "host",
+      recycledBytes: recycledBytes(services),
     };
   }
 

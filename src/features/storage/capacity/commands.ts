@@ -75,6 +75,9 @@ export function capacityText(report: Capacity, now: string, paint: Paint): strin
           "IN SNAPSHOTS is part of STORED. It is an estimate, because Ceph reports the number of objects in snapshots but not their size.",
         ]
       : []),
+    ...(report.recycledBytes
+      ? [`The recycle bins of the shares hold ${size(report.recycledBytes)}, which is part of STORED.`]
+      : []),
     ...(pools.length > 1
       ? ["Pools share the disks, so each WRITABLE figure assumes that no other pool grows."]
       : []),

@@ -112,6 +112,7 @@ const capacity = headroom.extend({
     )
     .describe("the usage of each OSD; empty if no manager has reported usage"),
   pools: z.array(poolCapacity),
+  recycledBytes: z.number().optional().describe("the size of the files in the recycle bins of all shares"),
   hosts: z.array(hostCapacity).describe("the usage of each host; empty if the usage is unknown"),
 });
 export type Capacity = Shape<typeof capacity>;

@@ -19,6 +19,7 @@ interface Fullness {
   /** The OSDs at this level, the fullest first. */
   readonly osds: readonly [OsdForecast, ...OsdForecast[]];
   readonly snapshotFractions: Reading["snapshotFractions"];
+  readonly recycledBytes: number;
 }
 
 function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): ConditionKind<Fullness> {
@@ -45,7 +46,7 @@ function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): Co
       const deletion = isFull
         ? say`To delete data instead, stop the programs that write, ${mayRun("useReserve")}, and then delete images, files or objects${worded(say`. ${mention("removePool")} works without raising the ratio`, say``)}`
         : say`Alternatively, delete data`;
-      return say`${diskAdvice(view, osds, mainPoolOn(view, osds[0]))}. ${deletion}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
+      return say`${diskAdvice(view, osds, mainPoolOn(view, osds[0]))}. ${deletion}${binAdvice(fullness)}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
     },
   });
 }
@@ -66,6 +67,7 @@ const quotaUsedUp = defineCondition<readonly { readonly name: string }[]>({
 export function fullnessFindings(
   view: SpaceView,
   snapshotFractions: Reading["snapshotFractions"],
+  recycledBytes = 0,
 ): Condition[] {
   const { nearfull, backfillfull, full } = view.forecast.ratios;
   const running = view.forecast.osds.filter(({ up }) => up).toSorted((a, b) => b.fill - a.fill);
@@ -76,9 +78,16 @@ export function fullnessFindings(
   ];
   const findings = levels.flatMap(({ kind, from, to }) => {
     const [fullest, ...others] = running.filter(({ fill }) => fill >= from && fill < to);
-    return fullest === undefined ? [] : kind.raise({ view, osds: [fullest, ...others], snapshotFractions });
+    return fullest === undefined
+      ? []
+      : kind.raise({ view, osds: [fullest, ...others], snapshotFractions, recycledBytes });
   });
   return [...findings, ...quotaFindings(view)];
+}
+
+function binAdvice({ recycledBytes }: Fullness): Text {
+  if (recycledBytes === 0) return say``;
+  return say`. The recycle bins of the shares hold ${formatBytes(recycledBytes)}, and also receive the files that you delete now. To empty a bin, ${mayRun("emptyRecycleBin")}`;
 }
 
 /** Deleting files frees nothing while snapshots contain them. */

@@ -7,16 +7,9 @@ from typing import Any, NoReturn
 
 import admin_mount
 import cephfs
+from share_files import names_in
 
 LABEL_FORMAT = "@GMT-%Y.%m.%d-%H.%M.%S"
-
-
-def names_in(client: Any, directory: bytes) -> list[bytes]:
-    names = []
-    with client.opendir(directory) as entries:
-        while entry := client.readdir(entries):
-            names.append(entry.d_name)
-    return [name for name in names if name not in (b".", b"..")]
 
 
 def snapshot_times(client: Any, subvolume: bytes) -> list[tuple[int, int, bytes]]:

@@ -8,6 +8,7 @@ import {
 } from "../../../state/document/merge-rule.ts";
 import { clientListsOf, withClientLists } from "./client-lists.ts";
 import { clientsText, commonClients } from "./common-clients.ts";
+import { isGroup, type Squash, squashOf, type Writer, withWriter, writerOf } from "./rights.ts";
 import type { Share } from "./share-schema.ts";
 
 const clientFields = { smb: "SMB clients", nfs: "NFS clients" } as const;
@@ -17,12 +18,13 @@ const [none, read, write] = [0, 1, 2];
 /** Each user's access and each protocol's client list is a field. Of two edits of a field, the narrower one wins. */
 export const shareMerge: MergeRule<Share> = {
   split: (share) => {
-    const { name, fs, path, createdAt, writer, users, readOnlyUsers, clients, clientsByProtocol, ...others } =
-      share;
+    const { name, fs, path, createdAt, users, readOnlyUsers, clients, clientsByProtocol, ...rest } = share;
+    const { writer, isMixed, squash, ...others } = rest;
     const lists = clientListsOf(share);
     return {
       ...others,
-      directory: { name, fs, path, createdAt, writer },
+      directory: { name, fs, path, createdAt },
+      writing: { writer: writerOf(share), squash: squashOf(share) },
       [clientFields.smb]: lists.smb.toSorted(),
       [clientFields.nfs]: lists.nfs.toSorted(),
       ...Object.fromEntries(users.map((user) => [userPrefix + user, "write"])),
@@ -30,14 +32,15 @@ export const shareMerge: MergeRule<Share> = {
     };
   },
   join: (fields) => {
-    const { directory, [clientFields.smb]: smb, [clientFields.nfs]: nfs, ...others } = fields;
+    const { directory, writing, [clientFields.smb]: smb, [clientFields.nfs]: nfs, ...others } = fields;
     const share = {
       ...Object.fromEntries(Object.entries(others).filter(([field]) => !field.startsWith(userPrefix))),
       ...(directory as object),
       users: usersWith("write", fields),
       readOnlyUsers: usersWith("read", fields),
     } as Share;
-    return withClientLists(share, { smb: smb as string[], nfs: nfs as string[] });
+    const { writer, squash } = writing as { writer: Writer; squash: Squash };
+    return withClientLists(withWriter(share, writer, squash), { smb: smb as string[], nfs: nfs as string[] });
   },
   explain,
   restrict: (merged, edits) => {
@@ -53,9 +56,23 @@ export const shareMerge: MergeRule<Share> = {
         .map(({ value }) => clientListsOf(value)[protocol])
         .reduce(commonClients, clientListsOf(merged)[protocol]);
     const share = { ...merged, smb: isOn("smb"), nfs: isOn("nfs"), ...commonUsers(merged, edits) };
-    return withClientLists(share, { smb: clientsOf("smb"), nfs: clientsOf("nfs") });
+    // NFS has no passwords, and whoever has admitted its clients has done so for the rights that they had then.
+    const [narrowest = merged] = ["writing", "nfs", clientFields.nfs]
+      .flatMap((field) => rivalsFor(field, merged, edits))
+      .sort((a, b) => nfsRights(a) - nfsRights(b));
+    return withClientLists(withWriter(share, writerOf(narrowest), squashOf(narrowest)), {
+      smb: clientsOf("smb"),
+      nfs: clientsOf("nfs"),
+    });
   },
 };
+
+/** A number that grows with what NFS clients may do. Of two shares that they can write, the one that SMB cannot write is narrower. */
+function nfsRights(share: Share): number {
+  return (
+    3 * ["smb", "nfs", "both"].indexOf(writerOf(share)) + ["root", "all", "none"].indexOf(squashOf(share))
+  );
+}
 
 export function isUserField(field: string): boolean {
   return field.startsWith(userPrefix);
@@ -76,11 +93,16 @@ function explain(
     return both((bytes) => (bytes ? `a quota of ${formatBytes(Number(bytes))}` : "no quota"));
   if (field === "allUsers")
     return both((all) => (all ? "access for all users" : "access for the listed users"));
+  if (field === "writing")
+    return both((writing) => {
+      const { writer, squash } = fieldsOf(writing ?? null);
+      return `--writer ${writer} --squash ${squash}`;
+    });
   if (field !== "directory") return undefined;
   // Two members have created the same share.
   const [ours, theirs] = [wanted, inEffect].map((directory) => fieldsOf(directory ?? null));
-  if (ours?.path === theirs?.path && ours?.fs === theirs?.fs && ours?.writer === theirs?.writer) return null;
-  return `the directory ${theirs?.path} of the file system ${theirs?.fs}, which is written by ${theirs?.writer}`;
+  if (ours?.path === theirs?.path && ours?.fs === theirs?.fs) return null;
+  return `the directory ${theirs?.path} of the file system ${theirs?.fs}`;
 }
 
 /** A change of `allUsers` concerns every user, and a share that admits all users cannot exclude one. */
@@ -98,7 +120,10 @@ function commonUsers(
       ({ changed }) => changed.includes(userPrefix + user) || changed.includes("allUsers"),
     );
     const levels = [merged, ...concerned.map(({ value }) => value)].map((share) => accessOf(share, user));
-    return { user, level: Math.min(...levels) };
+    const level = Math.min(...levels);
+    // Without an entry, the user could write as a member of a group.
+    const mustStayListed = level === none && levels.includes(read) && merged.users.some(isGroup);
+    return { user, level: mustStayListed ? read : level };
   });
   const allUsers =
     rivalsFor("allUsers", merged, edits).every((one) => one.allUsers) &&

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { maxClients } from "./common-clients.ts";
 import { clientAddress, fileSystemName, protocol, shareName } from "./names.ts";
-import { userName } from "./user-names.ts";
+import { userOrGroup } from "./user-names.ts";
 
 /** If the list is empty, clients may connect from any address. */
 const clientList = z.array(clientAddress).max(maxClients);
@@ -15,17 +15,21 @@ export const shareSettings = z.object({
   fs: fileSystemName,
   smb: z.boolean(),
   nfs: z.boolean(),
-  /** The only protocol that may change files. It never changes, because gateways do not apply a change at the same moment. */
+  /** Read the three fields, and write them, with the functions of `rights.ts`. */
   writer: protocol,
+  isMixed: z.literal(true).exactOptional(),
+  squash: z.enum(["all", "none"]).exactOptional(),
   /** Whether users that neither list names may read and write. */
   allUsers: z.boolean(),
-  users: z.array(userName).max(500),
-  readOnlyUsers: z.array(userName).max(500),
+  users: z.array(userOrGroup).max(500),
+  readOnlyUsers: z.array(userOrGroup).max(500),
   /** Read the two fields with `clientListsOf`, and write them with `withClientLists`. */
   clients: clientList,
   clientsByProtocol: clientLists.exactOptional(),
   quotaBytes: z.int().min(1).nullable(),
   timeMachine: z.boolean(),
+  /** How long the recycle bin keeps a file. Without this field, the share has no recycle bin. */
+  recycleSeconds: z.int().min(1).exactOptional(),
 });
 export type ShareSettings = z.output<typeof shareSettings>;
 

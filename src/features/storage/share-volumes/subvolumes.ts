@@ -4,6 +4,7 @@ import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { whileLoading, whileRefused } from "../../../ceph/command/while-refused.ts";
+import { hasOneOwner } from "./rights.ts";
 import type { ShareSettings } from "./share-schema.ts";
 import { fileOwnerId, shareId } from "./stored-shares.ts";
 
@@ -114,7 +115,7 @@ export async function ensureSubvolume(
   const call = { deadlineMs: changeTimeoutMs, signal };
   await whileLoading(() => ceph.run(["fs", "subvolumegroup", "create", share.fs, group], call), signal);
   // NFS clients write under their own numbers, which nobody here knows.
-  const mode = share.writer === "nfs" ? "777" : "755";
+  const mode = hasOneOwner(share) ? "755" : "777";
   const owner = [`--uid=${fileOwnerId}`, `--gid=${fileOwnerId}`, `--mode=${mode}`];
   await ceph.run(words("create", share, ...owner), call);
   await ceph.run(metadataWords("set", share, generationKey, randomUUID()), call).catch(tolerateNoMetadata);

@@ -1,5 +1,6 @@
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { requireFormat } from "../../../node/member/member-format.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../../node/member/member-roles.ts";
 import type { RemovedStorage } from "../../../node/node-context.ts";
 import type { ShareSettings } from "../share-volumes/share-schema.ts";
@@ -33,13 +34,7 @@ const namespacesFormat = 4;
 /** Throws MEMBERS_NOT_UPGRADED. */
 export function requireFormatFor(target: Target, readFormat: () => number): void {
   if (target.kind !== "image" || poolOf(target) === target.pool) return;
-  const format = readFormat();
-  if (format >= namespacesFormat) return;
-  throw new MicrocephError(
-    "MEMBERS_NOT_UPGRADED",
-    `a policy for an image in a namespace needs the cluster's format ${namespacesFormat}, but the cluster uses format ${format}`,
-    { hint: "Run `microceph mesh status` to see what the switch of the format is waiting for." },
-  );
+  requireFormat(readFormat(), namespacesFormat, "a policy for an image in a namespace");
 }
 
 type Writer = Pick<WritesDocument, "document">;

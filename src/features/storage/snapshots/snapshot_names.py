@@ -18,6 +18,8 @@ TO_PRIVATE = {ord(one): 0xF001 + index for index, one in enumerate([*map(chr, ra
 # They also replace a space or a period at the end of a name.
 FINAL_TO_PRIVATE = {" ": "\uf028", ".": "\uf029"}
 FROM_PRIVATE = {
+    # The gateway shows these characters for those that an NFS client has stored (samba-config.ts).
+    **str.maketrans("\u301e\ufe61\ufe55\ufe64\ufe65\ufe56\ufe68\uffe8", '"*:<>?\\|'),
     # Cygwin, WSL and Linux's mount option `mapchars` add 0xF000 to the character.
     **{0xF000 + ord(one): ord(one) for one in "*:<>?\\|"},
     **{private: plain for plain, private in TO_PRIVATE.items()},

@@ -104,7 +104,7 @@ export class DifferentialTrial implements Disposable {
   /** The directory in the share. */
   readonly directory: string;
   readonly #label: string;
-  readonly #access: ShareAccess;
+  #access: ShareAccess;
   readonly #generator: OperationGenerator;
   readonly #local = new LocalDirectory();
   readonly #history: Operation[] = [];
@@ -129,6 +129,11 @@ export class DifferentialTrial implements Disposable {
     const index = expected.findIndex((result, at) => !isDeepStrictEqual(result, actual[at]));
     if (index >= 0) expect(actual[index], this.#describe(start + index)).toEqual(expected[index]);
     return expected.at(-1) as Tree;
+  }
+
+  /** Performs the next operations through another protocol. */
+  continueThrough(access: ShareAccess): void {
+    this.#access = access;
   }
 
   /** Names the operation, and lists the earlier ones on the same path. */

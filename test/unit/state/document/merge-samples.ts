@@ -6,6 +6,7 @@ import {
   clientListsOf,
   withClientLists,
 } from "../../../../src/features/storage/share-volumes/client-lists.ts";
+import { canWrite, withWriter, writerOf } from "../../../../src/features/storage/share-volumes/rights.ts";
 import type { Share } from "../../../../src/features/storage/share-volumes/share-schema.ts";
 import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
 import { alice, sampleShare } from "../../features/access/shares/samples.ts";
@@ -61,7 +62,7 @@ const shareClients = (protocol: "smb" | "nfs"): Aspect => ({
 const users = ["alice", "bob", "carol"];
 function rightsOf(share: Share, names: readonly string[]): string[] {
   const [{ readers = [], writers = [] } = {}] = servedShares(
-    [share],
+    [withWriter(share, "smb", "root")],
     names.map((name) => ({ name })),
   );
   return [
@@ -94,6 +95,13 @@ const share = (name: string, allUsers: boolean): Sample => ({
     smbClients: shareClients("smb"),
     nfsClients: shareClients("nfs"),
     smb: property("smb", [true, false], ({ smb }) => (smb ? ["on"] : [])),
+    writer: {
+      choices: ["smb", "nfs", "both"],
+      get: writerOf,
+      set: (value, writer) => withWriter(value, writer, "root"),
+      allows: (value) => (canWrite(value, "nfs") ? ["NFS writes"] : []),
+      yieldsTo: ["nfsClients"],
+    },
     quotaBytes: property("quotaBytes", [null, 1, 2]),
     timeMachine: property("timeMachine", [true, false]),
   },
@@ -163,6 +171,7 @@ const firstMonitor = {
 export const samples: readonly Sample[] = [
   share("photos", false),
   share("media", true),
+  whole("home-folders", { isEnabled: true }, { isEnabled: false }),
   {
     key: exportKey("/a"),
     value: sampleExport,

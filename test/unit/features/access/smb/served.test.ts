@@ -41,6 +41,7 @@ it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j int
     work,
     hasShadowCopy: true,
     hasOwnModule: true,
+    hasCatiaAndRecycle: true,
     log: "/log",
     signInPipe: "/pipe",
     maxConnections: 20,

@@ -41,6 +41,7 @@ const deps = {
   authority: () => null,
   nodeName: (id) => id,
   call: vi.fn(async () => ({})),
+  changeSharePassword: vi.fn(async () => ({ applied: true })),
 } satisfies PageServerDeps;
 let folder = "";
 let pair: CertificatePair;
@@ -217,4 +218,18 @@ it("names a port that is taken", async () => {
   await expect(servePage({ port: server.port, folder }, deps)).rejects.toMatchObject({
     code: "PORT_IN_USE",
   });
+});
+
+it("redirects plain HTTP to HTTPS", async () => {
+  const { status, headers } = await fetch(`http://127.0.0.1:${server.port}/any`, { redirect: "manual" });
+  expect([status, headers.get("location")]).toEqual([307, `https://127.0.0.1:${server.port}/`]);
+});
+
+it("lets a share's user try only a few passwords, and needs no session", async () => {
+  const body = { name: "alice", current_password: "a guess", password: "a new password" };
+  const statuses = [];
+  for (let attempt = 0; attempt < 11; attempt += 1)
+    statuses.push((await ask("/share-password", body, "")).statusCode);
+  expect(statuses).toEqual([...Array(10).fill(200), 429]);
+  expect(deps.changeSharePassword).toHaveBeenCalledTimes(10);
 });

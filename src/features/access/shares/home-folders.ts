@@ -1,0 +1,121 @@
+// A home folder is an ordinary share that admits one user (docs/design/shares.md#groups-and-home-folders).
+
+import { z } from "zod";
+import { Exclusive } from "../../../ceph/disks/exclusive.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
+import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
+import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
+import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { wholeValue } from "../../../state/document/merge-rule.ts";
+import { defaultRecycleSeconds } from "../../storage/share-volumes/bin-defaults.ts";
+import { shareName } from "../../storage/share-volumes/names.ts";
+import { findShare, shareId } from "../../storage/share-volumes/stored-shares.ts";
+import { subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
+import { type Account, accountEntry, accountsOf } from "../users/accounts.ts";
+import { checkCreation, fileSystemNames } from "./checks.ts";
+import { type CreatedHomes, createShareRequest } from "./contract.ts";
+import { runCreation } from "./jobs.ts";
+
+export const homeFoldersEntry = new EntryKind<{ readonly isEnabled: boolean }>({
+  key: "home-folders",
+  schema: z.object({ isEnabled: z.boolean() }),
+  merge: wholeValue(),
+  title: () => "the setting for home folders",
+});
+
+export function hasHomeFolders(cluster: ReadsDocument): boolean {
+  return homeFoldersEntry.get(cluster.document.view().services)?.isEnabled === true;
+}
+
+/** The accounts that should have a home folder, but have never had one. */
+export function withoutHome(cluster: ReadsDocument): Account[] {
+  const accounts = hasHomeFolders(cluster) ? accountsOf(cluster.document.view().services) : [];
+  return accounts.filter(({ home }) => home === undefined);
+}
+
+/**
+ * The user's own name, or else that name with a number. A share is taken over only if it admits nobody but this user.
+ * The files of a removed share are never taken over, because they may belong to an earlier user with the same name.
+ * @param directories the IDs of all shares that have files, including removed shares
+ */
+export function homeName(user: string, cluster: ReadsDocument, directories: readonly string[]): string {
+  for (let number = 1; ; number += 1) {
+    const name = number === 1 ? user : `${user}-${number}`;
+    if (!shareName.safeParse(name).success) continue;
+    const share = findShare(cluster.document.view().services, name);
+    if (share === undefined && !directories.includes(shareId(name))) return name;
+    const isPrivate = share?.smb && !share.nfs && !share.allUsers && share.readOnlyUsers.length === 0;
+    if (isPrivate && !share.timeMachine && share.users.join() === user) return share.name;
+  }
+}
+
+const homeMemory = z.object({ user: z.string(), passwordSetAt: z.string(), share: z.string() });
+
+async function createHome({ name: user, passwordSetAt }: Account, work: CephWork): Promise<string> {
+  const { cluster, ceph, signal } = work;
+  const lists = (await fileSystemNames(work)).map((fs) => subvolumeNames(ceph, fs, signal));
+  // The directory of an interrupted attempt is empty as long as no share has served it.
+  const earlier = homeMemory.safeParse(work.memory).data;
+  const own =
+    earlier?.user === user && earlier.passwordSetAt === passwordSetAt ? shareId(earlier.share) : null;
+  const name = homeName(
+    user,
+    cluster,
+    (await Promise.all(lists)).flat().filter((id) => id !== own),
+  );
+  work.remember({ user, passwordSetAt, share: name });
+  const request = createShareRequest.parse({ name, users: [user], recycle_seconds: defaultRecycleSeconds });
+  const existing = findShare(cluster.document.view().services, name);
+  await runCreation(existing ?? (await checkCreation(request, work)), work);
+  const account = accountEntry.get(cluster.document.view().services, user);
+  if (account !== undefined) accountEntry.put(cluster.document, { ...account, home: name });
+  return name;
+}
+
+/** A second job would take the first job's unfinished directory for that of a removed share. */
+const turns = new Exclusive();
+
+export const createHomesJob = defineJob({
+  kind: "share.create-homes",
+  request: z.object({ users: z.array(z.string()) }),
+  needs: "ceph",
+  run: async ({ users }, work): Promise<CreatedHomes> => {
+    const homes: CreatedHomes["homes"][number][] = [];
+    for (const user of users) {
+      await turns.run([user], async () => {
+        const account = withoutHome(work.cluster).find(({ name }) => name === user);
+        if (account !== undefined) homes.push({ user, share: await createHome(account, work) });
+      });
+    }
+    return { homes };
+  },
+});
+
+const homeMissing = defineCondition<{ name: string }>({
+  code: "HOME_FOLDER_MISSING",
+  severity: "info",
+  delayMs: 600_000,
+  problem: ({ name }) => say`${name} has no home folder`,
+  advice: say`to create the missing home folders, ${run("createHomeFolders")}`,
+});
+
+export function homeConditions(cluster: ReadsDocument, now: () => number): Condition[] {
+  return withoutHome(cluster).flatMap((one) =>
+    homeMissing.raiseAfter(now() - Date.parse(one.passwordSetAt), one),
+  );
+}
+
+export function savedHomeFolders({ services }: SavedConfiguration, cluster: WritesDocument): SavedSetting[] {
+  const saved = homeFoldersEntry.get(services);
+  const isUnset = (): boolean => homeFoldersEntry.get(cluster.document.view().services) === undefined;
+  if (!saved?.isEnabled || !isUnset()) return [];
+  const restore = async (): Promise<null> => {
+    if (isUnset()) homeFoldersEntry.put(cluster.document, saved);
+    return null;
+  };
+  return [
+    { source: "home-folders", title: "the creation of a home folder for each new user", after: "*", restore },
+  ];
+}

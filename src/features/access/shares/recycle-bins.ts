@@ -1,0 +1,93 @@
+// Samba's module `recycle` moves a deleted file into a directory of its share (docs/design/shares.md#the-recycle-bin).
+import { z } from "zod";
+import { runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { Reconciler } from "../../../node/member/reconciler.ts";
+import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
+import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { shareNamed } from "./checks.ts";
+
+const measureIntervalMs = 30 * 60_000;
+/** Each expiry reads all directories of the bin, so it runs only this often in the time for which a file is kept. */
+const expiriesPerLifetime = 10;
+/** After a longer interruption, the bin can contain files that the owner has not agreed to delete. */
+const confirmationLifetimeMs = 15 * 60_000;
+
+/** Records the bin's size. `expire` first deletes the files whose time is over, and `empty` deletes all files. */
+async function runOnBin(
+  { deps, document }: Pick<MemberContext, "deps" | "document">,
+  { name, fs, path, recycleSeconds }: Share,
+  action: "measure" | "expire" | "empty",
+  signal: AbortSignal,
+): Promise<void> {
+  const task = {
+    module: "recycle_bin",
+    directory: import.meta.dirname,
+    request: { fs, root: path, action, bin: recycleBinName, seconds: recycleSeconds },
+    failure: `could not ${action} the recycle bin of ${name}`,
+  };
+  const call = { deadlineMs: action === "measure" ? 120_000 : 12 * 3_600_000, signal };
+  const bytes = Number(await runOnAdminMount(deps.cephNode.deps.paths, task, call));
+  if (
+    recycleSeconds !== undefined &&
+    binSizeEntry.get(document.view().services, shareId(name))?.bytes !== bytes
+  )
+    binSizeEntry.put(document, { bytes }, shareId(name));
+}
+
+/** The leader measures the recycle bins, and deletes the files that have expired. */
+export function keepRecycleBins(member: MemberContext): Reconciler {
+  const { deps, document } = member;
+  const last = new Map<string, { readonly measuredAt: number; readonly expiredAt: number }>();
+
+  const visit = async (share: Share, signal: AbortSignal): Promise<void> => {
+    const now = deps.steadyNow();
+    const { measuredAt, expiredAt } = last.get(share.path) ?? { measuredAt: -Infinity, expiredAt: -Infinity };
+    const expires = now - expiredAt >= (1000 * (share.recycleSeconds ?? Infinity)) / expiriesPerLifetime;
+    if (!expires && now - measuredAt < measureIntervalMs) return;
+    last.set(share.path, { measuredAt: now, expiredAt: expires ? now : expiredAt });
+    await runOnBin(member, share, expires ? "expire" : "measure", signal);
+  };
+  const withBins = (): Share[] =>
+    sharesOf(document.view().services).filter(({ recycleSeconds }) => recycleSeconds !== undefined);
+
+  return {
+    triggers: [],
+    failureMessage: "could not check a recycle bin",
+    run: async (signal) => {
+      if (member.quorum.report().holder !== member.self || !member.cephView.answers || document.refetching)
+        return;
+      for (const id of binSizeEntry.all(document.view().services).keys())
+        if (!withBins().some(({ name }) => shareId(name) === id)) binSizeEntry.remove(document, id);
+      for (const { path } of withBins()) {
+        // An expiry can take hours, in which the owner may have changed the next share's bin.
+        const share = withBins().find((one) => one.path === path);
+        if (share !== undefined) await visit(share, signal);
+      }
+    },
+  };
+}
+
+export const emptyBinJob = defineJob({
+  kind: "share.empty-bin",
+  request: z.object({ name: z.string(), confirmedAt: z.number() }),
+  needs: "ceph",
+  run: async ({ name, confirmedAt }, { cluster, report, signal }) => {
+    if (cluster.deps.now() - confirmedAt > confirmationLifetimeMs) {
+      throw new MicrocephError(
+        "DATA_LOSS_UNCONFIRMED",
+        `the recycle bin of ${name} was not emptied, because the confirmation has expired`,
+        {
+          hint: "If you still want to empty it, run the command again.",
+        },
+      );
+    }
+    report(10, "deleting the files in the recycle bin");
+    await runOnBin(cluster, shareNamed(cluster, name), "empty", signal);
+    return { name };
+  },
+});

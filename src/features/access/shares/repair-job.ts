@@ -1,0 +1,38 @@
+import { z } from "zod";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import { defineJob } from "../../../node/define-job.ts";
+import { repairFiles } from "../../storage/share-volumes/repair.ts";
+import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { shareNamed } from "./checks.ts";
+
+/** Throws USAGE, CONSENT_NEEDED. */
+export function checkRepair(share: Share, hasConsent: boolean): void {
+  if (!hasOneOwner(share)) {
+    throw new MicrocephError(
+      "USAGE",
+      `the share ${share.name} has no single owner, because its NFS clients store files under their own user IDs`,
+      {
+        hint: `To give all files one owner, run \`microceph share set ${shellWord(share.name)} --squash all\`.`,
+      },
+    );
+  }
+  if (hasConsent) return;
+  throw new MicrocephError(
+    "CONSENT_NEEDED",
+    `files of other owners would become readable by everybody who has access to the share ${share.name}, and files that SMB clients cannot open would be renamed`,
+    { hint: "To accept that, run the command again with --yes. Nothing was changed." },
+  );
+}
+
+export const repairShareJob = defineJob({
+  kind: "share.repair",
+  request: z.object({ name: z.string() }),
+  needs: "ceph",
+  run: ({ name }, work) => {
+    const share = shareNamed(work.cluster, name);
+    checkRepair(share, true);
+    return repairFiles(share, work);
+  },
+});

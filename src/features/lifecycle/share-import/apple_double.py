@@ -1,0 +1,50 @@
+"""AppleDouble files (RFC 1740), in which other systems store a Mac's resource fork and Finder information."""
+
+from __future__ import annotations
+
+import struct
+
+MAGIC = 0x00051607
+VERSION = 0x00020000
+RESOURCE_FORK = 2
+FINDER_INFO = 9
+FINDER_INFO_BYTES = 32
+HEADER = struct.Struct(">II16sH")
+ENTRY = struct.Struct(">III")
+
+RESOURCE_STREAM = "AFP_Resource"
+INFO_STREAM = "AFP_AfpInfo"
+# The stream of a Mac's SMB client: a signature, a version, a reserved field, "never backed up", and the information.
+AFP_INFO = struct.Struct(">4sIII32s12x")
+
+
+def streams_in(file: bytes) -> dict[str, bytes] | None:
+    """The contents of an AppleDouble file as the streams that a Mac sees by SMB. None if it is not such a file."""
+    try:
+        magic, _, _, count = HEADER.unpack_from(file)
+        entries = [ENTRY.unpack_from(file, HEADER.size + index * ENTRY.size) for index in range(count)]
+    except struct.error:
+        return None
+    if magic != MAGIC:
+        return None
+    parts = {kind: file[offset : offset + length] for kind, offset, length in entries}
+    info = parts.get(FINDER_INFO, b"")[:FINDER_INFO_BYTES]
+    streams = {
+        RESOURCE_STREAM: parts.get(RESOURCE_FORK, b""),
+        INFO_STREAM: AFP_INFO.pack(b"AFP", 0x100, 0, 0x80000000, info) if any(info) else b"",
+    }
+    return {name: data for name, data in streams.items() if data}
+
+
+def file_with(resource_fork: bytes) -> bytes:
+    """The file that Samba's module fruit would write for a resource fork."""
+    start = HEADER.size + 2 * ENTRY.size
+    return b"".join(
+        [
+            HEADER.pack(MAGIC, VERSION, b"Netatalk".ljust(16), 2),
+            ENTRY.pack(FINDER_INFO, start, FINDER_INFO_BYTES),
+            ENTRY.pack(RESOURCE_FORK, start + FINDER_INFO_BYTES, len(resource_fork)),
+            bytes(FINDER_INFO_BYTES),
+            resource_fork,
+        ]
+    )

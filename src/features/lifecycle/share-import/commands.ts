@@ -1,0 +1,84 @@
+import { resolve } from "node:path";
+import { type CliCommand, command } from "../../../cli/command.ts";
+import { asTyped, readSecret, secretFile } from "../../../cli/secret-input.ts";
+import type { Session } from "../../../cli/session.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { ImportPlan, ImportResult } from "./contract.ts";
+import { hasWork, nothingToDoText, outcomeText, planSentences, privacyWarning } from "./import-text.ts";
+import { isServer, parseLocation } from "./location.ts";
+
+export const commands: CliCommand[] = [
+  command(
+    "share import",
+    "Copy files into a share, and verify them. The source is never changed, and a repeated import copies only the changes",
+  )
+    .argument("<name>", "share that receives the files")
+    .argument(
+      "<source>",
+      "a directory, a disk such as /dev/sdb, smb://USER@HOST/SHARE, or ssh://USER@HOST/PATH",
+    )
+    .option("--path <folder>", "import only this folder of the source")
+    .option("--to <folder>", "folder in the share that receives the files (default: the top of the share)")
+    .option(
+      "--password-file <file>",
+      "file with the user's password on the server (default: prompt for the password, or read it from standard input)",
+    )
+    .option("--ssh-key-file <file>", "private key, without a passphrase, to use instead of a password")
+    .option(
+      "--checksum",
+      "in a repeated import, also find changes that kept a file's size and time; this reads all files",
+    )
+    .option("--yes", "accept the plan")
+    .run(async (session, name, source, options) => {
+      const { client, finish, format, io, print, printResult, tell } = session;
+      const from = isServer(source) ? source : resolve(source);
+      const request = {
+        name,
+        from,
+        folder: options.path,
+        to: options.to,
+        checksum: options.checksum,
+        ...(await readCredentials(session, from, options)),
+      };
+      const planned = (await finish(await client.importShare(request))).result as unknown as ImportResult;
+      if (!hasWork(planned.plan)) return print(planned, ({ plan }) => `${nothingToDoText(plan)}\n`);
+      if (format === "table") tell(planned.plan, planText, io.stdout);
+      else if (!options.yes) await print(planned, () => "");
+      if (!options.yes) await requireConsent(session);
+      await printResult<ImportResult>(client.importShare({ ...request, consent: true }), ({ outcome }) =>
+        outcome === null ? "" : `${outcomeText(outcome)}\n`,
+      );
+    }),
+];
+
+/** An SMB address without a user signs in as a guest. */
+async function readCredentials(
+  { io }: Session,
+  from: string,
+  { passwordFile, sshKeyFile }: { readonly passwordFile?: string; readonly sshKeyFile?: string },
+): Promise<{ password?: string; ssh_key?: string }> {
+  const location = parseLocation(from);
+  if (sshKeyFile !== undefined) return { ssh_key: (await secretFile(sshKeyFile, "SSH key")).toString() };
+  const user = "user" in location ? location.user : null;
+  if (user === null && passwordFile === undefined) return {};
+  const what = "password for the server";
+  return { password: asTyped((await readSecret(io, { what, file: passwordFile })).text, what) };
+}
+
+function planText(plan: ImportPlan): string {
+  const steps = planSentences(plan).map((sentence) => `  ${sentence}\n`);
+  const examples = plan.examples.map(({ path, reason }) => `    ${path} (${reason})\n`);
+  return `Plan:\n${steps.join("")}${examples.join("")}${privacyWarning}\n`;
+}
+
+async function requireConsent({ io, format }: Session): Promise<void> {
+  const answer = io.isInteractive && format === "table" ? await io.ask("Start the import? [y/N] ") : null;
+  if (/^y(?:es)?$/i.test(answer?.trim() ?? "")) return;
+  throw new MicrocephError(
+    "CONSENT_NEEDED",
+    "the import has not started, because its plan was not accepted",
+    {
+      hint: "To accept the plan, run the command again with --yes. Nothing was changed.",
+    },
+  );
+}

@@ -1,0 +1,29 @@
+import type { Feature } from "../../../node/feature.ts";
+import { shareNamed } from "../../access/shares/checks.ts";
+import { importEndpoints } from "./contract.ts";
+import { importJob, storeCredentials } from "./job.ts";
+import { namesIn } from "./location.ts";
+import { resolveSource } from "./sources.ts";
+
+/** Copies existing files into a share, from a directory, a disk or another server. */
+export const feature: Feature<typeof importEndpoints> = {
+  endpoints: importEndpoints,
+  jobs: [importJob],
+  handlers: {
+    importShare: async (request, call) => {
+      const { name, createdAt } = shareNamed(call.cluster, request.name);
+      const source = await resolveSource(request, call.daemon.settings.name);
+      const order = {
+        name,
+        createdAt,
+        source,
+        to: namesIn(request.to),
+        checksum: request.checksum,
+        copies: request.consent,
+      };
+      if ("host" in source)
+        await storeCredentials(order, { password: request.password, sshKey: request.ssh_key }, call);
+      return call.join(importJob, order);
+    },
+  },
+};

@@ -1,0 +1,33 @@
+import { z } from "zod";
+import { runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { counted } from "../../../ids/counted.ts";
+import { jsonIn } from "../../../ids/json.ts";
+import type { CephWork } from "../../../node/define-job.ts";
+import { fileNamingOf } from "./file-naming.ts";
+import type { Share } from "./share-schema.ts";
+import { fileOwnerId } from "./stored-shares.ts";
+
+const repairCounts = z.object({ checked: z.int(), repaired: z.int(), renamed: z.int() });
+/** The numbers of files and directories. */
+export type RepairCounts = z.output<typeof repairCounts>;
+
+/** Gives all files of a share to the share's one owner, and renames those that SMB clients cannot open. Idempotent. */
+export async function repairFiles(
+  share: Share,
+  { cluster, report, signal }: CephWork,
+): Promise<RepairCounts> {
+  const { paths } = cluster.deps.cephNode.deps;
+  const task = {
+    module: "share_repair",
+    directory: import.meta.dirname,
+    request: { fs: share.fs, root: share.path, owner: fileOwnerId, naming: fileNamingOf(share) },
+    failure: `could not repair the files of the share ${share.name}`,
+    onLine: (line: string): void => {
+      const counts = repairCounts.safeParse(jsonIn(line)).data;
+      if (counts !== undefined)
+        report(80, `checked ${counted(counts.checked, "file")}, and repaired ${counts.repaired}`);
+    },
+  };
+  const result = await runOnAdminMount(paths, task, { deadlineMs: Number.POSITIVE_INFINITY, signal });
+  return repairCounts.parse(JSON.parse(result));
+}

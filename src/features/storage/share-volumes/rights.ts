@@ -1,0 +1,77 @@
+// Who may change a share's files. The web page uses this file too.
+import type { ShareSettings } from "./share-schema.ts";
+
+export type Writer = "smb" | "nfs" | "both";
+export type Squash = "root" | "all" | "none";
+type Writing = Pick<ShareSettings, "writer" | "isMixed" | "squash">;
+
+export function writerOf({ writer, isMixed }: Writing): Writer {
+  return isMixed ? "both" : writer;
+}
+
+export function canWrite({ writer, isMixed }: Writing, protocol: "smb" | "nfs"): boolean {
+  return isMixed === true || writer === protocol;
+}
+
+export function squashOf({
+  isMixed,
+  squash = "root",
+}: Omit<Writing, "squash"> & { squash?: Squash }): Squash {
+  return isMixed ? "all" : squash;
+}
+
+/** False if NFS clients store files under their own user IDs. */
+export function hasOneOwner(share: Writing): boolean {
+  return share.writer === "smb" || share.squash === "all";
+}
+
+/** The defaults are not stored, so that earlier versions can read such a share. */
+export function withWriter<Settings extends Writing>(
+  settings: Settings,
+  writer: Writer,
+  squash: Squash,
+): Settings {
+  const result = { ...settings };
+  delete result.isMixed;
+  delete result.squash;
+  if (writer === "both") return { ...result, writer: "smb", isMixed: true };
+  return { ...result, writer, ...(squash !== "root" && { squash }) };
+}
+
+/** What a change of the writer or of squashing does to the existing files; null if it does nothing to them. */
+export function effectOnFiles(
+  before: { readonly writer: Writer; readonly squash?: Squash | undefined },
+  after: typeof before,
+): string | null {
+  const keepsOwners = ({ writer, squash }: typeof before): boolean => writer === "nfs" && squash !== "all";
+  if (keepsOwners(before) && !keepsOwners(after))
+    return "All files get the same owner and lose their modes, and names that SMB cannot show are changed. Programs that rely on them can stop working.";
+  return before.writer !== "smb" && after.writer === "smb"
+    ? "Names with characters that SMB does not allow, such as a colon, are changed. NFS clients then see the new names."
+    : null;
+}
+
+export const mixedWritersText =
+  "SMB and NFS do not see each other's locks, so never change one file through both at the same time. SMB clients do not cache this share's files, and all NFS clients act as the same user.";
+
+export function isGroup(name: string): boolean {
+  return name.startsWith("@");
+}
+
+interface Lists {
+  readonly allUsers: boolean;
+  readonly users: readonly string[];
+  readonly readOnlyUsers: readonly string[];
+}
+
+/** A user's own entry decides. Without one, the group with the most rights does, and without a group, `allUsers`. */
+export function accessOf(
+  { allUsers, users, readOnlyUsers }: Lists,
+  { name, groups = [] }: { readonly name: string; readonly groups?: readonly string[] | undefined },
+): "write" | "read" | null {
+  if (readOnlyUsers.includes(name)) return "read";
+  if (users.includes(name)) return "write";
+  if (groups.some((group) => users.includes(`@${group}`))) return "write";
+  if (groups.some((group) => readOnlyUsers.includes(`@${group}`))) return "read";
+  return allUsers ? "write" : null;
+}
