@@ -5,6 +5,7 @@ import { isOnReadOnlyFileSystem, readOnly } from "../state/store/store-errors.ts
 import { installedVersions } from "../version/installed.ts";
 import { interfaceProblem } from "./chosen-interfaces.ts";
 import { Daemon } from "./daemon.ts";
+import { keepLogLine } from "./recent-log.ts";
 import { daemonUsage, parseSettings, snapOf } from "./settings.ts";
 import { isStoredMember } from "./stored-membership.ts";
 
@@ -65,7 +66,11 @@ async function main(): Promise<void> {
   if (parsed === "help") return say(daemonUsage);
   if (parsed === "version") return say(await installedVersions());
   const settings = parsed;
-  const log = pino({ level: settings.logLevel, base: { node: settings.name } });
+  const log = pino({
+    level: settings.logLevel,
+    base: { node: settings.name },
+    hooks: { streamWrite: keepLogLine },
+  });
   for (const mistake of settings.mistakes ?? []) log.warn({ mistake }, "ignored an invalid setting");
   const problem = interfaceProblem(settings.interfaces);
   if (problem !== null) log.warn({ problem }, "a configured interface is not usable");

@@ -6,6 +6,7 @@ import { call, callConfirmed } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { Button, DialogButton } from "../kit/button.tsx";
 import { Dialog } from "../kit/dialog.tsx";
+import { download } from "../kit/download.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Card, Details, Empty, Facts, Notice } from "../kit/layout.tsx";
@@ -102,7 +103,7 @@ function Install({ authority }: AuthorityProps): VNode {
           label="Download certificate"
           icon={Download}
           tone="primary"
-          onClick={() => download(authority)}
+          onClick={() => downloadAuthority(authority)}
         />
       </div>
       <Facts
@@ -123,9 +124,6 @@ function Install({ authority }: AuthorityProps): VNode {
 }
 
 /** The file comes from memory, because the browser may already distrust new connections to this page. */
-function download({ certificate }: AuthorityReport): void {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([certificate], { type: "application/x-x509-ca-cert" }));
-  link.download = "microceph-ca.crt";
-  link.click();
+function downloadAuthority({ certificate }: AuthorityReport): void {
+  download("microceph-ca.crt", "application/x-x509-ca-cert", certificate);
 }

@@ -1,10 +1,13 @@
 import type { VNode } from "preact";
 import { spaceSentence } from "../../features/monitoring/advise/advice-text.ts";
+import { reportNotice } from "../../features/monitoring/doctor/report-notice.ts";
 import { besidesIncidents } from "../../features/monitoring/incidents/incident-text.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
 import { call } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
+import { ActionButton } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
+import { download } from "../kit/download.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { Card, Details, Lines, Notice, Prose, View } from "../kit/layout.tsx";
 import { cephTerms } from "../model/words.ts";
@@ -15,6 +18,18 @@ export function Checks(): VNode {
     <View title="Checks" lead="Detailed checks of all nodes, their disks and the network between them.">
       <Findings />
       <Recommendations />
+      <Card title="Report a problem">
+        <p class="quiet">{reportNotice}</p>
+        <div class="row">
+          <ActionButton
+            label="Save a problem report"
+            run={async () => {
+              download("microceph-report.txt", "text/plain", (await call("problemReport", {})).text);
+              return "Saved the report.";
+            }}
+          />
+        </div>
+      </Card>
     </View>
   );
 }

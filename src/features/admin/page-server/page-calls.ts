@@ -39,6 +39,7 @@ export const pageCalls = {
   memory: view(),
   pools: view(),
   examine: view(),
+  problemReport: adminView(),
   plan: view(),
   history: view("of", "limit"),
   explain: view("subject"),

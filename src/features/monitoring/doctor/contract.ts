@@ -63,6 +63,9 @@ export const nodeExamination = z.object({
 });
 export type NodeExamination = Shape<typeof nodeExamination>;
 
+const nodeLogs = z.array(z.object({ name: z.string(), text: z.string() }));
+export type NodeLogs = Shape<typeof nodeLogs>;
+
 export const doctorEndpoints = {
   examine: {
     summary: "Check all members and their network for problems, with a remedy for each",
@@ -71,5 +74,14 @@ export const doctorEndpoints = {
   examineNode: {
     summary: "Check only this node; the cluster-wide check calls this on every member",
     reply: nodeExamination,
+  },
+  problemReport: {
+    summary:
+      "The versions, incidents, history and recent logs of all reachable members as one text, without secrets",
+    reply: z.object({ text: z.string() }),
+  },
+  nodeLogs: {
+    summary: "The ends of this node's logs, without secrets; the problem report calls this on every member",
+    reply: nodeLogs,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -26,6 +26,8 @@ import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, nodeExamination } from "./contract.ts";
 import { DiskTests } from "./disk-tests.ts";
 import { examineNode } from "./examine-node.ts";
+import { nodeLogs } from "./node-logs.ts";
+import { problemReport } from "./problem-report.ts";
 import { setupFindings } from "./setup.ts";
 
 const askMs = 20_000;
@@ -53,6 +55,8 @@ export const feature: Feature<typeof doctorEndpoints> = {
   handlers: {
     examine: (_, { daemon, signal }) => examine(daemon, signal),
     examineNode: (_, { daemon, signal }) => examineNode(daemon, signal),
+    problemReport: async (_, { daemon, signal }) => ({ text: await problemReport(daemon, signal) }),
+    nodeLogs: (_, { daemon, signal }) => nodeLogs(daemon.settings.stateDir, signal),
   },
 };
 
