@@ -67,7 +67,7 @@ rootSuite("a problem report", "mounts", () => {
   });
 
   it("is saved by a button in the web page", async () => {
-    await using web = await WebPage.open(lab, "n2");
+    await using web = await WebPage.atLink(lab, "n2");
     await web.go("Checks");
     const [file] = await Promise.all([
       web.page.waitForEvent("download"),
