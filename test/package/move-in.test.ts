@@ -47,7 +47,7 @@ beforeAll(async () => {
   const prepareOldNas = old.ok(`set -e; apt-get install -y --no-install-recommends ${oldPackages.join(" ")}
     useradd -u 1000 owner; printf '%s\\n' '${password}' '${password}' | smbpasswd -s -a owner
     printf '[old]\\npath = /srv/old\\nvfs objects = fruit streams_xattr\\n' >>/etc/samba/smb.conf; systemctl restart smbd
-    mkdir -p /srv/old/many; cd /srv/old; seq 3000 | split -l 1 -a 3 - many/
+    mkdir -p /srv/old/many; cd /srv/old; seq 3000 | split -l 1 -d -a 4 - many/
     ${oldFilesScript(awkwardNames)}`);
   await Promise.all([...install, prepareOldNas]);
   for (const host of hosts) {

@@ -15,6 +15,7 @@ export const awkwardNames: readonly (readonly [source: string, share: string])[]
 /** An SMB server shows these under scrambled names, so they matter only for other sources. */
 export const namesThatSmbLacks: readonly (readonly [source: string, share: string])[] = [
   ["Film: Part 2?.mkv", "Film\uf022 Part 2\uf025.mkv"],
+  ["Aux.tar.gz", "Aux_.tar.gz"],
   ["etc./line\nbreak ", "etc\uf029/line\uf00abreak\uf028"],
 ];
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable
 
 from snapshot_names import FINAL_TO_PRIVATE, FORK_PREFIX, TO_PRIVATE, Naming
@@ -10,6 +11,8 @@ from snapshot_names import FINAL_TO_PRIVATE, FORK_PREFIX, TO_PRIVATE, Naming
 MAX_NAME_BYTES = 255
 # CephFS shows the snapshots of each directory under this name.
 SNAPSHOTS = ".snap"
+# Windows reserves these names for devices, with any extension, so Samba would show scrambled names instead.
+DEVICE = re.compile(r"^(aux|con|nul|prn|com[1-9]|lpt[1-9])(?=\.|$)", re.IGNORECASE)
 CONTROL_TO_PRIVATE = {plain: private for plain, private in TO_PRIVATE.items() if plain < ord(" ")}
 
 
@@ -38,7 +41,7 @@ def usable_name(name: str, naming: Naming) -> str:
     if name == SNAPSHOTS:
         return name + "_"
     if naming.is_written_by_smb:
-        name = naming.new_name(name)
+        name = DEVICE.sub(r"\1_", naming.new_name(name))
     elif naming.is_served_by_smb:
         # The gateway translates the other characters, so that NFS clients see the real name (samba-config.ts).
         name = (name[:-1] + FINAL_TO_PRIVATE.get(name[-1], name[-1])).translate(CONTROL_TO_PRIVATE)
