@@ -29,7 +29,7 @@ async function importTree(setup: ShareLab, tree: keyof typeof trees): Promise<Im
 export const bench: Bench = {
   name: "shares-import",
   about: "small files through `share import` on hard disks, against one SMB connection",
-  runs: 2,
+  runs: 1,
   warmUps: 0,
   async open() {
     const [setup, share] = await ShareLab.up(async (one) => {
@@ -48,7 +48,7 @@ export const bench: Bench = {
         unit: "ms",
         reference: "one SMB connection",
         aim: 0.2,
-        ours: async () => (await importTree(setup, "few")).msPerFile,
+        ours: async () => (await importTree(setup, "many")).msPerFile,
         theirs: async () => ((await setup.run(share, "write_small", "empty", smbFiles)) * 1000) / smbFiles,
       },
       {

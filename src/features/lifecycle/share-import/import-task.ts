@@ -54,12 +54,14 @@ export async function runTask(
   const owner = String(fileOwnerId);
   const request = {
     ...{ task, to, checksum, fs: share.fs, root: share.path, spool: state },
-    // Without the cache, a file is read back from the OSDs.
     options: {
       client_mount_uid: owner,
       client_mount_gid: owner,
       client_permissions: "false",
+      // Without the cache, a file is read back from the OSDs.
       client_oc: "false",
+      // An import does not return to a file, so the default of 16,384 cached inodes would only use memory.
+      client_cache_size: "1024",
     },
     id: digestOf([identityOf(source), source.folder, to]),
     source: await openingOf(source, secrets, { run: paths.run, state }, signal),
