@@ -50,7 +50,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "state",
     "version",
   ],
-  web: ["api", "cli", "errors", "features", "health", "ids"],
+  web: ["api", "cli", "errors", "features", "health", "ids", "version"],
 };
 
 /** The lists of all features, and the files that read them. */

@@ -226,7 +226,9 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
       { path: "sub/second", error: "permission denied", backup: withSecond.id },
     ];
     expect(catalog.entries).toMatchObject([{ unreadable }]);
-    expect(catalog.failures).toEqual([{ source: "fs:c", error: expect.stringContaining('"sub/second"') }]);
+    expect(catalog.failures).toEqual([
+      { source: "fs:c", error: expect.stringContaining('"sub/second"'), names_files: true },
+    ]);
     expect(snapshots.at(-1)?.tags).toContain("incomplete");
     const { rows } = contentsTable({ ...catalog, id, sources: catalog.entries });
     expect(rows.at(-1)?.at(-1)).toContain(`--backup ${withSecond.id}`);

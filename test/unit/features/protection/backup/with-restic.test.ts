@@ -220,7 +220,7 @@ describe.skipIf(!isInstalled("restic"))(
     it("does not count an incomplete snapshot, and keeps the last good copy of failed and deleted sources", async () => {
       const { catalog } = await backUp(directory("a", "missing"));
       expect(catalog.failures).toEqual([
-        { source: "fs:a", error: expect.stringContaining("could not be read") },
+        { source: "fs:a", error: expect.stringContaining("could not be read"), names_files: true },
       ]);
       const [a, b] = first.catalog.entries;
       expect(catalog.entries).toEqual([a, { ...b, removed: true }]);

@@ -57,7 +57,7 @@ function watchedMember(
       members: () => new Map(names.map((name) => [name, { name, handle: name }])),
       entries: () => [],
     },
-    document: { view: () => ({ labels: {}, nodes, settings: {} }) },
+    document: { view: () => ({ labels: {}, nodes, services: {}, settings: {} }) },
     presence: { stateOf: () => "alive" },
     voters: () => names,
     fullDisks: new Set(fullDisks),
