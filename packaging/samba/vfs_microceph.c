@@ -14,6 +14,8 @@
 #define SEEK_END 2
 /* The cache of libcephfs holds 16,384 files, so reading ahead in a much larger directory would gain nothing. */
 #define MOST_ENTRIES_READ_AHEAD 12000
+/* The default size of the RADOS objects of a file, which MicroCeph Mesh never changes. */
+#define OBJECT_BYTES (4 * 1024 * 1024)
 #define NULL ((void *)0)
 #define errno (*__errno_location())
 
@@ -200,37 +202,69 @@ static void *open_directory(struct vfs_handle *handle, struct files_struct *file
 
 struct read_state {
 	struct vfs_handle *next;
+	struct tevent_context *events;
 	struct files_struct *file;
-	void *data;
+	char *data;
 	size_t size;
 	off_t offset;
+	/* The bytes that have been read, or -1 after an error. */
 	ssize_t result;
+	/* The size of the asynchronous read that is in progress. */
+	size_t part;
 	int error;
 };
 
-static void read_synchronously(struct read_state *state)
+static void read_rest_synchronously(struct read_state *state)
 {
-	state->result = smb_vfs_call_pread(state->next, state->file, state->data, state->size, state->offset);
-	state->error = state->result < 0 ? errno : 0;
+	ssize_t result = smb_vfs_call_pread(state->next, state->file, state->data + state->result,
+					    state->size - state->result, state->offset + state->result);
+	state->error = result < 0 ? errno : 0;
+	state->result = result < 0 ? -1 : state->result + result;
+}
+
+static void finish_part(struct tevent_req *attempt);
+
+/*
+ * Returns whether an asynchronous read has begun. Such a read ends with its RADOS object, because libcephfs deadlocks
+ * if several objects all answer before it has returned.
+ *
+ * A read beyond the end of the file is synchronous. libcephfs would otherwise ask the metadata server for the size
+ * while it blocks all other completions, and without releasing the capability that the server may be waiting for.
+ */
+static int begin_part(struct tevent_req *request)
+{
+	struct read_state *state = _tevent_req_data(request);
+	off_t offset = state->offset + state->result;
+	size_t rest = state->size - state->result;
+	size_t rest_of_object = OBJECT_BYTES - offset % OBJECT_BYTES;
+	state->part = rest < rest_of_object ? rest : rest_of_object;
+	if (rest == 0 || offset > smb_vfs_call_lseek(state->next, state->file, 0, SEEK_END) - (off_t)state->part)
+		return 0;
+	struct tevent_req *attempt = smb_vfs_call_pread_send(state->next, state, state->events, state->file,
+							     state->data + state->result, state->part, offset);
+	if (attempt != NULL)
+		tevent_req_set_callback(attempt, finish_part, request);
+	return attempt != NULL;
 }
 
 /* An asynchronous read of libcephfs stops at a hole, as if the file ended there. Such a read is repeated. */
-static void check_read(struct tevent_req *attempt)
+static void finish_part(struct tevent_req *attempt)
 {
 	struct tevent_req *request = _tevent_req_callback_data(attempt);
 	struct read_state *state = _tevent_req_data(request);
 	struct vfs_aio_state outcome;
-	state->result = smb_vfs_call_pread_recv(attempt, &outcome);
+	ssize_t result = smb_vfs_call_pread_recv(attempt, &outcome);
 	_talloc_free(attempt, __func__);
+	if (result == (ssize_t)state->part) {
+		state->result += result;
+		if (begin_part(request))
+			return;
+	}
 	if (state->result != (ssize_t)state->size)
-		read_synchronously(state);
+		read_rest_synchronously(state);
 	_tevent_req_done(request, __func__);
 }
 
-/*
- * A read beyond the end of the file is synchronous. libcephfs would otherwise ask the metadata server for the size
- * while it blocks all other completions, and without releasing the capability that the server may be waiting for.
- */
 static struct tevent_req *begin_read(struct vfs_handle *handle, void *parent, struct tevent_context *events,
 				     struct files_struct *file, void *data, size_t size, off_t offset)
 {
@@ -238,15 +272,10 @@ static struct tevent_req *begin_read(struct vfs_handle *handle, void *parent, st
 	struct tevent_req *request = _tevent_req_create(parent, &state, sizeof(*state), "struct read_state", __func__);
 	if (request == NULL)
 		return NULL;
-	*state = (struct read_state){handle->next, file, data, size, offset, 0, 0};
-	if (size > 0 && offset <= smb_vfs_call_lseek(handle->next, file, 0, SEEK_END) - (off_t)size) {
-		struct tevent_req *attempt = smb_vfs_call_pread_send(handle->next, state, events, file, data, size, offset);
-		if (attempt != NULL) {
-			tevent_req_set_callback(attempt, check_read, request);
-			return request;
-		}
-	}
-	read_synchronously(state);
+	*state = (struct read_state){handle->next, events, file, data, size, offset, 0, 0, 0};
+	if (begin_part(request))
+		return request;
+	read_rest_synchronously(state);
 	_tevent_req_done(request, __func__);
 	return tevent_req_post(request, events);
 }
