@@ -111,6 +111,12 @@ rootSuite("a household that moves in", "mounts", () => {
       expect(await host.sh("ceph config-key ls")).not.toContain("imports");
     });
 
+    // Holes answer at once, which made one in about ten such transfers hang in libcephfs.
+    it("serves the imported sparse file every time", async () => {
+      await smb.run("alice", "photos", "get smb/sparse.img /mnt/sparse; ".repeat(100));
+      await host.sh(`cmp /mnt/sparse ${old}/sparse.img`);
+    });
+
     it("copies only the changes the second time, and overwrites nobody's work", async () => {
       expect(await microceph(fromSmb())).toContain("nothing to copy");
       await host.sh(
