@@ -503,7 +503,7 @@ export const errorCodes = {
     exit: 1,
     meaning: "An import has ended, but the share lacks some files of the source.",
     remedy:
-      "Correct the reported causes, and run the command again. To keep both versions of files with the same name, import into another folder with --to.",
+      "Correct the reported causes, and run the command again. To keep both versions of a file, first rename the one in the share.",
   },
   RESTORE_REFUSED: {
     http: 409,

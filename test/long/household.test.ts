@@ -81,12 +81,13 @@ rootSuite("a household that moves in", "mounts", () => {
       expect(await smb.run("alice", "photos", "ls")).not.toContain("smb");
     });
 
-    it("names a wrong password, a missing share and an empty directory", async () => {
+    it("names a wrong password, a missing share or folder and an empty directory", async () => {
       await host.sh("echo wrong >/mnt/wrong; mkdir /mnt/unmounted");
       expect(await refusal(fromSmb("--password-file /mnt/wrong"))).toMatch(
-        /logon is invalid.*IMPORT_SOURCE_FAILED/is,
+        /does not accept the user.*IMPORT_SOURCE_FAILED/is,
       );
-      expect(await refusal(fromSmb().replace("/old", "/none"))).toContain("IMPORT_SOURCE_FAILED");
+      expect(await refusal(fromSmb().replace("/old", "/none"))).toContain("no share with this name");
+      expect(await refusal(fromSmb("--path none"))).toContain("no such folder");
       expect(await refusal("share import photos /mnt/unmounted")).toContain("contains no files");
     });
 
@@ -109,6 +110,21 @@ rootSuite("a household that moves in", "mounts", () => {
       );
       expect(await host.sh(`find ${old} -printf '%p %T@ %C@ %s\\n'`)).toBe(before);
       expect(await host.sh("ceph config-key ls")).not.toContain("imports");
+    });
+
+    it("does not succeed if the SMB server hides real names", async () => {
+      await host.sh(
+        `mkdir ${old}/films; cd ${old}/films; echo film >'Film: Part 2.mkv'; echo x >'what?.txt'`,
+      );
+      try {
+        const output = await host.sh(`! microceph ${fromSmb("--path films --to scrambled --yes")} 2>&1`);
+        expect(output).toMatch(/FFO4Y2~O.MKV \(only its real name.*do not erase the source/s);
+        expect(await smb.read("alice", "photos", "scrambled/FFO4Y2~O.MKV")).toBe("film\n");
+        await smb.run("alice", "photos", "lcd /mnt; cd scrambled; prompt; mget Import*");
+        expect(await host.sh("cat /mnt/Import*")).toContain("the server refuses to open it");
+      } finally {
+        await host.sh(`rm -r ${old}/films`);
+      }
     });
 
     // Holes answer at once, which made one in about ten such transfers hang in libcephfs.

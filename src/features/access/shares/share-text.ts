@@ -47,7 +47,9 @@ export function shareText(share: ShareRow): string {
 
 export function recycleBinText({ seconds, bytes }: NonNullable<ShareRow["recycle_bin"]>): string {
   const lifetime = `keeps deleted files for ${durationInWords(1000 * seconds)}`;
-  return bytes === null ? lifetime : `${lifetime}, and holds ${formatBytes(bytes)}`;
+  return bytes === null
+    ? lifetime
+    : `${lifetime}, and held ${formatBytes(bytes)} at the last half-hourly check`;
 }
 
 /** Null unless the share has used up its quota. */

@@ -9,15 +9,8 @@ import { fileNamingOf } from "../../storage/share-volumes/file-naming.ts";
 import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
-import {
-  type Credentials,
-  digestOf,
-  type ImportSource,
-  identityOf,
-  knownHostsFile,
-  openingOf,
-  sourceTitle,
-} from "./sources.ts";
+import { sourceFailure } from "./source-failure.ts";
+import { type Credentials, digestOf, type ImportSource, identityOf, openingOf } from "./sources.ts";
 
 interface Places {
   readonly source: ImportSource;
@@ -89,10 +82,5 @@ export async function runTask(
   const { code, message = "" } = taskError.safeParse(result).data?.error ?? {};
   if (code === undefined) return result;
   if (code !== "IMPORT_SOURCE_FAILED") throw new MicrocephError(code, `the import has stopped: ${message}`);
-  const hasOtherKey = source.kind === "ssh" && message.includes("key mismatch");
-  throw new MicrocephError(code, `cannot read ${sourceTitle(source)}: ${message}`, {
-    ...(hasOtherKey && {
-      hint: `If you have reinstalled the server, delete the file ${knownHostsFile(source, state)}.`,
-    }),
-  });
+  throw sourceFailure(source, message, state);
 }

@@ -42,6 +42,15 @@ def time_of(item: dict[str, Any]) -> float:
     return datetime.fromisoformat(seconds + zone.replace("Z", "+00:00")).timestamp() + float("0" + fraction)
 
 
+def error_of(response: http.client.HTTPResponse) -> OSError:
+    try:
+        reason = json.loads(response.read()).get("error", response.reason)
+    except json.JSONDecodeError:
+        # rclone gives no reason if it has found a file, but cannot open it.
+        return OSError("the server refuses to open it")
+    return (FileNotFoundError if response.status == 404 else OSError)(reason)
+
+
 def remote_options(server: dict[str, Any]) -> dict[str, str]:
     # With "Raw", rclone passes each name to the server as it is. "None" of earlier versions does that for nearly all.
     probe = subprocess.run(["rclone", "version", "--local-encoding=Raw"], capture_output=True, check=False)
@@ -129,8 +138,7 @@ class RcloneSource:
                 connection.request(method, url, body, {**self._headers, "Content-Type": "application/json"})
                 response = connection.getresponse()
                 if response.status != 200:
-                    reason = json.loads(response.read()).get("error", response.reason)
-                    raise (FileNotFoundError if response.status == 404 else OSError)(reason)
+                    raise error_of(response)
                 yield response
         except (http.client.HTTPException, json.JSONDecodeError) as error:
             raise OSError(f"the transfer was interrupted ({error!r})") from error

@@ -27,6 +27,8 @@ INTERNAL = re.compile(
 )
 # Synology's and Netatalk's directories also hold the resource fork of each file NAME, under these names.
 FORK_DIRECTORIES = {"@eaDir": "{}@SynoResource", ".AppleDouble": "{}"}
+# Samba shows such a name if Windows could not use the real one. Many real names end with a digit, such as PROGRA~1.
+SCRAMBLED = re.compile(r"[0-9A-Z_$-]{6}~(?:(?P<letter>[A-Z])|[0-9])(?:\.[^a-z.]{1,3})?")
 # An SMB server can show a symbolic link to a parent directory as an endless tree.
 MAX_DEPTH = 100
 ATTEMPTS = 3
@@ -93,6 +95,7 @@ class Walk:
         self._naming = Naming.of(request["naming"])
         self._compares_all = request["checksum"]
         self._identity = request["identity"]
+        self._is_smb = request["source"]["kind"] == "smb"
         self.start: Path = tuple(request["folder"])
         self.destination = self._find_destination(request["to"])
 
@@ -174,6 +177,9 @@ class Walk:
                 if entry.name not in FORK_DIRECTORIES:
                     yield Omission(path, "it is an internal folder of the other system", False)
             else:
+                if self._is_smb and (scrambled := SCRAMBLED.fullmatch(entry.name)):
+                    reason = "only its real name, which the server seems to hide from SMB; an import by SSH brings it"
+                    yield Omission(path, reason, scrambled["letter"] is not None)
                 name = names[entry.name]
                 present = existing.get(f"/{name}") or existing.get(self._naming.key(name))
                 target = child(directory.target, present or name)
