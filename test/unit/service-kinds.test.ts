@@ -22,6 +22,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/cluster/mgr-modules/modules.ts": "nfs is the name of one of Ceph's manager modules",
   "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
   "features/access/shares/": "a share is offered by SMB and NFS",
+  "features/lifecycle/share-import/": "it reads other SMB servers",
   "features/protection/backup/backup-disk.ts": "nfs and smb3 are types of Linux's file systems",
   "features/protection/backup/inside-cluster.ts": "it recognises the cluster's own shares and S3 gateway",
   "features/protection/backup/restored-access.ts": "it says who can use a share by SMB and by NFS",
