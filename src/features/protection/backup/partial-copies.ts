@@ -85,8 +85,11 @@ export function checkPartialCopies(member: MemberContext, find = copiesAt): Reco
       // Another attempt may have begun during the check.
       if (!isIdleLeader() || !isDeepStrictEqual(copy, partialCopyEntry.get(services(), id))) continue;
       const since = copy.found?.since ?? new Date(member.deps.now()).toISOString();
-      if (paths.length === 0) partialCopyEntry.remove(member.document, id);
-      else if (!isDeepStrictEqual(paths, copy.found?.paths))
+      if (paths.length === 0) {
+        partialCopyEntry.remove(member.document, id);
+        // A short restore can record the same place again before the next pass.
+        checkedAt.delete(id);
+      } else if (!isDeepStrictEqual(paths, copy.found?.paths))
         partialCopyEntry.put(member.document, { ...copy, found: { since, paths } }, id);
     }
   };

@@ -46,4 +46,12 @@ it("reports the partial copy of a failed restore until it is gone, except during
   find.mockResolvedValue([]);
   expect(await laterTexts()).toEqual([]);
   expect(services).toEqual({});
+
+  // A second failure follows an attempt that left nothing, and no pass of the reconciler sees the gap.
+  const fail = () => attempt(() => Promise.reject(new Error("unplugged"))).catch(() => undefined);
+  await fail();
+  await reconciler?.run(new AbortController().signal);
+  find.mockResolvedValue([place.path]);
+  await fail();
+  expect(await laterTexts()).toHaveLength(1);
 });
