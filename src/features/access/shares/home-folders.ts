@@ -74,7 +74,7 @@ async function createHome({ name: user, passwordSetAt }: Account, work: CephWork
   return name;
 }
 
-/** A second job would take the first job's unfinished directory for that of a removed share. */
+/** These jobs run one at a time. Otherwise, one job would treat another job's unfinished directory as a removed share. */
 const turns = new Exclusive();
 
 export const createHomesJob = defineJob({

@@ -111,7 +111,7 @@ MOUNT_TYPES = {"vfat": [["-t", "vfat", "-o", "utf8"]], "ntfs": [["-t", "ntfs3"],
 
 def mount_disk(disk: dict[str, Any]) -> LocalSource:
     """Mounts a file system in this process's own mount namespace, so that the mount ends with the process."""
-    # The claim keeps `disk add` away. The descriptor stays open until the process ends.
+    # While the disk is open exclusively, `disk add` refuses it. The descriptor stays open until the process ends.
     os.open(disk["device"], os.O_RDONLY | os.O_EXCL)
     os.makedirs(disk["mountPoint"], mode=0o700, exist_ok=True)
     reason = ""
