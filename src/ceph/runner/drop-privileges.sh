@@ -90,6 +90,12 @@ share_home() {
   chmod 2750 "$real_home"
 }
 
+# Runs `find`, and ignores its errors about files that vanish meanwhile, such as temporary files of microcephd.
+find_remaining() {
+  errors=$(LC_ALL=C find "$@" 2>&1) && return
+  [ -n "$errors" ] && ! printf '%s\n' "$errors" | grep -v ': No such file or directory$' >&2
+}
+
 # Gives the daemon's user everything in its home directory, except `root_files`, `shared_files` and symbolic links. The
 # daemon cannot replace those exceptions, because the directory itself stays owned by root and has the sticky bit. The
 # directory's final group and mode are set last. If the first run is interrupted, the next run therefore finds the old
@@ -103,8 +109,8 @@ hand_over_home() {
     find . -mindepth 1 \( "$@" \) -prune -o \( -type d -o -links 1 \) ! -uid "$uid" \
       -execdir chown -h "$uid:$gid" {} +
   else
-    find . -mindepth 1 \( "$@" \) -prune ! -uid "$untrusted" -execdir chown -h 0 {} + || return
-    find . -mindepth 1 \( "$@" \) -prune -o -execdir chown -h "$uid:$gid" {} + || return
+    find_remaining . -mindepth 1 \( "$@" \) -prune ! -uid "$untrusted" -execdir chown -h 0 {} + || return
+    find_remaining . -mindepth 1 \( "$@" \) -prune -o -execdir chown -h "$uid:$gid" {} + || return
   fi
   for name in $root_files; do share_file "$name" 640; done
   for name in $shared_files; do share_file "$name" 660; done
@@ -155,10 +161,8 @@ create_run_files() {
   if [ -n "$link" ]; then ln -sfT "$(with_pid "$link_target")" "$new" && mv -fT "$new" "$link"; fi
 }
 
-# `find` and `chown` fail if a file vanishes meanwhile, such as a temporary file of microcephd, so the hand-over gets
-# three attempts.
 prepare_home() {
-  if [ -n "$writable" ]; then (cd "$real_home" && { hand_over_home || hand_over_home || hand_over_home; }); else share_home; fi &&
+  if [ -n "$writable" ]; then (cd "$real_home" && hand_over_home); else share_home; fi &&
     [ "$(stat -c %g "$real_home")" = "$gid" ] || refuse "the owner of $home cannot be changed"
 }
 
