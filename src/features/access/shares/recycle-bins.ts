@@ -14,20 +14,26 @@ import { shareNamed } from "./checks.ts";
 const measureIntervalMs = 30 * 60_000;
 /** Each expiry reads all directories of the bin, so it runs only this often in the time for which a file is kept. */
 const expiriesPerLifetime = 10;
-/** After a longer interruption, the bin can contain files that the owner has not agreed to delete. */
+/** After a longer interruption, the owner may have changed their mind. */
 const confirmationLifetimeMs = 15 * 60_000;
 
-/** Records the bin's size. `expire` first deletes the files whose time is over, and `empty` deletes all files. */
+/** `before` is in seconds since 1970. Files that have entered the bin since then are kept. */
+type BinTask =
+  | { readonly action: "measure" }
+  | { readonly action: "expire" | "empty"; readonly before: number };
+
+/** Runs a task, and records the size of the bin afterwards. */
 async function runOnBin(
   { deps, document }: Pick<MemberContext, "deps" | "document">,
   { name, fs, path, recycleSeconds }: Share,
-  action: "measure" | "expire" | "empty",
+  binTask: BinTask,
   signal: AbortSignal,
 ): Promise<void> {
+  const { action } = binTask;
   const task = {
     module: "recycle_bin",
     directory: import.meta.dirname,
-    request: { fs, root: path, action, bin: recycleBinName, seconds: recycleSeconds },
+    request: { fs, root: path, bin: recycleBinName, ...binTask },
     failure: `could not ${action} the recycle bin of ${name}`,
   };
   const call = { deadlineMs: action === "measure" ? 120_000 : 12 * 3_600_000, signal };
@@ -50,7 +56,8 @@ export function keepRecycleBins(member: MemberContext): Reconciler {
     const expires = now - expiredAt >= (1000 * (share.recycleSeconds ?? Infinity)) / expiriesPerLifetime;
     if (!expires && now - measuredAt < measureIntervalMs) return;
     last.set(share.path, { measuredAt: now, expiredAt: expires ? now : expiredAt });
-    await runOnBin(member, share, expires ? "expire" : "measure", signal);
+    const before = deps.now() / 1000 - (share.recycleSeconds ?? Infinity);
+    await runOnBin(member, share, expires ? { action: "expire", before } : { action: "measure" }, signal);
   };
   const withBins = (): Share[] =>
     sharesOf(document.view().services).filter(({ recycleSeconds }) => recycleSeconds !== undefined);
@@ -87,7 +94,12 @@ export const emptyBinJob = defineJob({
       );
     }
     report(10, "deleting the files in the recycle bin");
-    await runOnBin(cluster, shareNamed(cluster, name), "empty", signal);
+    await runOnBin(
+      cluster,
+      shareNamed(cluster, name),
+      { action: "empty", before: confirmedAt / 1000 },
+      signal,
+    );
     return { name };
   },
 });

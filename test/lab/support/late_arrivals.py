@@ -1,0 +1,43 @@
+"""Runs the product's `expire` or `empty` on a bin of its own in the file system `shares`, and prints what remains."""
+
+import os
+import sys
+import time
+from pathlib import Path
+
+import cephfs
+
+SOURCE = Path(__file__).parents[3] / "src"
+sys.path += [
+    str(SOURCE / name) for name in ("ceph/command", "features/access/shares", "features/storage/share-volumes")
+]
+
+from recycle_bin import TOLERANCE_SECONDS, run_on_bin  # noqa: E402
+from share_files import names_in  # noqa: E402
+
+action = sys.argv[1]
+name = f"bin-{action}"
+top = f"/{name}".encode()
+client = cephfs.LibCephFS(conffile=os.environ.get("CEPH_CONF", ""))
+client.mount(filesystem_name="shares")
+
+
+def create(path):
+    client.close(client.open(top + path, "w", 0o644))
+
+
+for folder in (b"/early", b"/returned"):
+    client.mkdirs(top + folder, 0o755)
+    create(folder + b"/file")
+run_on_bin(client, {"bin": name, "action": "expire", "before": 0})
+client.rename(top + b"/returned", b"/restored")
+# The bin goes by the files' times, so the time itself has to pass.
+time.sleep(TOLERANCE_SECONDS + 1)
+cutoff = time.time()
+time.sleep(1)
+client.rename(b"/restored", top + b"/returned")
+create(b"/late")
+run_on_bin(client, {"bin": name, "action": action, "before": cutoff})
+client.lstat(top + b"/returned/file")
+print(b" ".join(sorted(names_in(client, top))).decode())
+client.shutdown()
