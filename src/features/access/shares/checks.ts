@@ -12,7 +12,7 @@ import { householdFormat } from "../../../version/formats.ts";
 import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { sendingSite } from "../../storage/share-volumes/received-copy.ts";
-import { accessOf, effectOnFiles, isGroup, writerOf } from "../../storage/share-volumes/rights.ts";
+import { effectOnFiles, isGroup, writerOf } from "../../storage/share-volumes/rights.ts";
 import { type Share, type ShareSettings, shareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, pseudoPathOf, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import {
@@ -30,6 +30,7 @@ import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spe
 import { refuseHiddenClients } from "../nfs/stored-exports.ts";
 import { checkSmbGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
+import { accountsOf } from "../users/accounts.ts";
 import { accountNamed, requireGroup } from "../users/users.ts";
 import { chooseFileSystem } from "./choose-file-system.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
@@ -151,15 +152,10 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
   const settings = changedSettings(before, change);
   for (const user of [...change.add_users, ...change.add_read_only_users])
     requireUserOrGroup(call.cluster, user);
-  // A misspelt name would otherwise look as if the user had lost access.
   for (const user of change.remove_users) {
-    if ([...before.users, ...before.readOnlyUsers].includes(user)) continue;
-    requireUserOrGroup(call.cluster, user);
-    if (!isGroup(user) && accessOf(settings, accountNamed(call.cluster, user)) !== null) {
-      throw new MicrocephError("USAGE", `${user} would still have access as a member of a group`, {
-        hint: `Remove the user from that group with \`microceph user set ${user} --remove-group GROUP\`.`,
-      });
-    }
+    // A misspelt name would otherwise look as if the user had lost access.
+    if (![...before.users, ...before.readOnlyUsers].includes(user)) requireUserOrGroup(call.cluster, user);
+    refuseAccessByGroup(user, settings, change, call.cluster);
   }
   requireFormatFor(settings, writerOf(settings) !== writerOf(before), call.cluster);
   const effect = effectOnFiles(
@@ -178,6 +174,23 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
   // An existing share must stay changeable after a downgrade, for example to take access away.
   if (before.clientsByProtocol === undefined) refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, change, call);
+}
+
+/** Throws USAGE if a group would still admit a removed user, unless the same change replaces the user with that group. */
+function refuseAccessByGroup(
+  user: string,
+  settings: ShareSettings,
+  change: SetShareRequest,
+  cluster: ReadsDocument,
+): void {
+  const added = [...change.add_users, ...change.add_read_only_users];
+  const listed = [...settings.users, ...settings.readOnlyUsers].filter((name) => !added.includes(name));
+  const account = accountsOf(cluster.document.view().services).find(({ name }) => name === user);
+  const group = account?.groups?.find((name) => listed.includes(`@${name}`));
+  if (group === undefined) return;
+  throw new MicrocephError("USAGE", `${user} would still have access as a member of the group ${group}`, {
+    hint: `Remove the user from that group with \`microceph user set ${user} --remove-group ${group}\`.`,
+  });
 }
 
 function requireUserOrGroup(cluster: ReadsDocument, name: string): void {
