@@ -83,8 +83,10 @@ export async function changeOwnPassword(
 ): Promise<UserRow> {
   const { cluster, ceph, signal } = deps;
   const stored = await ceph.secret(passwordKey(credentials.name), { deadlineMs: callTimeoutMs, signal });
-  const given = Buffer.from(ntHash(current));
-  const isRight = stored?.length === given.length && timingSafeEqual(Buffer.from(stored), given);
+  // An interrupted change may have stored the new password without notifying the gateway. Repeating it completes it.
+  const isRight = [current, credentials.password]
+    .map((password) => Buffer.from(ntHash(password)))
+    .some((given) => stored?.length === given.length && timingSafeEqual(Buffer.from(stored), given));
   if (isRight && hasAccount(cluster, credentials.name)) return setPassword(credentials, deps);
   throw new MicrocephError("PASSWORD_WRONG", "the user name or the current password is wrong");
 }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
 import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
 import {
@@ -6,7 +6,12 @@ import {
   type PendingUserDeps,
   prepareUser,
 } from "../../../../../src/features/access/users/pending-user.ts";
-import { addUser, listUsers, removeUser } from "../../../../../src/features/access/users/users.ts";
+import {
+  addUser,
+  changeOwnPassword,
+  listUsers,
+  removeUser,
+} from "../../../../../src/features/access/users/users.ts";
 import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
 import { userName } from "../../../../../src/features/storage/share-volumes/user-names.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
@@ -75,6 +80,19 @@ it("gives a new user no access that a merge has left to a removed user with that
   const { services, deps } = cluster({ ...servicesWith(sampleShare({ users: ["alice", "bob"] })) });
   await addUser({ name: "alice", password: "first password" }, deps);
   expect(sharesOf(services)).toMatchObject([{ users: ["bob"] }]);
+});
+
+it("completes a change of one's own password that was interrupted after the hash had been stored", async () => {
+  const { services, secrets, deps } = cluster();
+  await addUser({ name: "alice", password: "first password" }, deps);
+  const change = { name: "alice", current_password: "first password", password: "second password" };
+  await expect(changeOwnPassword({ ...change, current_password: "a guess" }, deps)).rejects.toThrow("wrong");
+  secrets.set("microceph/users/alice/nt-hash", ntHash("second password"));
+  const before = JSON.stringify(services);
+  onTestFinished(() => void vi.useRealTimers());
+  vi.setSystemTime(Date.now() + 60_000);
+  await changeOwnPassword(change, deps);
+  expect(JSON.stringify(services)).not.toBe(before);
 });
 
 describe("a user whom a job adds", () => {
