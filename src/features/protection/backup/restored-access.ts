@@ -7,7 +7,7 @@ import { narrowCommand } from "../../access/connect/share-access.ts";
 import { servedShares } from "../../access/smb/served.ts";
 import type { Account } from "../../access/users/accounts.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import { canWrite, isGroup } from "../../storage/share-volumes/rights.ts";
+import { accessOf, canWrite, isGroup } from "../../storage/share-volumes/rights.ts";
 import type { Share, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 
 // A backup has the passwords, keys and lists of its own time, which may have been revoked since. These texts say who gets
@@ -84,13 +84,16 @@ export function userAccessText(account: Account, shares: readonly Share[]): stri
   );
   const where = (list: "writers" | "readers"): string[] =>
     served.flatMap((share) => (share[list].length > 0 ? share.name : []));
-  return [
+  const access = [
     `The user can sign in with the password that was set on ${account.passwordSetAt.slice(0, 10)}`,
     ...listed("can write to", where("writers")),
     ...listed("can read", where("readers")),
-  ]
-    .join(", and ")
-    .concat(".");
+  ].join(", and ");
+  // The access is not granted here, because the share may hold the files of a later user with the same name.
+  const home = shares.find(({ name }) => name === account.home);
+  if (home === undefined || accessOf(home, account) !== null) return `${access}.`;
+  const command = `microceph share set ${shellWord(home.name)} --user ${shellWord(account.name)}`;
+  return `${access}. The user's former home folder no longer admits them. To change that, run \`${command}\`.`;
 }
 
 /** @param directories each directory with its former owner and mode */
