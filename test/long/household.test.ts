@@ -1,5 +1,6 @@
 // What a household needs to move in: imports, the repair of files, two writing protocols, groups, home folders and the
 // recycle bin. Every result is read through the gateways. test/package/move-in.test.ts adds the loss of power.
+import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { ImportResult } from "../../src/features/lifecycle/share-import/contract.ts";
@@ -323,6 +324,32 @@ rootSuite("a household that moves in", "mounts", () => {
       expect(await microceph("share list --removed --format csv")).toMatch(/^bob,shares,/);
     });
 
+    it("does not pretend to remove a user whom a group admits", async () => {
+      await microceph("share set common --read-only alice");
+      expect(await refusal("share set common --remove-user alice")).toContain("member of the group family");
+      expect(await smb.try("alice", "common", "mkdir new")).toContain("ACCESS_DENIED");
+      await microceph("share set common --user @family --remove-user alice");
+      await smb.run("alice", "common", "mkdir new");
+    });
+
+    it("gives a home folder to a user who is created with a share", async () => {
+      const share = {
+        name: "tools",
+        new_user: { name: "erin", password: passwordOf("erin") },
+        users: ["erin"],
+      };
+      await lab.api("n1", "POST", "/1.0/shares", share);
+      await lab.waitFor("erin's home folder", () => smb.run("erin", "erin", "ls"), minutes(2));
+    });
+
+    it("leaves a disabled SMB gateway off when a user is added", async () => {
+      await microceph("disable smb");
+      expect(await add("dave")).toContain("Home folder: the share dave");
+      expect(await smb.try("dave", "dave", "ls")).toContain("CONNECTION_REFUSED");
+      await microceph("enable smb");
+      await smb.write("dave", "dave", "note", "mine");
+    });
+
     it("admits nobody through an empty group", async () => {
       await microceph("user set alice --remove-group family");
       for (const user of ["alice", "bob"])
@@ -355,6 +382,14 @@ rootSuite("a household that moves in", "mounts", () => {
       await microceph("share empty-bin alice --yes-i-really-mean-it");
       expect(await smb.run("alice", "alice", `ls "${bin}/*"`)).not.toMatch(/^ +a /m);
     });
+
+    it.each(["expire", "empty"])(
+      "keeps the files and folders that arrive after the cutoff (%s)",
+      async (action) => {
+        const program = resolve(import.meta.dirname, "../lab/support/late_arrivals.py");
+        expect(await host.sh(`python3 -B ${program} ${action}`)).toBe("late returned\n");
+      },
+    );
 
     it("counts a file's time from its deletion, and leaves other files alone", async () => {
       await microceph("share set photos --recycle-bin 1m");
@@ -440,7 +475,8 @@ rootSuite("a household that moves in", "mounts", () => {
     const before = await settings();
     await host.sh(`microceph backup target add usb /mnt/usb/backup; microceph backup run
       microceph user remove carol; microceph share remove media --delete-files --yes-i-really-mean-it
-      microceph backup restore media user:carol`);
+      microceph backup restore media`);
+    expect(await microceph("backup restore user:carol")).toContain("microceph share set carol --user carol");
     await expect.poll(settings, { timeout: 90_000, interval: 2000 }).toEqual(before);
     expect(await smb.try("carol", "common", "ls", "a new password")).toContain("diary.txt");
   });

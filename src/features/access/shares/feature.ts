@@ -10,6 +10,7 @@ import { shareEntry, sharesOf } from "../../storage/share-volumes/stored-shares.
 import { prepareUser } from "../users/pending-user.ts";
 import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
+import { createShareJob } from "./create-share-job.ts";
 import { checkVirtualIp } from "./gateways.ts";
 import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
 import {
@@ -20,7 +21,7 @@ import {
   savedHomeFolders,
   withoutHome,
 } from "./home-folders.ts";
-import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
+import { removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
 import { emptyBinJob, keepRecycleBins } from "./recycle-bins.ts";
 import { formerShares } from "./removed-shares.ts";

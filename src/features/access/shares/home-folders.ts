@@ -7,12 +7,14 @@ import { run, say } from "../../../health/text.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
+import { specOf } from "../../../node/services/placed-report.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
 import { defaultRecycleSeconds } from "../../storage/share-volumes/bin-defaults.ts";
 import { shareName } from "../../storage/share-volumes/names.ts";
-import { findShare, shareId } from "../../storage/share-volumes/stored-shares.ts";
+import { findShare, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
+import { smbKind } from "../smb/kind.ts";
 import { type Account, accountEntry, accountsOf } from "../users/accounts.ts";
 import { checkCreation, fileSystemNames } from "./checks.ts";
 import { type CreatedHomes, createShareRequest } from "./contract.ts";
@@ -68,7 +70,10 @@ async function createHome({ name: user, passwordSetAt }: Account, work: CephWork
   work.remember({ user, passwordSetAt, share: name });
   const request = createShareRequest.parse({ name, users: [user], recycle_seconds: defaultRecycleSeconds });
   const existing = findShare(cluster.document.view().services, name);
-  await runCreation(existing ?? (await checkCreation(request, work)), work);
+  // If other SMB shares exist without a gateway, the owner has disabled it, and a new user must not bring them back.
+  const isFirst = !sharesOf(cluster.document.view().services).some((one) => one.smb && one.name !== name);
+  const enabled = { smb: isFirst || specOf(cluster, smbKind) !== null, nfs: false };
+  await runCreation(existing ?? (await checkCreation(request, work)), work, enabled);
   const account = accountEntry.get(cluster.document.view().services, user);
   if (account !== undefined) accountEntry.put(cluster.document, { ...account, home: name });
   return name;

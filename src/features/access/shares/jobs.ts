@@ -31,7 +31,7 @@ import { endPolicy, prepareSchedules, setDefaultPolicy } from "../../storage/sna
 import { createExport } from "../nfs/nfs.ts";
 import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";
-import { addPendingUser, discardPendingUser } from "../users/pending-user.ts";
+import { addPendingUser } from "../users/pending-user.ts";
 import {
   checkFailover,
   checkServable,
@@ -52,7 +52,7 @@ const mdsTimeoutMs = 180_000;
 /** If a member dies before its removal of a share has reached the other members, clients go on using that share. */
 const confirmationLifetimeMs = 15 * 60_000;
 
-const shareCreation = shareSettings.extend({
+export const shareCreation = shareSettings.extend({
   /** Absent when a backup is restored, because its settings belong to the files. */
   checksKeptFiles: z.boolean().optional(),
   confirmsFailover: z.boolean().optional(),
@@ -61,26 +61,14 @@ const shareCreation = shareSettings.extend({
   newUser: z.string().optional(),
 });
 
-/** Every step does nothing if its result exists, so the job can run again from the start. */
-export const createShareJob = defineJob({
-  kind: "share.create",
-  request: shareCreation,
-  needs: "ceph",
-  run: async (request, work) => {
-    try {
-      return await runCreation(request, work);
-    } catch (error) {
-      // A daemon that stops needs the pending user when it resumes the job.
-      if (request.newUser !== undefined && !work.signal.aborted)
-        await discardPendingUser(request.newUser, work).catch(() => undefined);
-      throw error;
-    }
-  },
-});
-
+/**
+ * Every step does nothing if its result exists, so a job can run again from the start.
+ * @param enabled the protocols whose gateways are enabled if they are missing
+ */
 export async function runCreation(
   request: Shape<typeof shareCreation>,
   work: CephWork,
+  enabled: Enabled = request,
 ): Promise<ShareChange> {
   const { cluster, ceph, report, signal } = work;
   const settings = shareSettings.parse(request);
@@ -112,7 +100,7 @@ export async function runCreation(
   // The steps above may have taken minutes.
   const existing = refuseConflicts(settings, cluster);
   const createdAt = existing?.createdAt ?? new Date().toISOString();
-  return publish(share.parse({ ...settings, path, createdAt }), settings, work);
+  return publish(share.parse({ ...settings, path, createdAt }), enabled, work);
 }
 
 /** Throws if the share conflicts with another share or an export. Returns the share if an earlier run has stored it. */

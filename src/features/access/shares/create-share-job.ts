@@ -1,0 +1,22 @@
+import { defineJob } from "../../../node/define-job.ts";
+import { discardPendingUser } from "../users/pending-user.ts";
+import { createHomesJob } from "./home-folders.ts";
+import { runCreation, shareCreation } from "./jobs.ts";
+
+/** Creates a share, and optionally its first user with that user's home folder. */
+export const createShareJob = defineJob({
+  kind: "share.create",
+  request: shareCreation,
+  needs: "ceph",
+  run: async (request, work) => {
+    const { newUser } = request;
+    if (newUser === undefined) return runCreation(request, work);
+    const created = await runCreation(request, work).catch(async (error: unknown) => {
+      // A daemon that stops needs the pending user when it resumes the job.
+      if (!work.signal.aborted) await discardPendingUser(newUser, work).catch(() => undefined);
+      throw error;
+    });
+    await createHomesJob.run(work.daemon, { users: [newUser] }, work);
+    return created;
+  },
+});
