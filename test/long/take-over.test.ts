@@ -28,7 +28,8 @@ function takeOverTests(commit: ReleasedCommit): void {
     useVersion(commit);
     lab = await Lab.up("take-over", { nodes: 1, ceph: "16" });
     cluster = new LabCluster(lab);
-    await old("cluster bootstrap");
+    // b3edead answers before it has found Ceph's programs, and refuses to bootstrap until then.
+    await lab.waitFor("the bootstrap", () => old("cluster bootstrap"), minutes(3));
     await old("disk add loop,1G,3");
   });
   afterAll(async () => {
