@@ -65,6 +65,10 @@ labSuite("the page on development", () => {
     const leftOut = (text: string): Typed => {
       if (text.startsWith(lab("fault ")) || text.startsWith(lab("power-cut ")))
         return { left: "needs a lab with faulty disks: lab-faulty-disks.test.ts" };
+      if (text.startsWith("npm run release "))
+        return {
+          left: "builds packages, and creates signing keys; test/package publishes and promotes releases",
+        };
       return clientObstacle !== undefined && text.includes(lab("client")) ? { left: clientObstacle } : {};
     };
     const faults = await typeLines(
