@@ -61,7 +61,10 @@ labSuite("a new cluster on a shared network", () => {
   it("serves the dashboard and Prometheus on the public address only, unless Ceph's option says otherwise", async () => {
     const listeners = (port: number): Promise<string> => sh(`ss -Hltn 'sport = :${port}' | awk '{print $4}'`);
     await cluster.run("n1", "enable", "prometheus");
-    expect(await listeners(9283)).toBe(`${address}:9283\n`);
+    // Ceph's exporter closes its port for a moment whenever the manager's configuration changes.
+    expect(await lab.waitFor("the exporter", async () => (await listeners(9283)) || false, minutes(1))).toBe(
+      `${address}:9283\n`,
+    );
     await cluster.ceph("n1", "config", "set", "mgr", "mgr/prometheus/server_addr", "0.0.0.0");
     await cluster.run("n1", "enable", "dashboard");
     expect(await listeners(8443)).toBe(`${address}:8443\n`);
