@@ -19,6 +19,12 @@ export interface NodeDisksDeps {
   readonly log: Logger;
 }
 
+/**
+ * A disk that is busy or spinning up becomes usable without any event, so it is scanned again after each of these
+ * delays. The repeats then end, because the disk may be dead or in permanent use, and a scan wakes all unused disks.
+ */
+const rescanDelaysMs = [2_000, 10_000, 30_000];
+
 /** Caches the list of this node's disks, and updates it when a disk is plugged in or removed. */
 export class NodeDisks {
   readonly #deps: NodeDisksDeps;
@@ -27,6 +33,9 @@ export class NodeDisks {
   readonly #sharedScan = coalesceCalls(() => this.#readDisks());
   #scanning: Promise<void> | null = null;
   #seen = false;
+  #rescan: NodeJS.Timeout | undefined;
+  /** The number of repeated scans since the last scan that had another cause. */
+  #rescans = 0;
   /** Why the last scan failed; null if it succeeded. */
   #failure: { readonly error: unknown } | null = null;
 
@@ -58,10 +67,12 @@ export class NodeDisks {
   async stop(): Promise<void> {
     this.#watch.stop();
     await this.#scanning;
+    clearTimeout(this.#rescan);
   }
 
   /** Scans the disks. Resolves when a scan that began after this call has ended. */
   async refresh(): Promise<void> {
+    this.#rescans = 0;
     this.#scanning = this.#sharedScan();
     await this.#scanning;
   }
@@ -73,9 +84,21 @@ export class NodeDisks {
     return this.#disks;
   }
 
+  #rescanLater(): void {
+    const delayMs = rescanDelaysMs[this.#rescans];
+    if (delayMs === undefined) return;
+    this.#rescan = setTimeout(() => {
+      this.#rescans += 1;
+      this.#scanning = this.#sharedScan();
+    }, delayMs).unref();
+  }
+
   async #readDisks(): Promise<void> {
+    clearTimeout(this.#rescan);
     try {
-      const disks = (await surveyDisks(await this.#deps.owners())).map(toInventoryDisk);
+      const surveyed = await surveyDisks(await this.#deps.owners());
+      if (surveyed.some(({ isTemporary }) => isTemporary)) this.#rescanLater();
+      const disks = surveyed.map(toInventoryDisk);
       const before = this.#disks;
       this.#disks = disks;
       this.#failure = null;

@@ -120,6 +120,29 @@ labSuite("the disks of two hosts", () => {
     reader.close();
   });
 
+  it("that were busy for a moment become available on the other host, without a request to their own", async () => {
+    const [path = ""] = await lab.disk("n2", "700M");
+    const hold = `import os, signal
+os.open("${path}", os.O_RDONLY | os.O_EXCL)
+open("/dev/held", "w")
+signal.pause()`;
+    const isListed = (kind: "RemoteDisks" | "UnavailableDisks") => async () =>
+      (await list("n1"))[kind].some((one) => one.Location === "n2" && one.Path === path);
+    await lab.waitFor("the new disk", isListed("RemoteDisks"), minutes(1));
+    // Creating the file in /dev causes a scan. Ending the process causes none.
+    const holder = await lab.run("n2", [
+      "sh",
+      "-c",
+      'python3 -c "$1" >/dev/null 2>&1 </dev/null & echo $!',
+      "sh",
+      hold,
+    ]);
+    await lab.waitFor("the disk to be busy", isListed("UnavailableDisks"), minutes(1));
+    await lab.run("n2", ["sh", "-c", `kill ${holder.trim()}`]);
+    await lab.waitFor("the disk to be available again", isListed("RemoteDisks"), minutes(1));
+    await lab.run("n2", ["rm", path, "/dev/held"]);
+  });
+
   it("with content are listed with what they hold, and refused", async () => {
     const [ext4 = "", table = "", small = ""] = [
       ...(await lab.disk("n2", "800M", 2)),
