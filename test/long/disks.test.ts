@@ -204,8 +204,10 @@ signal.pause()`;
   });
 
   it("that match get partitions on the disks that carry them; a dry run writes nothing, a second run makes nothing", async () => {
-    const osds = await lab.disk("n1", "1100M", 3);
-    const carriers = await lab.disk("n1", "1500M", 2);
+    // The plan orders disks by name, and another lab may free a lower loop device at any time.
+    const { compare } = new Intl.Collator("en", { numeric: true });
+    const osds = (await lab.disk("n1", "1100M", 3)).toSorted(compare);
+    const carriers = (await lab.disk("n1", "1500M", 2)).toSorted(compare);
     const words = [
       ...["disk", "add", "--osd-match", "and(eq(@type,loop),eq(@size,1100MiB))"],
       ...["--db-match", "ge(@size,1400MiB)", "--db-size", "512MiB"],
