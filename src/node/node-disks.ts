@@ -34,7 +34,7 @@ export class NodeDisks {
   #scanning: Promise<void> | null = null;
   #seen = false;
   #rescan: NodeJS.Timeout | undefined;
-  /** The number of repeated scans since the last scan that had another cause. */
+  /** The number of delays in `rescanDelaysMs` that have been used. Each call of `refresh` resets it. */
   #rescans = 0;
   /** Why the last scan failed; null if it succeeded. */
   #failure: { readonly error: unknown } | null = null;

@@ -153,7 +153,7 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
   for (const user of [...change.add_users, ...change.add_read_only_users])
     requireUserOrGroup(call.cluster, user);
   for (const user of change.remove_users) {
-    // A misspelt name would otherwise look as if the user had lost access.
+    // Reject an unknown name. Otherwise a typing error would report success, and the intended user would keep access.
     if (![...before.users, ...before.readOnlyUsers].includes(user)) requireUserOrGroup(call.cluster, user);
     refuseAccessByGroup(user, settings, change, call.cluster);
   }

@@ -70,7 +70,7 @@ async function createHome({ name: user, passwordSetAt }: Account, work: CephWork
   work.remember({ user, passwordSetAt, share: name });
   const request = createShareRequest.parse({ name, users: [user], recycle_seconds: defaultRecycleSeconds });
   const existing = findShare(cluster.document.view().services, name);
-  // If other SMB shares exist without a gateway, the owner has disabled it, and a new user must not bring them back.
+  // If SMB shares exist but no SMB gateway does, the owner has disabled the gateway. Adding a user must not enable it.
   const isFirst = !sharesOf(cluster.document.view().services).some((one) => one.smb && one.name !== name);
   const enabled = { smb: isFirst || specOf(cluster, smbKind) !== null, nfs: false };
   await runCreation(existing ?? (await checkCreation(request, work)), work, enabled);

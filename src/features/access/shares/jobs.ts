@@ -63,7 +63,7 @@ export const shareCreation = shareSettings.extend({
 
 /**
  * Every step does nothing if its result exists, so a job can run again from the start.
- * @param enabled the protocols whose gateways are enabled if they are missing
+ * @param enabled the protocols for which this function enables a gateway if the cluster has none
  */
 export async function runCreation(
   request: Shape<typeof shareCreation>,

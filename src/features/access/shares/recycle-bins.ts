@@ -17,7 +17,7 @@ const expiriesPerLifetime = 10;
 /** After a longer interruption, the owner may have changed their mind. */
 const confirmationLifetimeMs = 15 * 60_000;
 
-/** `before` is in seconds since 1970. Files that have entered the bin since then are kept. */
+/** `expire` and `empty` delete the files that entered the bin before the time `before`, in seconds since 1970. */
 type BinTask =
   | { readonly action: "measure" }
   | { readonly action: "expire" | "empty"; readonly before: number };
