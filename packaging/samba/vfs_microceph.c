@@ -10,12 +10,18 @@
 #define INTERFACE_FUNCTIONS 97
 #define AT_FDCWD (-100)
 #define AT_SYMLINK_NOFOLLOW 0x100
+#define ENOENT 2
 #define ENOMEM 12
+#define EEXIST 17
+#define NAME_MAX 255
+#define S_ISDIR(mode) (((mode) & 0170000) == 0040000)
 #define SEEK_END 2
 /* The cache of libcephfs holds 16,384 files, so reading ahead in a much larger directory would gain nothing. */
 #define MOST_ENTRIES_READ_AHEAD 12000
 /* The default size of the RADOS objects of a file, which MicroCeph Mesh never changes. */
 #define OBJECT_BYTES (4 * 1024 * 1024)
+/* The same name is in src/features/storage/share-volumes/bin-defaults.ts. */
+#define RECYCLE_BIN "MicroCeph Recycle Bin"
 #define NULL ((void *)0)
 #define errno (*__errno_location())
 
@@ -39,6 +45,13 @@ struct smb_filename {
 	long st[];
 };
 
+/* The first fields of a struct stat_ex. */
+struct stat_ex_start {
+	unsigned long device;
+	unsigned long inode;
+	unsigned mode;
+};
+
 /* The fields that follow st in a struct smb_filename. */
 struct smb_filename_end {
 	unsigned long twrp;
@@ -54,6 +67,9 @@ struct vfs_aio_state {
 int *__errno_location(void);
 void *memcpy(void *to, const void *from, size_t size);
 int strcmp(const char *one, const char *other);
+int strncmp(const char *one, const char *other, size_t size);
+size_t strlen(const char *text);
+int snprintf(char *text, size_t size, const char *format, ...);
 size_t talloc_get_size(const void *pointer);
 int _talloc_free(void *pointer, const char *location);
 struct tevent_req *_tevent_req_create(void *parent, void *state, size_t size, const char *type, const char *location);
@@ -95,6 +111,15 @@ static struct smb_filename_end *end_of(struct smb_filename *name)
 	return (struct smb_filename_end *)((char *)name + talloc_get_size(name)) - 1;
 }
 
+/* Frees a name without changing errno, and returns the given result. */
+static int release(const struct smb_filename *name, int result)
+{
+	int error = errno;
+	_talloc_free((void *)name, __func__);
+	errno = error;
+	return result;
+}
+
 /*
  * ceph_new fails if the directory is the working directory, for which it has no handle. The module fruit turns every
  * stat into such a call.
@@ -111,12 +136,9 @@ static int stat_at(struct vfs_handle *handle, const struct files_struct *directo
 		return -1;
 	}
 	int result = (flags & AT_SYMLINK_NOFOLLOW ? smb_vfs_call_lstat : smb_vfs_call_stat)(handle->next, copy);
-	int error = errno;
 	if (result == 0)
 		memcpy(status, copy->st, (char *)end_of(copy) - (char *)copy->st);
-	_talloc_free(copy, __func__);
-	errno = error;
-	return result;
+	return release(copy, result);
 }
 
 /* The same fault keeps shadow_copy2 from reading a symbolic link in a snapshot. */
@@ -127,11 +149,7 @@ static int read_link_at(struct vfs_handle *handle, const struct files_struct *di
 	if (fsp_get_pathref_fd(directory) != AT_FDCWD || synthetic_pathref(NULL, directory, ".", NULL, NULL, 0, 0, &opened))
 		return smb_vfs_call_readlinkat(handle->next, directory, name, target, size);
 
-	int result = smb_vfs_call_readlinkat(handle->next, end_of(opened)->fsp, name, target, size);
-	int error = errno;
-	_talloc_free(opened, __func__);
-	errno = error;
-	return result;
+	return release(opened, smb_vfs_call_readlinkat(handle->next, end_of(opened)->fsp, name, target, size));
 }
 
 /*
@@ -156,32 +174,83 @@ static int open_parent(struct files_struct **directory, const struct smb_filenam
 
 static int close_parent(struct smb_filename *opened, const struct smb_filename *name, int result)
 {
-	int error = errno;
-	if (opened != NULL) {
-		_talloc_free((void *)name, __func__);
-		_talloc_free(opened, __func__);
-	}
-	errno = error;
-	return result;
+	return opened == NULL ? result : release(opened, release(name, result));
 }
 
+/* Whether the module recycle is moving a file to this path. That module deletes the file if any step fails. */
+static int is_recycling(const struct files_struct *directory, const struct smb_filename *path)
+{
+	size_t length = strlen(RECYCLE_BIN);
+	return fsp_get_pathref_fd(directory) == AT_FDCWD && strncmp(path->base_name, RECYCLE_BIN, length) == 0 &&
+	       (path->base_name[length] == '/' || path->base_name[length] == '\0');
+}
+
+/* Moves a file to the first unused name "Copy #N of NAME". A long NAME loses its start, so the extension is kept. */
+static int rename_to_copy(struct vfs_handle *handle, struct files_struct *old_directory,
+			  const struct smb_filename *old_name, struct files_struct *directory)
+{
+	static const long no_flags = 0;
+	char text[NAME_MAX + 1];
+	struct smb_filename *copy = cp_smb_filename(NULL, old_name);
+	if (copy == NULL) {
+		errno = ENOMEM;
+		return -1;
+	}
+	copy->base_name = text;
+	int number = 0;
+	do {
+		size_t prefix = snprintf(text, sizeof(text), "Copy #%d of ", ++number);
+		const char *rest = old_name->base_name;
+		/* The second condition skips the remaining bytes of a UTF-8 character. */
+		while (prefix + strlen(rest) > NAME_MAX || (*rest & 0xc0) == 0x80)
+			rest++;
+		memcpy(text + prefix, rest, strlen(rest) + 1);
+	} while (smb_vfs_call_fstatat(handle->next, directory, copy, copy->st, AT_SYMLINK_NOFOLLOW) == 0);
+	int result = -1;
+	if (errno == ENOENT)
+		result = smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, copy, &no_flags);
+	return release(copy, result);
+}
+
+static int is_directory(struct vfs_handle *handle, struct files_struct *directory, const struct smb_filename *name)
+{
+	struct stat_ex_start status = {0};
+	struct smb_filename *copy = cp_smb_filename(NULL, name);
+	if (copy != NULL && smb_vfs_call_fstatat(handle->next, directory, name, copy->st, AT_SYMLINK_NOFOLLOW) == 0)
+		memcpy(&status, copy->st, sizeof(status));
+	return release(copy, S_ISDIR(status.mode));
+}
+
+/* In the recycle bin, another connection may just have created the directory, or a deleted file may have its name. */
 static int make_directory_at(struct vfs_handle *handle, struct files_struct *directory,
 			     const struct smb_filename *name, unsigned mode)
 {
 	struct smb_filename *opened;
+	int recycles = is_recycling(directory, name);
 	if (open_parent(&directory, &name, &opened) != 0)
 		return -1;
-	return close_parent(opened, name, smb_vfs_call_mkdirat(handle->next, directory, name, mode));
+	int result = smb_vfs_call_mkdirat(handle->next, directory, name, mode);
+	if (result != 0 && errno == EEXIST && recycles) {
+		if (is_directory(handle, directory, name))
+			result = 0;
+		else if (rename_to_copy(handle, directory, name, directory) == 0)
+			result = smb_vfs_call_mkdirat(handle->next, directory, name, mode);
+	}
+	return close_parent(opened, name, result);
 }
 
+/* In the recycle bin, a directory may have the file's name, or the name may be too long for the prefix of a copy. */
 static int rename_at(struct vfs_handle *handle, struct files_struct *old_directory, const struct smb_filename *old_name,
 		     struct files_struct *directory, const struct smb_filename *name, const void *how)
 {
 	struct smb_filename *opened;
+	int recycles = is_recycling(directory, name);
 	if (open_parent(&directory, &name, &opened) != 0)
 		return -1;
-	return close_parent(opened, name,
-			    smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, name, how));
+	int result = smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, name, how);
+	if (result != 0 && recycles)
+		result = rename_to_copy(handle, old_directory, old_name, directory);
+	return close_parent(opened, name, result);
 }
 
 /*

@@ -373,6 +373,32 @@ rootSuite("a household that moves in", "mounts", () => {
       expect(await smb.read("alice", "alice", `${bin}/a/b/Copy #1 of note`)).toBe("second");
     });
 
+    it("catches a file although the bin has a folder with its name, or a file with its folder's name", async () => {
+      const discard = async (path: string, text: string): Promise<void> => {
+        await smb.write("alice", "alice", path, text);
+        await smb.run("alice", "alice", `rm ${path}`);
+      };
+      await discard("draft", "first");
+      await smb.run("alice", "alice", "mkdir draft");
+      await discard("draft/chapter", "second");
+      await smb.run("alice", "alice", "rmdir draft");
+      await discard("draft", "third");
+      expect(await smb.read("alice", "alice", `${bin}/draft/chapter`)).toBe("second");
+      expect(await smb.read("alice", "alice", `${bin}/Copy #1 of draft`)).toBe("first");
+      expect(await smb.read("alice", "alice", `${bin}/Copy #2 of draft`)).toBe("third");
+    });
+
+    it("catches every version of a file whose name is too long for the prefix of a copy", async () => {
+      const name = (characters: number): string => `${"語".repeat(characters)}.text`;
+      for (const text of ["first", "second", "third"]) {
+        await smb.write("alice", "alice", name(82), text);
+        await smb.run("alice", "alice", `rm ${name(82)}`);
+      }
+      expect(await smb.read("alice", "alice", `${bin}/${name(82)}`)).toBe("first");
+      expect(await smb.read("alice", "alice", `${bin}/Copy #1 of ${name(79)}`)).toBe("second");
+      expect(await smb.read("alice", "alice", `${bin}/Copy #2 of ${name(79)}`)).toBe("third");
+    });
+
     it("shows its size, and is emptied only after a confirmation", async () => {
       await microceph("share set alice --recycle-bin 90s");
       await expect
@@ -387,7 +413,7 @@ rootSuite("a household that moves in", "mounts", () => {
       "keeps the files and folders that arrive after the cutoff (%s)",
       async (action) => {
         const program = resolve(import.meta.dirname, "../lab/support/late_arrivals.py");
-        expect(await host.sh(`python3 -B ${program} ${action}`)).toBe("late returned\n");
+        expect(await host.sh(`python3 -B ${program} ${action}`)).toBe("changed late returned\n");
       },
     );
 

@@ -26,18 +26,25 @@ def create(path):
     client.close(client.open(top + path, "w", 0o644))
 
 
-for folder in (b"/early", b"/returned"):
+for folder in (b"/early", b"/returned", b"/changed"):
     client.mkdirs(top + folder, 0o755)
     create(folder + b"/file")
 run_on_bin(client, {"bin": name, "action": "expire", "before": 0})
-client.rename(top + b"/returned", b"/restored")
+client.rename(top + b"/changed", b"/used")
 # The bin goes by the files' times, so the time itself has to pass.
+time.sleep(1)
+run_on_bin(client, {"bin": name, "action": "expire", "before": 0})
+client.rename(top + b"/returned", b"/restored")
 time.sleep(TOLERANCE_SECONDS + 1)
 cutoff = time.time()
 time.sleep(1)
 client.rename(b"/restored", top + b"/returned")
+client.rename(b"/used", top + b"/changed")
+if action == "expire":
+    create(b"/changed/.DS_Store")
 create(b"/late")
 run_on_bin(client, {"bin": name, "action": action, "before": cutoff})
 client.lstat(top + b"/returned/file")
+client.lstat(top + b"/changed/file")
 print(b" ".join(sorted(names_in(client, top))).decode())
 client.shutdown()

@@ -6,37 +6,59 @@ import os
 import stat
 import time
 from contextlib import suppress
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 import admin_mount
 import cephfs
 from share_files import child, names_in, status_of
 
+# On each directory in the bin: the inode of its parent, when it was first seen there, and when it was last seen there.
 ARRIVAL = "trusted.microceph.recycled"
+# On the bin itself: when the last complete expiry began.
+LAST_EXPIRY = "trusted.microceph.expired"
 # Writing the record changes the directory too, and the times are cut to whole seconds.
 TOLERANCE_SECONDS = 2
 
 
-def arrival_of(client: Any, directory: bytes, parent: int, is_emptied: bool) -> float:
+class Sweep(NamedTuple):
+    """One pass over the bin, which deletes what has arrived before a time."""
+
+    before: float
+    is_emptied: bool
+    last_expiry: int
+
+
+def read_record(client: Any, path: bytes, name: str, length: int) -> list[int]:
+    """Returns the numbers in an attribute, and zero for each number that is missing."""
+    numbers = []
+    with suppress(cephfs.NoData):
+        numbers = [int(word) for word in client.lgetxattr(path, name).split()]
+    return (numbers + [0] * length)[:length]
+
+
+def write_record(client: Any, path: bytes, name: str, *numbers: int) -> None:
+    with suppress(cephfs.NoSpace):
+        client.lsetxattr(path, name, " ".join(map(str, numbers)).encode(), 0)
+
+
+def arrival_of(client: Any, directory: bytes, parent: int, sweep: Sweep) -> float:
     """When a directory was first seen at this place. If a user moves it into the bin, its files keep their times."""
     status = client.lstat(directory)
-    place, recorded = None, 0
-    with suppress(cephfs.NoData):
-        place, recorded = map(int, client.lgetxattr(directory, ARRIVAL).split())
-    # A move sets only the change time. It reveals a directory that has left the bin and returned with its old record.
+    place, arrived, seen = read_record(client, directory, ARRIVAL, 3)
+    # A directory can leave the bin and return with its old record. A move sets only the change time, but a later
+    # change of the directory's entries hides that. The directory has also been away if the last expiry missed it.
     changed: float = status.st_ctime.timestamp()
-    was_moved = changed > max(recorded, status.st_mtime.timestamp()) + TOLERANCE_SECONDS
-    if is_emptied:
+    was_moved = changed > max(seen, status.st_mtime.timestamp()) + TOLERANCE_SECONDS
+    if sweep.is_emptied:
         return changed if was_moved else 0
-    if place == parent and not was_moved:
-        return recorded
     now = int(time.time())
-    with suppress(cephfs.NoSpace):
-        client.lsetxattr(directory, ARRIVAL, f"{parent} {now}".encode(), 0)
-    return now
+    if place != parent or was_moved or seen < sweep.last_expiry:
+        arrived = now
+    write_record(client, directory, ARRIVAL, parent, arrived, now)
+    return arrived
 
 
-def expire(client: Any, directory: bytes, before: float, is_emptied: bool, arrived: float = 0) -> int:
+def expire(client: Any, directory: bytes, sweep: Sweep, arrived: float = 0) -> int:
     """Deletes what has entered a directory before a time, and returns the size of the rest.
 
     The move into the bin has set a file's change time. Clients may restore or delete files meanwhile.
@@ -48,11 +70,11 @@ def expire(client: Any, directory: bytes, before: float, is_emptied: bool, arriv
         with suppress(cephfs.ObjectNotFound, cephfs.ObjectNotEmpty):
             status = client.lstat(path)
             if stat.S_ISDIR(status.st_mode):
-                since = max(arrived, arrival_of(client, path, number, is_emptied))
-                remaining += expire(client, path, before, is_emptied, since)
-                if since < before and (is_emptied or status.st_mtime.timestamp() < before):
+                since = max(arrived, arrival_of(client, path, number, sweep))
+                remaining += expire(client, path, sweep, since)
+                if since < sweep.before and (sweep.is_emptied or status.st_mtime.timestamp() < sweep.before):
                     client.rmdir(path)
-            elif max(arrived, status.st_ctime.timestamp()) < before:
+            elif max(arrived, status.st_ctime.timestamp()) < sweep.before:
                 client.unlink(path)
             else:
                 remaining += status.st_size
@@ -67,7 +89,13 @@ def run_on_bin(client: Any, request: dict[str, Any]) -> str:
         return "0"
     if request["action"] == "measure":
         return client.getxattr(path, "ceph.dir.rbytes").decode()
-    return str(expire(client, path, request["before"], request["action"] == "empty"))
+    began = int(time.time())
+    [last_expiry] = read_record(client, path, LAST_EXPIRY, 1)
+    sweep = Sweep(request["before"], request["action"] == "empty", last_expiry)
+    remaining = expire(client, path, sweep)
+    if not sweep.is_emptied:
+        write_record(client, path, LAST_EXPIRY, began)
+    return str(remaining)
 
 
 def main() -> NoReturn:
