@@ -506,4 +506,14 @@ rootSuite("a household that moves in", "mounts", () => {
     await expect.poll(settings, { timeout: 90_000, interval: 2000 }).toEqual(before);
     expect(await smb.try("carol", "common", "ls", "a new password")).toContain("diary.txt");
   });
+
+  it("does not open a restored share to a later user with the name of its former user", async () => {
+    await microceph("user remove dave");
+    await addUser(lab, "n1", "dave");
+    await microceph("share remove dave --delete-files --yes-i-really-mean-it");
+    expect(await microceph("backup restore share:dave")).toContain("`microceph share set dave --user dave`");
+    expect(await smb.try("dave", "dave", "ls")).toMatch(/ACCESS_DENIED|BAD_NETWORK_NAME/);
+    await microceph("share set dave --user dave");
+    expect(await smb.read("dave", "dave", "note")).toBe("mine");
+  });
 });

@@ -132,7 +132,13 @@ export async function setPassword(
 export function putAccount(cluster: UserDeps["cluster"], name: string, groups?: readonly string[]): UserRow {
   const accounts = accountsIn(cluster);
   const before = accounts.find((one) => one.name === name);
-  const changed = { ...before, name, uid: uidFor(name, accounts), passwordSetAt: new Date().toISOString() };
+  const now = new Date().toISOString();
+  const changed = {
+    ...(before ?? { createdAt: now }),
+    name,
+    uid: uidFor(name, accounts),
+    passwordSetAt: now,
+  };
   const stored = withGroups(changed, groups ?? before?.groups ?? []);
   accountEntry.put(cluster.document, stored);
   return rowOf(stored);

@@ -27,6 +27,7 @@ import { snapshotStore } from "../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
 import { withFileSizes } from "./checksums.ts";
 import { guardAgainstDeletedPools } from "./deleted-pools.ts";
+import { type BackedUpUsers, laterUsers, withoutGrantsTo } from "./later-users.ts";
 import type { BackupSource, Saved, Saving } from "./make-backup.ts";
 import { trackingPartialCopy } from "./partial-copies.ts";
 import { recordedId } from "./restore-damage.ts";
@@ -159,6 +160,7 @@ export async function restoreFileSystem(
 export async function restoreShare(
   definition: DefinitionOf<"share">,
   restoring: Restoring,
+  users: BackedUpUsers,
 ): Promise<Outcome> {
   const { work, newName, resumed, remember, announce } = restoring;
   const name = shareName.parse(newName ?? definition.settings.name);
@@ -179,24 +181,26 @@ export async function restoreShare(
   if (directory === null && (isServed || newName !== undefined))
     return { skipped: `the share ${name} already has files`, exists: true };
   if (!isServed) {
-    refuseOtherShare(work.cluster, settings);
-    await checkServable(settings, settings, work).catch((error: unknown) => {
+    const accounts = accountsOf(services());
+    const { settings: served, notes } = withoutGrantsTo(
+      laterUsers(restoring.entry.at, accounts, users),
+      settings,
+    );
+    refuseOtherShare(work.cluster, served);
+    await checkServable(served, served, work).catch((error: unknown) => {
       if (!(error instanceof MicrocephError)) throw error;
       const text = `the files are restored, but the share cannot be served: ${error.message}`;
       throw new MicrocephError(error.code, text, { cause: error });
     });
-    const accounts = accountsOf(services()).map((one) => one.name);
-    // This replaces any announcement about the directory's permissions, which no client has used yet.
-    announce(
-      `share:${name}`,
-      shareAccessText(
-        settings,
-        accounts,
-        reaching().map((one) => one.name),
-      ),
+    const access = shareAccessText(
+      served,
+      accounts.map((one) => one.name),
+      reaching().map((one) => one.name),
     );
+    // This replaces any announcement about the directory's permissions, which no client has used yet.
+    announce(`share:${name}`, [access, ...notes].join(" "));
     remember({ createsShare: true });
-    await createShareJob.run(work.daemon, settings, work);
+    await createShareJob.run(work.daemon, served, work);
   }
   if (directory === null)
     return {

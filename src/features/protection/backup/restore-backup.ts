@@ -4,7 +4,7 @@ import { formatBytes } from "../../../ids/byte-size.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { ensureGateway, restoreBucket, restoreObject } from "./bucket-sources.ts";
-import { type Catalog, type Entry, type S3UserRecord, withCurrentIds } from "./catalog.ts";
+import { type Catalog, type Entry, withCurrentIds } from "./catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "./contract.ts";
 import { restoreFileSystem, restoreShare } from "./file-sources.ts";
 import { containerOf, partialPrefix, restoreImage } from "./image-sources.ts";
@@ -69,9 +69,9 @@ export async function restoreBackup(
     store();
     work.daemon.log.info({ source, access: text }, "a restore grants access");
   };
-  const lostUsers = host === ownHost ? [] : catalog.s3Users;
+  const isOwn = host === ownHost;
   // The jobs of other features run as parts of this one, without its memory and its progress.
-  const data = stepsOf({ catalog, lostUsers, snapshots }, selection, repository, {
+  const data = stepsOf({ catalog, isOwn, snapshots }, selection, repository, {
     ...work,
     memory: null,
     remember() {},
@@ -80,7 +80,7 @@ export async function restoreBackup(
   const backup = {
     id,
     catalog: withCurrentIds(catalog, snapshots),
-    isOwn: host === ownHost,
+    isOwn,
     repository,
     secrets,
   };
@@ -189,12 +189,12 @@ export function failureText(failures: readonly SourceFailure[]): string {
 function stepsOf(
   {
     catalog,
-    lostUsers,
+    isOwn,
     snapshots,
   }: {
     readonly catalog: Catalog;
     readonly snapshots: readonly Snapshot[];
-    readonly lostUsers: readonly S3UserRecord[];
+    readonly isOwn: boolean;
   },
   selection: RestoreSelection,
   repository: Repository,
@@ -226,7 +226,7 @@ function stepsOf(
             );
           },
         },
-        lostUsers,
+        { catalog, isOwn },
         shares,
       ),
   });
@@ -266,13 +266,15 @@ function copyNameOf(entry: Entry, catalog: Catalog): string {
 
 async function restoreSource(
   restoring: Restoring,
-  lostUsers: readonly S3UserRecord[],
+  { catalog, isOwn }: { readonly catalog: Catalog; readonly isOwn: boolean },
   shares: readonly ShareSettings[],
 ): Promise<Outcome> {
   const { definition, source, at } = restoring.entry;
+  const lostUsers = isOwn ? [] : catalog.s3Users;
   switch (definition.kind) {
     case "share": {
-      const outcome = await restoreShare(definition, restoring);
+      const accounts = catalog.users.map(({ account }) => account);
+      const outcome = await restoreShare(definition, restoring, { accounts, isOwn });
       if ("to" in outcome && outcome.to === source) {
         const repositoryId = await restoring.repository.id();
         recordRestoredShare(restoring.work.cluster, definition.settings.name, { repositoryId, at });
