@@ -18,7 +18,7 @@ import {
 import type { Layout, SourceFailure } from "./contract.ts";
 import { timeLeftEstimator } from "./estimate.ts";
 import type { Message, Repository } from "./repository.ts";
-import { asFullTarget, concernsTarget } from "./restic-errors.ts";
+import { asFullTarget, concernsTarget, hasCrashed } from "./restic-errors.ts";
 import { catalogsOf, isInterim, numberOf, type Snapshot, tags } from "./retention.ts";
 import { incompleteCopies, unreadableText, withLastBackups } from "./unreadable-files.ts";
 
@@ -123,6 +123,8 @@ const interimIntervalMs = 600_000;
 const largeSourceBytes = 10 * 1024 ** 3;
 /** Each stage lists the files of all earlier stages again, so the next stage is twice as large after a shorter one. */
 const shortStageMs = 3 * 3_600_000;
+/** A source fails if restic crashes this often in a row. */
+const mostAttempts = 5;
 
 interface StoredCatalog {
   readonly snapshot: Snapshot;
@@ -319,7 +321,9 @@ class BackupRun {
       };
       const request = { parent: (last ?? good)?.snapshot, stage, run: this.#progress.run, show };
       const startedAt = now();
-      const { addedBytes, stageEnd, isRepetition, ...stored } = await saveSource(one, request, this.#work);
+      const { addedBytes, stageEnd, isRepetition, ...stored } = await repeatingAfterCrashes(() =>
+        saveSource(one, request, this.#work),
+      );
       await confirm();
       this.#snapshots.push({ id: stored.snapshot, time: now(), host, tags: [tags.run(this.#progress.run)] });
       this.#progress = { ...this.#progress, addedBytes: this.#progress.addedBytes + addedBytes };
@@ -407,6 +411,20 @@ class BackupRun {
     snapshots.push({ id, time: work.now(), host, tags: marks });
     if (this.#pending.length > 0) work.onInterim(catalog);
     return { id, catalog };
+  }
+}
+
+/**
+ * After a read error in the middle of a file, restic 0.19 does not wait for the upload of that file's first chunks. If
+ * the snapshot is finished before that upload, restic crashes. This is a race, so another attempt usually succeeds.
+ */
+async function repeatingAfterCrashes<T>(save: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await save();
+    } catch (error) {
+      if (!hasCrashed(error) || attempt === mostAttempts) throw error;
+    }
   }
 }
 

@@ -18,6 +18,7 @@ import {
   findingOf,
   isDeniedOverHttp,
   isFinalRefusal,
+  isPanic,
   resticFailure,
   withoutRetry,
 } from "./restic-errors.ts";
@@ -276,7 +277,7 @@ export class Repository {
         (finding === "interrupted" && options.stopsWhenInterrupted === true);
       if (refused.signal.aborted) return;
       if (isFinal) complaints.clear();
-      if (complaints.size < keptComplaints) complaints.add(last);
+      if (complaints.size < keptComplaints || isPanic(last)) complaints.add(last);
       if (isFinal) refused.abort();
     };
     try {

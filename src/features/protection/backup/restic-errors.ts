@@ -138,6 +138,15 @@ export function findingOf(complaint: string, localDirectory: string): Finding | 
   return finding === "missing" && complaint.includes(localDirectory) ? "interrupted" : finding;
 }
 
+/** Whether a complaint is the first line that the Go runtime prints when restic crashes. */
+export function isPanic(complaint: string): boolean {
+  return complaint.startsWith("panic: ");
+}
+
+export function hasCrashed(error: unknown): boolean {
+  return isMicrocephError(error) && error.data.hasCrashed === true;
+}
+
 export function exitCodeOf(error: unknown): unknown {
   return isMicrocephError(error) ? error.data.exitCode : undefined;
 }
@@ -198,6 +207,11 @@ export function resticFailure(
   const isFull = own.some((text) => full.test(text));
   if (!isFull && own.some((text) => unreachable.test(text)))
     return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `cannot use ${url}: ${reason}`, options);
+  const panic = own.find(isPanic);
+  if (!isFull && panic !== undefined)
+    return new MicrocephError("PROGRAM_FAILED", `restic has crashed: ${panic}`, {
+      data: { exitCode, hasCrashed: true },
+    });
   return new MicrocephError("PROGRAM_FAILED", reason, { data: { exitCode, isFull } });
 }
 

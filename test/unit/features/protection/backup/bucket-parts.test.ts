@@ -41,6 +41,8 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
   let access: Record<string, Json>;
   let base: string;
   let reads: string[];
+  /** The number of backups in which a stand-in for restic crashes, because the real crash is a race. */
+  let crashes: number;
   let onRead: FakeS3["intercept"];
 
   function use<T>(
@@ -63,7 +65,7 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
     wrongSnapshot?: string,
   ): Promise<Catalog> {
     reads = [];
-    const save = bucketSaver({
+    const saveBucket = bucketSaver({
       layout: "parts",
       hasReader: false,
       access: async (withReader) => ({
@@ -71,6 +73,8 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
         ...(withReader && { reader: { ...access, access_key: "reader" } }),
       }),
     });
+    const restic = ["sh", "-c", "{ seq 20; echo 'panic: runtime error'; echo 'goroutine 1'; } >&2; exit 2"];
+    const save: typeof saveBucket = (saving) => saveBucket(crashes-- > 0 ? { ...saving, restic } : saving);
     const sources = [{ source: "bucket:docs", definition, layout: "parts", save } as const];
     const work = (repository: Repository) =>
       makeBackup({
@@ -126,6 +130,7 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
 
   beforeEach(async () => {
     base = await mkdtemp(join(tmpdir(), "bucket-parts-"));
+    crashes = 0;
     s3 = new FakeS3();
     access = await s3.start();
     onRead = () => false;
@@ -187,10 +192,17 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
     expect(reads).toHaveLength(40);
   });
 
-  // restic 0.19 sometimes crashes after these read errors. The backup of the bucket then fails with an error.
-  it("reads a denied and a replaced object again, and lists an object that stays unreadable", {
-    retry: 3,
-  }, async () => {
+  it("runs restic again after a crash, but not forever", async () => {
+    crashes = 6;
+    expect((await backUp()).failures).toEqual([
+      { source: "bucket:docs", error: "restic has crashed: panic: runtime error" },
+    ]);
+    expect(crashes).toBe(1);
+    expect(await backUp()).toMatchObject({ failures: [], entries: [{ source: "bucket:docs" }] });
+    expect(reads).toHaveLength(s3.objects.size);
+  });
+
+  it("reads a denied and a replaced object again, and lists an object that stays unreadable", async () => {
     s3.objects.set("large", randomBytes(17 * mib));
     let isReplaced = false;
     onRead = (key, { headers }, response) => {
