@@ -322,8 +322,8 @@ labSuite("what is refused or interrupted", () => {
       expectRefusal(await cli("cluster", "bootstrap"), "ALREADY_INITIALIZED", 4, "second bootstrap");
 
       const [full = "", mounted = ""] = await lab.disk("n1", "1G", 2);
-      await lab.run("n1", ["mkfs.ext4", "-q", full]);
-      await lab.run("n1", ["mkfs.ext4", "-q", mounted]);
+      await lab.mkfs("n1", full);
+      await lab.mkfs("n1", mounted);
       await lab.run("n1", ["mount", mounted, "/mnt"]);
       const contents = () => lab.run("n1", ["sh", "-c", `head -c 64M ${full} | sha256sum`]);
       const before = await contents();

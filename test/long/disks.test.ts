@@ -148,7 +148,7 @@ signal.pause()`;
       ...(await lab.disk("n2", "800M", 2)),
       ...(await lab.disk("n2", "100M")),
     ];
-    await lab.run("n2", ["mkfs.ext4", "-q", ext4]);
+    await lab.mkfs("n2", ext4);
     await lab.run("n2", ["sh", "-c", `echo 'label: gpt' | sfdisk -q --no-reread ${table}`]);
     const why = (await list("n2")).UnavailableDisks;
     const of = (path: string) => why.find(({ Path }) => Path === path);
@@ -315,7 +315,7 @@ signal.pause()`;
 
   it("of one call, twelve, are all added; of those with content none", async () => {
     const disks = await lab.disk("n1", "1G", 12);
-    await lab.run("n1", ["mkfs.ext4", "-q", disks[5] ?? ""]);
+    await lab.mkfs("n1", disks[5] ?? "");
     const result = await cluster.cli("n2", "disk", "add", ...disks, "--target", "n1");
     expect(result.exitCode, result.stderr).toBe(4);
     expect(result.stdout.match(/Success/g), result.stderr).toHaveLength(11);

@@ -100,7 +100,7 @@ labSuite("a cluster of three: the page on disks", () => {
       "microceph disk add --wipe /dev/sdb": {
         as: async () => {
           const path = await disk("n1");
-          await lab.run("n1", ["mkfs.ext4", "-q", path]);
+          await lab.mkfs("n1", path);
           return `microceph disk add --wipe ${path}`;
         },
       },

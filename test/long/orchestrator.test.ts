@@ -74,7 +74,7 @@ for (const release of ["20", "18"] as const) {
 
     it("zaps a disk that nothing uses, and gives it the number of a replaced OSD", async () => {
       const [disk = ""] = await lab.disk("n1", "2G");
-      await lab.run("n1", ["mkfs.ext4", "-q", disk]);
+      await lab.mkfs("n1", disk);
       await ceph(`orch device zap n1 ${disk} --force`);
       expect(await refusal("orch osd rm 2 --replace --force")).toContain("still holds data");
       await ceph("osd out 2");

@@ -87,6 +87,12 @@ export class Lab {
     return verbs.addDisks(this.hosts, name, size, count);
   }
 
+  /** Creates an ext4 file system. The daemon's scan opens a new disk exclusively for a moment, so mkfs may find it busy. */
+  async mkfs(name: string, disk: string): Promise<void> {
+    const attempt = () => this.run(name, ["mkfs.ext4", "-q", disk]);
+    await this.waitFor(`a file system on ${disk}`, attempt, { deadlineMs: 10_000 });
+  }
+
   kill(name: string, target: verbs.KillTarget): Promise<number> {
     return verbs.killNode(this.hosts, name, target);
   }
