@@ -30,6 +30,11 @@ rootSuite("a household that moves in", "mounts", () => {
 
   const microceph = (line: string): Promise<string> => host.sh(`microceph ${line}`);
   const refusal = (line: string): Promise<string> => host.refusal(`microceph ${line}`);
+  const add = (user: string, options = ""): Promise<string> =>
+    lab.run("n1", ["sh", "-c", `microceph user add ${user} ${options}`], {
+      ...minutes(3),
+      input: passwordOf(user),
+    });
   const checksums = (directory: string): Promise<string> =>
     host.sh(`cd '${directory}'; sha256sum video.bin sparse.img`);
   const nfs = (share: string, file: string, uid = 0): string =>
@@ -294,12 +299,6 @@ rootSuite("a household that moves in", "mounts", () => {
   });
 
   describe("groups and home folders", () => {
-    const add = (user: string, options = ""): Promise<string> =>
-      lab.run("n1", ["sh", "-c", `microceph user add ${user} ${options}`], {
-        ...minutes(3),
-        input: passwordOf(user),
-      });
-
     it("gives a new person a private folder and their group's shares in one step", async () => {
       await microceph("user set alice --group family");
       expect(await refusal("share create common --user @famly")).toContain("there is no group famly");
@@ -499,8 +498,10 @@ rootSuite("a household that moves in", "mounts", () => {
       (await microceph("share show media")).replace(/^(Used|Directory).*|, and holds.*/gm, ""),
     ];
     const before = await settings();
-    await host.sh(`microceph backup target add usb /mnt/usb/backup; microceph backup run
-      microceph user remove carol; microceph share remove media --delete-files --yes-i-really-mean-it
+    await microceph("backup target add usb /mnt/usb/backup");
+    await host.useCheapKey("/mnt/usb/backup");
+    await microceph("backup run");
+    await host.sh(`microceph user remove carol; microceph share remove media --delete-files --yes-i-really-mean-it
       microceph backup restore media`);
     expect(await microceph("backup restore user:carol")).toContain("microceph share set carol --user carol");
     await expect.poll(settings, { timeout: 90_000, interval: 2000 }).toEqual(before);
@@ -509,7 +510,7 @@ rootSuite("a household that moves in", "mounts", () => {
 
   it("does not open a restored share to a later user with the name of its former user", async () => {
     await microceph("user remove dave");
-    await addUser(lab, "n1", "dave");
+    await add("dave");
     await microceph("share remove dave --delete-files --yes-i-really-mean-it");
     expect(await microceph("backup restore share:dave")).toContain("`microceph share set dave --user dave`");
     expect(await smb.try("dave", "dave", "ls")).toMatch(/ACCESS_DENIED|BAD_NETWORK_NAME/);
