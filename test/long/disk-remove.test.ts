@@ -149,10 +149,19 @@ labSuite("OSDs that are taken out", () => {
       const [other = ""] = await lab.disk(host, "1G");
       await cluster.run("n3", "disk", "replace", `osd.${osd}`, other);
       expect(await weight(osd)).toBe(before.weight);
-      expect(await uuidOf(osd)).not.toBe(before.uuid);
+      const uuid = await uuidOf(osd);
+      expect(uuid).not.toBe(before.uuid);
+      const repeated = await cluster.run("n3", "disk", "replace", `osd.${osd}`, other, "--wipe");
+      expect(repeated).toContain("has already been replaced");
+      expect(await uuidOf(osd)).toBe(uuid);
       const now = (await osdsOf(host)).find((one) => one.osd === osd);
       expect(now?.path).toBe(other);
       expect((await list(host)).AvailableDisks.map(({ Path }) => Path)).toContain(disk?.path);
+      await cluster.healthy("n1");
+      if (disk === stopped) continue;
+      await cluster.run("n3", "disk", "stop", String(osd));
+      await cluster.run("n3", "disk", "replace", `osd.${osd}`, other);
+      expect(await uuidOf(osd)).not.toBe(uuid);
       await cluster.healthy("n1");
     }
     expect(await written()).toBe("what must not be lost");

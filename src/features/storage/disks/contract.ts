@@ -216,7 +216,7 @@ export const diskEndpoints = {
   },
   replaceDisk: {
     summary:
-      "Move an OSD to another disk of this node, keeping its ID and weight. The job's result is {osd, path}",
+      "Move an OSD to another disk of this node, keeping its ID and weight. The job's result is {osd, path, uuid}. If the request repeats a finished replacement whose OSD is running, the result is {osd, path, unchanged: true}",
     params: osdParams,
     body: replaceDiskRequest,
   },

@@ -24,6 +24,7 @@ import { addDisksJob } from "./disk-jobs.ts";
 import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
 import { DrainProgress } from "./drain-progress.ts";
 import { forgetTraits, inheritedFields, storedTraits, storeTraits, traitsOf } from "./inherited-parts.ts";
+import { isAlreadyReplaced, replacementKind } from "./repeated-replacement.ts";
 import {
   checkNewDisk,
   type DiskReplacementRequest,
@@ -82,12 +83,15 @@ export async function replaceInTurn(parts: ReplacementParts, tools: JobTools): P
  * whole, and the new one takes its number and its weight, so the CRUSH map stays as it is and data is copied once.
  */
 export const replaceDiskJob = defineJob({
-  kind: "disk.replace",
+  kind: replacementKind,
   request: replacementRequest,
   needs: "member",
-  run: async (asked, tools) => {
+  run: async (asked, tools): Promise<Json> => {
     const { daemon } = tools;
     const call = { deadlineMs: callMs, signal: tools.signal };
+    const replaced = { osd: asked.osd, path: asked.disk };
+    if (tools.memory === null && (await isAlreadyReplaced(daemon, asked, call)))
+      return { ...replaced, unchanged: true };
     const parts: ReplacementParts = {
       check: () => check(runtimeOf(daemon), asked, tools.signal),
       ...leavingParts(asked.osd, tools),
@@ -114,14 +118,16 @@ export const replaceDiskJob = defineJob({
       throw new MicrocephError(
         "PROGRAM_FAILED",
         `osd.${asked.osd} keeps its ID and is waiting for a replacement disk: ${why}`,
-        { data: { osd: asked.osd, path: asked.disk } },
+        { data: replaced },
       );
     }
     await forgetTraits(commandsOf(runtimeOf(daemon)), asked.osd, call);
     // `status` makes the same offer, so a failure to compute it must not fail the finished replacement.
     const offer = await growthOffer(commandsOf(runtimeOf(daemon)), asked, call).catch(() => []);
     const notes = [...(warnings ?? []), ...offer];
-    return { osd: asked.osd, path: asked.disk, ...(notes.length > 0 && { warnings: notes }) };
+    const osds = await listLocalOsds(runtimeOf(daemon).deps.cephNode.deps);
+    const uuid = osds.find(({ osd }) => osd === asked.osd)?.uuid ?? null;
+    return { ...replaced, uuid, ...(notes.length > 0 && { warnings: notes }) };
   },
 });
 

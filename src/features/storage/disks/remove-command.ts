@@ -117,12 +117,15 @@ export const removeCommands = [
       };
       if (options.dryRun) return printPlan(session, await client.planDiskReplacement(request), "replaced");
       const { result } = await session.finish(await client.replaceDisk(request), client);
-      const { warnings = [] } = (result ?? {}) as { readonly warnings?: string[] };
+      const { warnings = [], unchanged } = (result ?? {}) as {
+        readonly warnings?: string[];
+        readonly unchanged?: true;
+      };
       if (warnings.length > 0) session.tell(warnings, warningLines);
-      await session.print(
-        { osd, path },
-        () =>
-          `Replaced the disk of osd.${osd} with ${path}; Ceph is copying the OSD's data to the new disk\n`,
+      await session.print({ osd, path, ...(unchanged && { unchanged }) }, () =>
+        unchanged
+          ? `The disk of osd.${osd} has already been replaced with ${path}, so nothing was changed. To erase and fill that disk again, first run: microceph disk stop ${osd}\n`
+          : `Replaced the disk of osd.${osd} with ${path}; Ceph is copying the OSD's data to the new disk\n`,
       );
     }),
 ];
