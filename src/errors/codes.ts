@@ -110,7 +110,7 @@ export const errorCodes = {
     exit: 3,
     meaning: "This node is not a member of a cluster yet.",
     remedy:
-      "Three new machines on one network form a cluster automatically; `microceph waitready` waits until they have done so. `microceph mesh status` shows what this node is waiting for. With one or two machines, run `microceph cluster bootstrap`.",
+      "Three new machines on one network form a cluster automatically; `microceph waitready` waits until they have done so. `microceph mesh status` shows what this node is waiting for, such as your approval on a member of an existing cluster. To create a new cluster with only one or two machines, run `microceph cluster bootstrap`.",
   },
   NOT_READY: {
     http: 503,

@@ -82,7 +82,7 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
   const offer = offers.find(({ former, host }) => former.id === id || host.id === id);
   if (offer === undefined) {
     throw new MicrocephError("NOT_FOUND", `the cluster does not recognise ${node} as a reinstalled host`, {
-      hint: "If another member is taking the host back, wait until that has finished. Otherwise the host must be admitted and have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
+      hint: "If `microceph mesh status` lists the host as pending, approve it first. If another member is taking the host back, wait until that has finished. Otherwise the host must have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
     });
   }
   if (offer.missing.length > 0 && !consent) {
