@@ -11,6 +11,9 @@ export interface Content {
   readonly text: string;
 }
 
+/** The label of the ext4 file system that the daemon creates on a backup disk. */
+export const backupLabel = "microceph-backup";
+
 interface Magic {
   readonly what: string;
   /** The default is `other`. */
@@ -31,6 +34,12 @@ const magics: readonly Magic[] = [
   { what: "an LVM physical volume", kind: "volume-member", sample: 512, at: 0, bytes: "LABELONE" },
   { what: "a GPT partition table", kind: "partition-table", sample: 512, at: 0, bytes: "EFI PART" },
   { what: "an xfs file system", sample: 0, at: 0, bytes: "XFSB" },
+  {
+    what: "a file system for backups, which may be the only copy of a cluster's data",
+    sample: 1024,
+    at: 120,
+    bytes: backupLabel,
+  },
   { what: "an ext2, ext3 or ext4 file system", sample: 1024, at: 56, bytes: "\x53\xef" },
   { what: "a btrfs file system", sample: 65_536, at: 64, bytes: "_BHRfS_M" },
   { what: "a member of a RAID array", kind: "volume-member", sample: 4096, at: 0, bytes: "\xfc\x4e\x2b\xa9" },

@@ -1,15 +1,13 @@
 import type { InventoryDisk } from "../../../api/contract/disks.ts";
 import { findDevice } from "../../../ceph/disks/device-guard.ts";
 import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventory.ts";
+import { backupLabel } from "../../../ceph/disks/signature.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import type { BackupDisk } from "./contract.ts";
 import { contentsOf, type DiskContents } from "./disk-contents.ts";
 import { fileSystemIn, mountedDisks, unmountUnusedDisks } from "./disk-mounts.ts";
 import { targetsIn } from "./stored-targets.ts";
-
-/** The label of the file systems that the daemon creates. */
-export const backupLabel = "microceph-backup";
 
 /** Whether the daemon has mounted the disk, or one of its partitions, as a backup disk. */
 async function isMountedForBackups(disk: BlockDevice, devices: readonly BlockDevice[]): Promise<boolean> {
