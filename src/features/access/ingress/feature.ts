@@ -1,4 +1,5 @@
 import type { Feature } from "../../../node/feature.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
 import { placedReport } from "../../../node/services/placed-report.ts";
 import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
@@ -7,6 +8,7 @@ import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
+import { savedVirtualIp } from "./saved-address.ts";
 import { ownConnections } from "./tickles.ts";
 
 /** The virtual IP in front of the gateways. */
@@ -14,6 +16,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
   endpoints: ingressEndpoints,
   services: [ingressKind],
   reconcilers: ingressReconcilers,
+  savedSettings: (saved, node) => savedVirtualIp(saved.services, runtimeOf(node).document.view().services),
   handlers: {
     ingress: (_, { cluster }) => placedReport(cluster, ingressKind),
     suggestVirtualIp: (_, { cluster, signal }) => suggestVirtualIp(cluster, signal),
