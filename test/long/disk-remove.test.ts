@@ -151,15 +151,23 @@ labSuite("OSDs that are taken out", () => {
       expect(await weight(osd)).toBe(before.weight);
       const uuid = await uuidOf(osd);
       expect(uuid).not.toBe(before.uuid);
-      const repeated = await cluster.run("n3", "disk", "replace", `osd.${osd}`, other, "--wipe");
-      expect(repeated).toContain("has already been replaced");
+      await lab.run(host, ["ln", "-s", other, "/dev/alias"]);
+      for (const words of [[other, "--wipe"], ["/dev/alias"], [other, "--dry-run"]]) {
+        const repeated = await cluster.run("n3", "disk", "replace", `osd.${osd}`, ...words);
+        expect(repeated, words.join(" ")).toContain("has already been replaced");
+      }
       expect(await uuidOf(osd)).toBe(uuid);
       const now = (await osdsOf(host)).find((one) => one.osd === osd);
       expect(now?.path).toBe(other);
       expect((await list(host)).AvailableDisks.map(({ Path }) => Path)).toContain(disk?.path);
       await cluster.healthy("n1");
       if (disk === stopped) continue;
+      await lab.run("n1", ["sh", "-ec", `ceph osd add-noup ${osd}; ceph osd down ${osd}`], minutes(1));
+      expect((await cluster.cli("n3", "disk", "replace", `osd.${osd}`, other)).stderr).toContain(
+        "DISK_IN_USE",
+      );
       await cluster.run("n3", "disk", "stop", String(osd));
+      await lab.run("n1", ["ceph", "osd", "rm-noup", String(osd)], minutes(1));
       await cluster.run("n3", "disk", "replace", `osd.${osd}`, other);
       expect(await uuidOf(osd)).not.toBe(uuid);
       await cluster.healthy("n1");

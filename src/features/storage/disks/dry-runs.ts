@@ -11,6 +11,7 @@ import { entryOf, leaverOf } from "./disk-removal.ts";
 import { checkLeaving } from "./disk-replacement.ts";
 import { traitsOf } from "./inherited-parts.ts";
 import { planSpare } from "./removal-check.ts";
+import { isAlreadyReplaced } from "./repeated-replacement.ts";
 import { checkNewDisk, predictReplacement, replacementOf } from "./replacement-check.ts";
 import { spareConsent } from "./spare-consent.ts";
 
@@ -51,13 +52,21 @@ export const planDiskRemoval: Handler<"planDiskRemoval"> = async (request, { clu
 };
 
 /** `disk replace --dry-run`. Throws NOT_FOUND, and the errors of a disk that cannot be used. */
-export const planDiskReplacement: Handler<"planDiskReplacement"> = async (request, { cluster, signal }) => {
+export const planDiskReplacement: Handler<"planDiskReplacement"> = async (
+  request,
+  { cluster, daemon, signal },
+) => {
   const replacement = replacementOf(request);
   const { osd, bypass } = replacement;
   const call = { deadlineMs: callMs, signal };
   const entry = await entryOf(commandsOf(cluster), osd, call);
   const newDisk = await checkNewDisk(cluster, replacement, await traitsOf(cluster, entry, call));
   const { snapshot, verdict } = await predictReplacement(cluster, replacement, newDisk, call);
+  const outlook = outlookOf(verdict.forecast, verdict.losses);
+  if (await isAlreadyReplaced(daemon, replacement, call)) {
+    const warning = `the disk of osd.${osd} has already been replaced with ${replacement.disk}, so the command would change nothing`;
+    return { osd, outlook, warnings: [warning], refused: null };
+  }
   const warnings = [
     ...(bypass ? lossWarnings(snapshot, osd) : []),
     ...verdict.exposedPools.map(
@@ -67,7 +76,7 @@ export const planDiskReplacement: Handler<"planDiskReplacement"> = async (reques
   const refused =
     shownRefusal(verdict.refusal) ??
     (await refusalOf(() => checkLeaving(commandsOf(cluster), entry, bypass, call)));
-  return { osd, outlook: outlookOf(verdict.forecast, verdict.losses), warnings, refused };
+  return { osd, outlook, warnings, refused };
 };
 
 /** What is lost if an OSD is destroyed now, without moving its data. */

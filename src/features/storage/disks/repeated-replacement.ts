@@ -1,45 +1,61 @@
 // `disk replace` accepts the OSD's present disk, so repeating a finished command would erase the new OSD again.
 import { z } from "zod";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
+import { type LocalOsd, listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import { keyPath } from "../../../ceph/daemons/osd-encryption.ts";
-import { statDisk } from "../../../ceph/disks/disks.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { entryOf } from "./disk-removal.ts";
-import { traitsOf } from "./inherited-parts.ts";
-import { type DiskReplacementRequest, replacementRequest } from "./replacement-check.ts";
+import type { ReplacementOptions } from "./inherited-parts.ts";
+import type { DiskReplacementRequest } from "./replacement-check.ts";
 
 export const replacementKind = "disk.replace";
 
-const finishedJob = z.object({
-  kind: z.literal(replacementKind),
-  request: replacementRequest,
-  /** The UUID of the OSD that the job has created. */
-  result: z.object({ uuid: z.string() }),
-});
-/** The other fields of a request only give consent, and do not affect the new OSD. */
-const comparedFields = ["osd", "disk", "encrypt", "withoutEncryption", "withoutDb"] as const;
+/** The result has the UUID of the OSD that the job has created. */
+const finishedJob = z.object({ kind: z.literal(replacementKind), result: z.object({ uuid: z.string() }) });
 
-/** Whether an earlier job of this node has fulfilled the same request, and its OSD still works on that disk. */
+/** Whether creating the OSD again with these options would change its encryption or the place of its DB and WAL. */
+export function changesLayout(
+  { encrypted, unencrypted, wal, db }: Pick<LocalOsd, "encrypted" | "unencrypted" | "wal" | "db">,
+  { encrypt, withoutEncryption, withoutDb }: Omit<ReplacementOptions, "osd">,
+): boolean {
+  if (withoutDb && (wal ?? db) !== null) return true;
+  return encrypted ? withoutEncryption || unencrypted !== undefined : encrypt;
+}
+
+/**
+ * Whether an earlier replacement has created the OSD on this disk, as the request describes it. An OSD that has been
+ * stopped may be created again. Throws DISK_IN_USE if the OSD is merely down, as it is after a reboot.
+ */
 export async function isAlreadyReplaced(
   daemon: NodeContext,
   request: DiskReplacementRequest,
   call: CallOptions,
 ): Promise<boolean> {
-  const created = daemon.jobs
-    .list()
-    .flatMap((job) => finishedJob.safeParse(job).data ?? [])
-    .filter((job) => comparedFields.every((field) => job.request[field] === request[field]))
-    .map(({ result }) => result.uuid);
-  if (created.length === 0) return false;
+  const { osd, disk } = request;
   const cluster = runtimeOf(daemon);
+  const { deps } = cluster.deps.cephNode;
+  const created = daemon.jobs.list().map((job) => finishedJob.safeParse(job).data?.result.uuid);
+  const local = (await listLocalOsds(deps)).find((one) => one.osd === osd && created.includes(one.uuid));
+  if (local === undefined || local.stopped || changesLayout(local, request)) return false;
+  const owner = await deps.guard.ownerOf(disk).catch((error: unknown) => {
+    // The check of the new disk reports this with better advice.
+    if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+  });
+  if (owner !== `osd.${osd}`) return false;
   const ceph = commandsOf(cluster);
-  const entry = await entryOf(ceph, request.osd, call);
-  if (!entry.up || !created.includes(entry.uuid)) return false;
-  // After a reboot, the same path can name another disk.
-  const { path } = await statDisk(request.disk);
-  if ((await cluster.deps.cephNode.deps.guard.ownerOf(path)) !== `osd.${request.osd}`) return false;
+  const entry = await entryOf(ceph, osd, call);
+  if (entry.destroyed || entry.uuid !== local.uuid) return false;
   // An encrypted OSD whose key is lost runs only until its host restarts.
-  const traits = await traitsOf(cluster, entry, call);
-  return traits?.isEncrypted !== true || (await ceph.secret(keyPath(entry.uuid), call)) !== undefined;
+  if (local.encrypted && (await ceph.secret(keyPath(local.uuid), call)) === undefined) return false;
+  if (entry.up) return true;
+  throw new MicrocephError(
+    "DISK_IN_USE",
+    `the disk of osd.${osd} has already been replaced with ${disk}, but the OSD is down`,
+    {
+      hint: `Run \`microceph status\` to see why. To erase and fill that disk again, first run \`microceph disk stop ${osd}\`.`,
+      data: { osd },
+    },
+  );
 }
