@@ -230,11 +230,12 @@ static int make_directory_at(struct vfs_handle *handle, struct files_struct *dir
 	if (open_parent(&directory, &name, &opened) != 0)
 		return -1;
 	int result = smb_vfs_call_mkdirat(handle->next, directory, name, mode);
-	if (result != 0 && errno == EEXIST && recycles) {
+	for (int attempt = 0; attempt < 3 && recycles && result != 0 && errno == EEXIST; attempt++) {
 		if (is_directory(handle, directory, name))
-			result = 0;
-		else if (rename_to_copy(handle, directory, name, directory) == 0)
-			result = smb_vfs_call_mkdirat(handle->next, directory, name, mode);
+			return close_parent(opened, name, 0);
+		/* This fails harmlessly if another connection has moved the file first. */
+		rename_to_copy(handle, directory, name, directory);
+		result = smb_vfs_call_mkdirat(handle->next, directory, name, mode);
 	}
 	return close_parent(opened, name, result);
 }

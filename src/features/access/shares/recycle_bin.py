@@ -12,9 +12,9 @@ import admin_mount
 import cephfs
 from share_files import child, names_in, status_of
 
-# On each directory in the bin: the inode of its parent, when it was first seen there, and when it was last seen there.
+# On each directory in the bin: the inode of its parent, and when it was first seen there.
 ARRIVAL = "trusted.microceph.recycled"
-# On the bin itself: when the last complete expiry began.
+# On each directory in the bin: when an expiry last saw it. On the bin itself: when the last complete expiry began.
 LAST_EXPIRY = "trusted.microceph.expired"
 # Writing the record changes the directory too, and the times are cut to whole seconds.
 TOLERANCE_SECONDS = 2
@@ -29,11 +29,10 @@ class Sweep(NamedTuple):
 
 
 def read_record(client: Any, path: bytes, name: str, length: int) -> list[int]:
-    """Returns the numbers in an attribute, and zero for each number that is missing."""
-    numbers = []
+    """Returns the numbers in an attribute, or zeros if the attribute is missing."""
     with suppress(cephfs.NoData):
-        numbers = [int(word) for word in client.lgetxattr(path, name).split()]
-    return (numbers + [0] * length)[:length]
+        return [int(word) for word in client.lgetxattr(path, name).split()]
+    return [0] * length
 
 
 def write_record(client: Any, path: bytes, name: str, *numbers: int) -> None:
@@ -44,7 +43,8 @@ def write_record(client: Any, path: bytes, name: str, *numbers: int) -> None:
 def arrival_of(client: Any, directory: bytes, parent: int, sweep: Sweep) -> float:
     """When a directory was first seen at this place. If a user moves it into the bin, its files keep their times."""
     status = client.lstat(directory)
-    place, arrived, seen = read_record(client, directory, ARRIVAL, 3)
+    place, arrived = read_record(client, directory, ARRIVAL, 2)
+    seen = max(arrived, *read_record(client, directory, LAST_EXPIRY, 1))
     # A directory can leave the bin and return with its old record. A move sets only the change time, but a later
     # change of the directory's entries hides that. The directory has also been away if the last expiry missed it.
     changed: float = status.st_ctime.timestamp()
@@ -54,7 +54,8 @@ def arrival_of(client: Any, directory: bytes, parent: int, sweep: Sweep) -> floa
     now = int(time.time())
     if place != parent or was_moved or seen < sweep.last_expiry:
         arrived = now
-    write_record(client, directory, ARRIVAL, parent, arrived, now)
+        write_record(client, directory, ARRIVAL, parent, arrived)
+    write_record(client, directory, LAST_EXPIRY, now)
     return arrived
 
 
