@@ -205,13 +205,13 @@ export function resticFailure(
       return new MicrocephError("BACKUP_INCOMPLETE", `some files could not be read: ${reason}`, options);
   }
   const isFull = own.some((text) => full.test(text));
-  if (!isFull && own.some((text) => unreachable.test(text)))
-    return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `cannot use ${url}: ${reason}`, options);
   const panic = own.find(isPanic);
   if (!isFull && panic !== undefined)
     return new MicrocephError("PROGRAM_FAILED", `restic has crashed: ${panic}`, {
       data: { exitCode, hasCrashed: true },
     });
+  if (!isFull && own.some((text) => unreachable.test(text)))
+    return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `cannot use ${url}: ${reason}`, options);
   return new MicrocephError("PROGRAM_FAILED", reason, { data: { exitCode, isFull } });
 }
 
