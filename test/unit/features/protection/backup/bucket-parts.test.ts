@@ -10,6 +10,7 @@ import type { Catalog, Entry } from "../../../../../src/features/protection/back
 import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
 import { makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
+import { hasCrashed } from "../../../../../src/features/protection/backup/restic-errors.ts";
 import {
   locateEntry,
   recordingLoss,
@@ -74,7 +75,16 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
       }),
     });
     const restic = ["sh", "-c", "{ seq 20; echo 'panic: runtime error'; echo 'goroutine 1'; } >&2; exit 2"];
-    const save: typeof saveBucket = (saving) => saveBucket(crashes-- > 0 ? { ...saving, restic } : saving);
+    const save: typeof saveBucket = async (saving) => {
+      const earlierReads = reads.length;
+      try {
+        return await saveBucket(crashes-- > 0 ? { ...saving, restic } : saving);
+      } catch (error) {
+        // The real restic sometimes crashes after a failed read. It then leaves no snapshot that could save any reads.
+        if (hasCrashed(error)) reads.length = earlierReads;
+        throw error;
+      }
+    };
     const sources = [{ source: "bucket:docs", definition, layout: "parts", save } as const];
     const work = (repository: Repository) =>
       makeBackup({
