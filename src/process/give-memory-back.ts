@@ -1,40 +1,62 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { measureProcessorShare } from "./processor-share.ts";
 
 type Collect = (options: { readonly type: "major"; readonly flavor: "last-resort" }) => void;
 
 let collect: Collect | undefined;
+/** The signal of the call that is in progress. */
+let active: AbortSignal | undefined;
 
-/** In so many collections without a call V8 drops what it compiled of a function: fewer than usual, just for this. */
+/** V8 discards a function's compiled code after this many collections without a call. */
 const oldAge = 2;
 const usualOldAge = 6;
 const collections = oldAge + 1;
-/** Milliseconds between two: what runs all the time is called in between, and kept. */
+/** The pause between two collections. Code that runs all the time is called during the pause, and stays compiled. */
 const pauseMs = 500;
+/**
+ * A collection blocks the thread for up to 0.3 s of processor time on a slow machine. On a busy host, that can take
+ * several seconds, during which the other members close their connections and the leader lease can expire.
+ */
+const minimumShare = 1 / 3;
+const busyPauseMs = 10_000;
 
 /**
- * Collect what is no longer used and give its memory back, with the compiled code of what ran once. V8 does so by
- * itself only when it needs room: after much was done at once it keeps twice of what it will need again. Stops the
- * program for some 100 ms, three times. Ends early when `signal` fires.
+ * Returns unused memory to the operating system, including the compiled code of functions that ran only once. V8 does
+ * so by itself only when it needs space, and retains about twice what it needs after a burst of work. Waits while the
+ * host is busy, and does nothing if an earlier call is still in progress. Ends early when `signal` fires.
  */
-export async function giveMemoryBack(signal: AbortSignal): Promise<void> {
+export async function giveMemoryBack(
+  signal: AbortSignal,
+  processorShare: () => number = measureProcessorShare,
+): Promise<void> {
+  if (active?.aborted === false) return;
+  active = signal;
+  for (let done = 0; done < collections && !signal.aborted; ) {
+    const isBusy = processorShare() < minimumShare;
+    if (!isBusy) {
+      collectGarbage();
+      done += 1;
+    }
+    await delay(isBusy ? busyPauseMs : pauseMs, undefined, { ref: false, signal }).catch(() => undefined);
+  }
+  if (active === signal) active = undefined;
+  trimMalloc();
+}
+
+function collectGarbage(): void {
   if (collect === undefined) {
-    // Node shows it only to who starts it with these options, which would not fit the code cache.
+    // These flags are set here because, on Node's command line, they would invalidate the code cache.
     setFlagsFromString("--expose-gc");
     setFlagsFromString("--flush-baseline-code");
-    // The room for what lives shortly has grown, which made the start cheap: from here on it stays as small as this
-    // leaves it.
+    // A large young generation made the start cheap. From now on, it stays as small as the collection leaves it.
     setFlagsFromString("--semi-space-growth-factor=1");
     collect = runInNewContext("gc") as Collect;
   }
   setFlagsFromString(`--bytecode-old-age=${oldAge}`);
-  for (let done = 0; done < collections && !signal.aborted; done += 1) {
-    collect({ type: "major", flavor: "last-resort" });
-    await delay(pauseMs, undefined, { ref: false, signal }).catch(() => undefined);
-  }
+  collect({ type: "major", flavor: "last-resort" });
   setFlagsFromString(`--bytecode-old-age=${usualOldAge}`);
-  trimMalloc();
 }
 
 /**

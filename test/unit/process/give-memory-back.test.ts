@@ -13,6 +13,7 @@ async function measure<T>(body: string): Promise<T> {
   const script = `import { getHeapSpaceStatistics } from "node:v8";
     const { giveMemoryBack } = await import(process.argv[1]);
     const { signal } = new AbortController();
+    const idle = () => 1;
     // The timers of giveMemoryBack do not keep a process alive.
     const keepAlive = setInterval(() => undefined, 60_000);
     console.log(JSON.stringify(await (async () => { ${body} })()));
@@ -24,7 +25,7 @@ async function measure<T>(body: string): Promise<T> {
 it.concurrent("memory of what is not used any more is given back", async ({ expect }) => {
   const { before, full, after } = await measure<{ before: number; full: number; after: number }>(`
     const used = async () => {
-      await giveMemoryBack(signal);
+      await giveMemoryBack(signal, idle);
       return process.memoryUsage().heapUsed;
     };
     const before = await used();
@@ -47,7 +48,7 @@ it.concurrent("what lives shortly has little room from then on", async ({ expect
       return getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space").space_size;
     };
     const before = sizeAfterAllocations();
-    await giveMemoryBack(signal);
+    await giveMemoryBack(signal, idle);
     return { before, after: sizeAfterAllocations() };`);
   expect(before).toBeGreaterThan(4 * 2 ** 20);
   expect(after).toBeLessThan(4 * 2 ** 20);
@@ -57,11 +58,27 @@ it.concurrent("free blocks between those that malloc still lends are given back"
   const { freed, kept } = await measure<{ freed: number; kept: number }>(`
     const blocks = Array.from({ length: 4000 }, () => Buffer.alloc(16_384, 1));
     const kept = blocks.filter((_, n) => n % 50 === 49);
-    await giveMemoryBack(signal);
+    await giveMemoryBack(signal, idle);
     const full = process.memoryUsage.rss();
     blocks.length = 0;
-    await giveMemoryBack(signal);
+    await giveMemoryBack(signal, idle);
     return { freed: full - process.memoryUsage.rss(), kept: kept.length };`);
   expect(freed).toBeGreaterThan(40e6);
   expect(kept).toBe(80);
+});
+
+it.concurrent("one call waits while the host is busy, and collects afterwards", { timeout: 60_000 }, async ({
+  expect,
+}) => {
+  const result = await measure(`
+    let share = 0.1;
+    const garbage = new WeakRef({});
+    await new Promise(setImmediate);
+    const first = giveMemoryBack(signal, () => share);
+    await giveMemoryBack(signal, idle);
+    const whileBusy = garbage.deref() === undefined;
+    share = 1;
+    await first;
+    return { whileBusy, afterwards: garbage.deref() === undefined };`);
+  expect(result).toEqual({ whileBusy: false, afterwards: true });
 });
