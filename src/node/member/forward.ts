@@ -1,10 +1,12 @@
 import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers, WaitsForEvents } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
+
+type Forwarder = KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">;
 
 /** How long a request waits for a connection to the member, whose daemon may just have restarted. */
 const linkMs = 5_000;
@@ -12,9 +14,32 @@ const linkMs = 5_000;
 /**
  * Forwards an API request to another member. Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED, or the
  * other member's error.
+ *
+ * A connection is closed when either daemon stalls for a few seconds, and is then reopened. A GET request that was
+ * interrupted in this way is sent once more. Other requests are not, because they may have been executed.
  */
 export async function forwardTo(
-  member: KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">,
+  member: Forwarder,
+  peer: PeerId,
+  request: ForwardRequest,
+  context: RequestContext,
+): Promise<ForwardReply> {
+  const mayRepeat = request.method === "GET" && member.mesh.reaches(peer);
+  const end = performance.now() + context.deadlineMs;
+  try {
+    return await send(member, peer, request, context);
+  } catch (error) {
+    const deadlineMs = Math.floor(end - performance.now());
+    if (!mayRepeat || deadlineMs <= 0 || !isMicrocephError(error, "PEER_UNREACHABLE")) throw error;
+    return send(member, peer, request, { ...context, deadlineMs }).catch((second: unknown) => {
+      // The lost connection is the reason why the second attempt had too little time.
+      throw isMicrocephError(second, "DEADLINE_EXCEEDED") ? error : second;
+    });
+  }
+}
+
+async function send(
+  member: Forwarder,
   peer: PeerId,
   request: ForwardRequest,
   { deadlineMs, signal }: RequestContext,
@@ -36,7 +61,7 @@ export async function forwardTo(
  * milliseconds waited.
  */
 async function linked(
-  { mesh, presence, deps }: KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">,
+  { mesh, presence, deps }: Forwarder,
   peer: PeerId,
   { deadlineMs, signal }: RequestContext,
 ): Promise<number> {

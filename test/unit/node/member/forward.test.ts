@@ -48,6 +48,30 @@ describe("a request handed to another member", () => {
     });
   });
 
+  it.each([
+    ["GET", ["PEER_UNREACHABLE"], 2, 200],
+    ["GET", ["PEER_UNREACHABLE", "PEER_UNREACHABLE"], 2, "PEER_UNREACHABLE"],
+    ["GET", ["PEER_UNREACHABLE", "DEADLINE_EXCEEDED"], 2, "PEER_UNREACHABLE"],
+    ["GET", ["NOT_FOUND"], 1, "NOT_FOUND"],
+    ["POST", ["PEER_UNREACHABLE"], 1, "PEER_UNREACHABLE"],
+    ["PUT", ["PEER_UNREACHABLE"], 1, "PEER_UNREACHABLE"],
+    ["DELETE", ["PEER_UNREACHABLE"], 1, "PEER_UNREACHABLE"],
+  ] as const)("with %s and the errors %j is sent %i times", async (method, codes, times, expected) => {
+    let sent = 0;
+    const { deps } = member(null, {
+      request: async () => {
+        const code = codes[sent++];
+        if (code !== undefined) throw new MicrocephError(code, "failed");
+        return { status: 200 };
+      },
+    });
+    const outcome = await forwardTo(deps, peer, { ...request, method }, { deadlineMs: 60_000, signal }).then(
+      ({ status }) => status,
+      ({ code }) => code,
+    );
+    expect([sent, outcome]).toEqual([times, expected]);
+  });
+
   it("waits for one whose daemon has just been started anew", async () => {
     let looks = 0;
     const { deps, given } = member(
