@@ -194,7 +194,8 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     expect(await lab.run("n2", ["rbd", "ls", "images"], minutes(1))).toBe("disk\n");
     await lab.start("n3");
     await cluster.healthy("n1");
-    expect(await disk()).toMatchObject({ state: "running" });
+    // Ceph can be healthy before the state that n3 publishes has reached n1.
+    await expect.poll(disk, { timeout: 60_000, interval: 500 }).toMatchObject({ state: "running" });
     const groups = await cluster.ceph("n1", "osd", "pool", "get", "small", "pg_num");
     expect(groups.trim(), "what was asked for stays").toBe("pg_num: 8");
   });

@@ -13,7 +13,10 @@ export function gate(shared: SharedCluster): void {
       "--pool",
       "data",
     );
-    expect(warnings.filter((warning) => !warning.includes("moving data"))).toEqual([]);
+    expect(
+      warnings.filter((warning) => !warning.includes("moving data")),
+      warnings.join("\n"),
+    ).toEqual([]);
     expect(disks.map(({ node }) => node)).toEqual(["n1", "n2", "n3"]);
     expect(links).toHaveLength(6);
     const figures = [...disks, ...links].flatMap(({ latencyMs, bytesPerSecond }) => [
