@@ -1,7 +1,7 @@
-import type { ClusterDocument } from "../state/document/cluster-document.ts";
+import type { SavedView } from "../state/document/saved-document.ts";
 
 /** What a backup holds of the configuration of another cluster, which this cluster is being rebuilt from. */
-export interface SavedConfiguration extends Pick<ClusterDocument, "settings" | "services"> {
+export interface SavedConfiguration extends SavedView {
   /** The collections of the secret store, by name. The backups of earlier versions lack some. */
   readonly secrets: Readonly<Record<string, unknown>>;
   /** Whether a share of this cluster has been filled from a backup. */

@@ -252,6 +252,7 @@ END
       await newCluster();
       await addUser(lab, "n1", "alice");
       await host.sh(`microceph share create photos
+        microceph mesh admission closed
         microceph snapshot policy set photos --keep 24h,7d,4w,6mo
         microceph alert add hook --webhook http://127.0.0.1:8099/secret-path
         microceph alert add alive --heartbeat http://127.0.0.1:8099/heartbeat
@@ -272,7 +273,7 @@ END
     await host.sh(`cp -a ${repository} ${carried}`);
     await lab.down();
     await newCluster();
-    await host.sh(`cp -a ${carried}/backup /mnt/usb`);
+    await host.sh(`cp -a ${carried}/backup /mnt/usb; microceph mesh admission auto`);
   }, 600_000);
   afterAll(async () => {
     await lab?.down();
@@ -284,6 +285,7 @@ END
     const output = await host.sh(`microceph backup restore cluster --from ${repository}`);
     expect(output).toContain(`restore cluster --from ${repository} --backup ${currentBackup} --yes`);
     expect(output).toMatch(/account anna \(administrator\)/);
+    expect(output).toContain("microceph mesh admission closed");
     expect(output).not.toContain("secret-path");
     expect([await names("account list"), await names("backup target list"), await channels()]).toEqual([
       [],

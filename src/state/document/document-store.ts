@@ -34,7 +34,7 @@ import { type Declarations, KeyRules } from "./key-rules.ts";
 import { type LostEdit, lostEdits, noteLosses } from "./lost-edits.ts";
 import { OwnFacts } from "./own-facts.ts";
 import { Replica } from "./replica.ts";
-import { encodeDocument, readSavedDocument } from "./saved-document.ts";
+import { encodeDocument, readSavedDocument, type SavedView } from "./saved-document.ts";
 import { type DecodedFacts, decodeFacts, type Sign, type Verify } from "./signed-facts.ts";
 import { resolveView, type TimeIndependentView, timeIndependentView } from "./view.ts";
 
@@ -242,8 +242,8 @@ export class DocumentStore {
   }
 
   /** Reads a document that `save` has written on any cluster. Throws BACKUP_REFUSED. */
-  readSaved(bytes: Uint8Array): Pick<ClusterDocument, "settings" | "services"> {
-    return readSavedDocument(bytes, this.#rules);
+  readSaved(bytes: Uint8Array): SavedView {
+    return readSavedDocument(bytes, this.#rules, this.#deps.now());
   }
 
   /** Starts one side of Automerge's sync protocol with one other node. */

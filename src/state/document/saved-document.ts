@@ -3,6 +3,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ClusterId } from "../../ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
+import { type AdmissionMode, resolveAdmission } from "./admission-policy.ts";
 import { type Root, valuesIn } from "./automerge-map.ts";
 import type { ClusterDocument } from "./cluster-document.ts";
 import { DocumentStorage } from "./document-storage.ts";
@@ -44,11 +45,13 @@ export function putDocument(store: LocalStore, cluster: ClusterId, bytes: Uint8A
   );
 }
 
-/** The settings and the features' entries of a saved document. Nothing is stored. Throws BACKUP_REFUSED. */
-export function readSavedDocument(
-  bytes: Uint8Array,
-  rules: KeyRules,
-): Pick<ClusterDocument, "settings" | "services"> {
+export interface SavedView extends Pick<ClusterDocument, "settings" | "services"> {
+  /** The mode that the saved cluster would have now. */
+  readonly admission: AdmissionMode;
+}
+
+/** Reads the configuration in a saved document. Nothing is stored. Throws BACKUP_REFUSED. */
+export function readSavedDocument(bytes: Uint8Array, rules: KeyRules, now: number): SavedView {
   return withDocument(bytes, ({ epoch, observations }, doc) => {
     const stored: EntrySource = { keys: () => Object.keys(doc), values: (key) => valuesIn(doc, key) };
     const versions = new StoredVersions(stored, rules);
@@ -56,13 +59,16 @@ export function readSavedDocument(
     const values = (key: string): readonly unknown[] =>
       observed.get(key) ?? (epoch === firstEpoch ? stored.values(key) : versions.valuesOf(key));
     const keys = [...new Set([...stored.keys(), ...observed.keys()])]
-      .filter((key) => key.startsWith(keyOf.setting("")) || key.startsWith(keyOf.service("")))
+      .filter(
+        (key) =>
+          key === keyOf.admission || key.startsWith(keyOf.setting("")) || key.startsWith(keyOf.service("")),
+      )
       .filter((key) => values(key).length > 0);
     const entries = readEntries({ keys: () => keys, values }, () => {
       throw new TypeError("the facts of a saved document are not read");
     });
     const { settings, services } = timeIndependentView(entries);
-    return { settings, services };
+    return { settings, services, admission: resolveAdmission(entries.admission, now).mode };
   });
 }
 

@@ -13,10 +13,12 @@ import { formatOf } from "../../../node/member/member-format.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { openWindow } from "../../../node/node-reset.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
 import { parsePeer } from "../../../node/static-peers.ts";
 import { withFailedSystemDisks } from "../services/system-disk/watch.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
+import { savedAdmission } from "./saved-admission.ts";
 import { settingsConditions } from "./settings-conditions.ts";
 
 const dayMs = 86_400_000;
@@ -29,6 +31,7 @@ export const feature: Feature<typeof meshEndpoints> = {
     ...settingsConditions(node.settings),
   ],
   decisions: (member) => ({ planners: { admissionPeriod: admissionPeriodPlanner(member) } }),
+  savedSettings: (saved, node) => savedAdmission(saved.admission, admissionOf(runtimeOf(node)).mode),
   handlers: {
     mesh: (_, { daemon }) => withFailedSystemDisks(daemon, meshStatusOf(daemon)),
     approve: ({ nodes, all }, { cluster }) => {

@@ -5,6 +5,7 @@ import { afterAll, describe, expect, it, vi } from "vitest";
 import { newAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
 import { pageSecrets } from "../../../../../src/features/admin/accounts/collection.ts";
 import { savedAccounts } from "../../../../../src/features/admin/accounts/saved-accounts.ts";
+import { savedAdmission } from "../../../../../src/features/cluster/mesh/saved-admission.ts";
 import { savedChannels } from "../../../../../src/features/monitoring/alerts/saved-channels.ts";
 import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
@@ -39,7 +40,14 @@ afterAll(() => nodes.remove());
 const newDocument = () => nodes.add({ entries: [settingsEntry, stateEntry, removedEntry] }).document;
 
 function configuration(parts: Partial<SavedConfiguration>): SavedConfiguration {
-  return { settings: {}, services: {}, secrets: {}, isRestoredShare: () => true, ...parts };
+  return {
+    admission: "auto",
+    settings: {},
+    services: {},
+    secrets: {},
+    isRestoredShare: () => true,
+    ...parts,
+  };
 }
 
 /** By source, null if the setting was restored, and otherwise the reason. */
@@ -64,15 +72,33 @@ function withTargets(...names: string[]) {
 it("reads a saved document before and after its compaction, without removed entries", async () => {
   const document = withTargets("usb", "gone");
   document.setSetting("kept", "yes");
+  document.setAdmission("closed", null);
   for (const isCompacted of [false, true]) {
     if (isCompacted) await document.replica.convert(signal);
     document.setSetting("removed", "yes");
     document.setSetting("removed", null);
     settingsEntry.remove(document, "gone");
     const { settings, services } = document.view();
-    expect(newDocument().readSaved(document.save())).toEqual({ settings, services });
+    expect(newDocument().readSaved(document.save())).toEqual({ settings, services, admission: "closed" });
   }
 });
+
+it.each([
+  ["auto", null, "auto", null],
+  ["auto", "2001-01-01T00:00:00.000Z", "auto", "approve"],
+  ["approve", null, "auto", "approve"],
+  ["closed", null, "auto", "closed"],
+  ["closed", null, "approve", null],
+] as const)(
+  "after admission %s until %s, a cluster with %s is advised %s",
+  (mode, until, present, advised) => {
+    const document = newDocument();
+    document.setAdmission(mode, until);
+    const note = { source: "admission", skipped: expect.stringContaining(`mesh admission ${advised}`) };
+    const { admission } = newDocument().readSaved(document.save());
+    expect(savedAdmission(admission, present)).toEqual(advised === null ? [] : [note]);
+  },
+);
 
 describe("alert channels", () => {
   const id = (digit: number): string => `00000000-0000-4000-8000-00000000000${digit}`;
