@@ -18,7 +18,7 @@ export const account = z.object({
     .lt(userIds.first + userIds.count),
   /** When the password was set (RFC 3339). A gateway reads the hash again when this changes. */
   passwordSetAt: z.iso.datetime(),
-  /** RFC 3339. It tells a user from an earlier one with the same name. Earlier versions did not record it. */
+  /** RFC 3339. It distinguishes a user from an earlier one with the same name. Earlier versions did not record it. */
   createdAt: z.iso.datetime().exactOptional(),
   /** A group has no entry of its own. It exists as long as a user or a share names it. */
   groups: z.array(groupName).min(1).exactOptional(),

@@ -179,7 +179,7 @@ export function restoredText({
     );
   if (skipped.some(wasSkippedAsExisting))
     lines.push(
-      "Existing data is never overwritten. To restore a copy next to the existing data, run `microceph backup restore SOURCE` without --as.",
+      "Existing data is never overwritten. To restore a copy next to the existing data, run `microceph backup restore SOURCE`, which names the copy after the time of the backup.",
     );
   return `${lines.join("\n")}\n`;
 }

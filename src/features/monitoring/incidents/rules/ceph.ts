@@ -248,7 +248,7 @@ export const missingCopies: Rule = (situation, open) => {
         : say`{Ceph|The cluster} is assigning some data to other disks, which delays requests for a few seconds. This is normal after a change of disks or zones.`,
       data: situation.data(),
       automatic: isDegraded ? restoring(health) : null,
-      advice: say`No action is needed while data is moving. Keep all {hosts|nodes} running until the data has moved.`,
+      advice: say`No action is needed. Keep all {hosts|nodes} running until {Ceph|the cluster} has finished.`,
       explains,
     },
   ];
