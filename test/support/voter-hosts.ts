@@ -100,7 +100,7 @@ export class VoterHost {
         handle: this.handle,
         journal: this.journal,
         lostVoters,
-        cephView: { quorum: null, health: null },
+        cephView: { quorum: [], health: null },
         options: {
           identity: { privateKey: { raw: new TextEncoder().encode(this.peer) } },
           settings: { stateDir: this.#stateDir, leaseTtlSeconds: 5 },
