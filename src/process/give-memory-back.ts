@@ -23,9 +23,11 @@ const minimumShare = 1 / 3;
 const busyPauseMs = 10_000;
 
 /**
- * Returns unused memory to the operating system, including the compiled code of functions that ran only once. V8 does
- * so by itself only when it needs space, and retains about twice what it needs after a burst of work. Waits while the
- * host is busy, and does nothing if an earlier call is still in progress. Ends early when `signal` fires.
+ * Returns unused memory to the operating system, including the compiled code of functions that ran only once. Without
+ * this call, V8 collects garbage only when it needs space, and about half of its heap stays unused after heavy work.
+ *
+ * The function waits while the host is busy, and ends early when `signal` fires. It returns at once if an earlier
+ * call is still in progress.
  */
 export async function giveMemoryBack(
   signal: AbortSignal,
@@ -50,7 +52,7 @@ function collectGarbage(): void {
     // These flags are set here because, on Node's command line, they would invalidate the code cache.
     setFlagsFromString("--expose-gc");
     setFlagsFromString("--flush-baseline-code");
-    // A large young generation made the start cheap. From now on, it stays as small as the collection leaves it.
+    // Keep V8's young generation from growing again. A large one is needed only to speed up the daemon's startup.
     setFlagsFromString("--semi-space-growth-factor=1");
     collect = runInNewContext("gc") as Collect;
   }

@@ -50,7 +50,7 @@ export interface SavedView extends Pick<ClusterDocument, "settings" | "services"
   readonly admission: AdmissionMode;
 }
 
-/** Reads the configuration in a saved document. Nothing is stored. Throws BACKUP_REFUSED. */
+/** Reads the configuration in a saved document, without changing this node's state. Throws BACKUP_REFUSED. */
 export function readSavedDocument(bytes: Uint8Array, rules: KeyRules, now: number): SavedView {
   return withDocument(bytes, ({ epoch, observations }, doc) => {
     const stored: EntrySource = { keys: () => Object.keys(doc), values: (key) => valuesIn(doc, key) };

@@ -80,7 +80,7 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
       try {
         return await saveBucket(crashes-- > 0 ? { ...saving, restic } : saving);
       } catch (error) {
-        // The real restic sometimes crashes after a failed read. It then leaves no snapshot that could save any reads.
+        // The real restic sometimes crashes after a failed read. The next attempt must then repeat these reads.
         if (hasCrashed(error)) reads.length = earlierReads;
         throw error;
       }
