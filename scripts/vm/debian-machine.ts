@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { setSessionNice } from "../../src/ceph/daemons/priority.ts";
 import { writeFileAtomic } from "../../src/files/atomic-file.ts";
 import { LabError } from "../lab/lab-error.ts";
 import { isRootless } from "../lab/machine.ts";
@@ -44,6 +45,11 @@ export interface MachineOptions {
 const bootDeadlineMs = 600_000;
 const shutdownDeadlineMs = 600_000;
 const commandDeadlineMs = 300_000;
+/**
+ * A guest on a network must keep up with its peers in real time. By default, Linux would give the whole guest as much
+ * processor time as a single daemon of a lab. This nice value gives it six times as much.
+ */
+const networkedGuestNice = -8;
 
 /**
  * A virtual machine with Debian 13's kernel, systemd and a root disk of its own. All its state is in one directory and
@@ -180,6 +186,7 @@ export class DebianMachine {
       ["-device", `virtio-net-pci,netdev=net,romfile=,mac=${macAddress(network.address)}`],
     ].flat();
     await run("nsenter", [enter, ...qemu, ...card], { deadlineMs: 60_000 });
+    for (const pid of this.#pids()) await setSessionNice(pid, networkedGuestNice);
     const port = await capture("nsenter", [enter, "ip", "link", "set", name, "master", network.bridge, "up"]);
     if (port.exitCode !== 0) {
       await this.powerOff();

@@ -20,7 +20,7 @@ kernelSuite("a kernel client and network encryption", () => {
   async function connect(): Promise<void> {
     const reply = JSON.parse(await cluster.run("n1", "connect", "linux", "laptop", "--format", "json"));
     rbdCommand = `rbd --conf /etc/ceph/laptop-*.conf --name ${reply.entity}`;
-    await client.ok(`sh 2>&1 <<'PASTED'\n${reply.script.join("\n")}\nPASTED`, deadlineMs);
+    await client.ok(`sh 2>&1 <<'PASTED'\n${reply.script.join("\n")}\nPASTED`, minutes(10).deadlineMs);
   }
 
   /** Writes the text to each path on the client. @returns the packets at the member in which it was readable */

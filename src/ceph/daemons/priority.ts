@@ -43,7 +43,7 @@ async function setNice(pid: number, nice: number): Promise<void> {
  * and each supervisor has its own session. The nice values of threads matter only within a session (sched(7), the
  * autogroup feature).
  */
-async function setSessionNice(pid: number, nice: number): Promise<void> {
+export async function setSessionNice(pid: number, nice: number): Promise<void> {
   const fileOf = (process: number | "self"): string => `/proc/${process}/autogroup`;
   try {
     const [ours, theirs] = await Promise.all([readFile(fileOf("self")), readFile(fileOf(pid))]);
