@@ -35,15 +35,18 @@ export async function giveMemoryBack(
 ): Promise<void> {
   if (active?.aborted === false) return;
   active = signal;
-  for (let done = 0; done < collections && !signal.aborted; ) {
-    const isBusy = processorShare() < minimumShare;
-    if (!isBusy) {
-      collectGarbage();
-      done += 1;
+  try {
+    for (let done = 0; done < collections && !signal.aborted; ) {
+      const isBusy = processorShare() < minimumShare;
+      if (!isBusy) {
+        collectGarbage();
+        done += 1;
+      }
+      await delay(isBusy ? busyPauseMs : pauseMs, undefined, { ref: false, signal }).catch(() => undefined);
     }
-    await delay(isBusy ? busyPauseMs : pauseMs, undefined, { ref: false, signal }).catch(() => undefined);
+  } finally {
+    if (active === signal) active = undefined;
   }
-  if (active === signal) active = undefined;
   trimMalloc();
 }
 

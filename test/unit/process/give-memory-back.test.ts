@@ -67,6 +67,15 @@ it.concurrent("free blocks between those that malloc still lends are given back"
   expect(kept).toBe(80);
 });
 
+it.concurrent("a failed call does not block the next one", async ({ expect }) => {
+  const probes = await measure<number>(`
+    await giveMemoryBack(signal, () => { throw new Error("the probe failed"); }).catch(() => undefined);
+    let probes = 0;
+    await giveMemoryBack(signal, () => ++probes);
+    return probes;`);
+  expect(probes).toBeGreaterThan(0);
+});
+
 it.concurrent("one call waits while the host is busy, and collects afterwards", { timeout: 60_000 }, async ({
   expect,
 }) => {
