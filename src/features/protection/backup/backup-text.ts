@@ -53,8 +53,11 @@ export function planText(target: BackupTarget): string {
   const { name, url, node, plan, running } = target;
   const every = (seconds: number | null): string =>
     seconds === null ? "only on request" : `every ${formatDuration(seconds * 1000)}`;
-  const withError = (outcome: BackupTarget["last_backup"]): string =>
-    outcomeText(outcome) + (outcome?.error == null ? "" : `: ${outcome.error}`);
+  const withError = (outcome: BackupTarget["last_backup"]): string => {
+    // The repository can hold earlier backups, such as those of the cluster from which this one was rebuilt.
+    if (outcome === null) return "none since this target was added";
+    return outcomeText(outcome) + (outcome.error === null ? "" : `: ${outcome.error}`);
+  };
   const at = plan.every_seconds === null ? "" : `, starting at ${plan.at} local time`;
   const follow =
     running === null

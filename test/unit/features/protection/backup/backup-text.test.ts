@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { targetTable } from "../../../../../src/features/protection/backup/backup-text.ts";
+import { addedText, targetTable } from "../../../../../src/features/protection/backup/backup-text.ts";
 import type { BackupTarget } from "../../../../../src/features/protection/backup/contract.ts";
 
 const target: BackupTarget = {
@@ -21,6 +21,12 @@ const target: BackupTarget = {
   last_success_at: null,
   last_verify: null,
 };
+
+it("does not claim that an existing repository has never had a backup", () => {
+  expect(addedText({ ...target, created: false })).toContain(
+    "Last backup  none since this target was added\n",
+  );
+});
 
 it("does not show an operation as running while its member is offline", () => {
   const { rows } = targetTable([target, { ...target, node_offline: true }]);
