@@ -109,6 +109,13 @@ describe("why, what next, what happened", () => {
     expect((await run(api, ["jobs", "cancel", ""])).stderr).toContain("the job ID is empty");
     expect((await run(api, "jobs show job")).stdout).toMatch(/^Job {8}job-1\nKind {7}disk\.add\n/);
   });
+
+  test("jobs show says that a disk was refused", async () => {
+    await using api = await runServer();
+    api.operations.jobResult = { report: [{ path: "/dev/vdb", report: "Failure", error: "is mounted" }] };
+    await api.client.addDisks({ path: "/dev/vdb" });
+    expect((await run(api, "jobs show job")).stdout).toContain("\nOutcome    refused: is mounted\n");
+  });
 });
 
 describe("mesh", () => {

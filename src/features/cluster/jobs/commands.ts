@@ -54,6 +54,7 @@ function jobTable(jobs: readonly Job[]): Table {
 }
 
 function jobText({ id, kind, state, createdAt, updatedAt, step, result, error }: Job): string {
+  const refusal = refusalOf({ kind, result });
   const rows = [
     ["Job", id],
     ["Kind", kind],
@@ -61,6 +62,7 @@ function jobText({ id, kind, state, createdAt, updatedAt, step, result, error }:
     ["Started", createdAt],
     ["Last step", `${step} (${updatedAt})`],
     ...(error === null ? [] : [["Error", `${error.message} [${error.code}]`]]),
+    ...(refusal === undefined ? [] : [["Outcome", refusal]]),
     ...(result === null ? [] : [["Result", JSON.stringify(result)]]),
   ];
   return rows.map(([name = "", value]) => line(`${name.padEnd(10)} ${value}`)).join("");
