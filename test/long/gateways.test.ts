@@ -389,6 +389,14 @@ labSuite("S3 gateways", () => {
     await cluster.healthy(holder);
   });
 
+  it("are not advertised at a virtual IP that does not forward S3", async () => {
+    await cluster.run("n1", "enable", "ingress", "--vip", `${vip}/24`, "--service", "dashboard");
+    const printed = await cluster.run("n1", "s3", "user", "key", "alice", "--format", "json");
+    const { endpoints } = JSON.parse(printed) as S3User;
+    expect(endpoints.map((url) => new URL(url).hostname)).not.toContain(vip);
+    expect(await readAt("n1", endpoints[0] ?? "")).toBe(digest(photo));
+  });
+
   it("are named one by one, and go when nobody wants them; users and buckets stay", async () => {
     const stranger = await cluster.cli("n1", "disable", "rgw");
     expect([stranger.exitCode, stranger.stderr]).toEqual([1, expect.stringContaining("--all")]);

@@ -174,6 +174,8 @@ export interface ReportContext<Spec> {
   /** Null if the service was disabled and its daemons are still being removed. */
   readonly spec: Spec | null;
   readonly services: DesiredServices;
+  /** The URL of a gateway that follows the virtual IP, and so answers there directly; null if there is none. */
+  readonly followerUrl: () => string | null;
 }
 
 /** The desired state of a service; null if the service is not enabled, or if its entry cannot be read. */

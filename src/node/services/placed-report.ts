@@ -48,11 +48,12 @@ export function hostsOf(cluster: KnowsMembers, kind: ServiceKind): PeerId[] {
 
 /** The desired state of a service, and where it runs. */
 export function placedReport(
-  cluster: KnowsMembers & Pick<MemberContext, "cephView" | "publicAddress">,
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
   kind: ServiceKind,
 ): PlacedReport {
   const spec = specOf(cluster, kind);
   const { services, nodes: facts } = cluster.document.view();
+  const context = { spec, services, followerUrl: () => followerUrl(cluster) };
   const nodes = placedOn(cluster, kind).flatMap(([{ id, name }, deployed]) => {
     const isNamed = spec?.targets.includes(id) === true;
     const config = deployed?.config ?? (spec !== null && isNamed ? kind.configFor(spec, id) : undefined);
@@ -61,7 +62,7 @@ export function placedReport(
     const state = deployed === undefined ? "waiting" : deployed.open ? "being placed" : settled;
     const held = spec && kind.followsVirtualIp?.(spec) ? facts[id]?.virtualIps?.[0]?.address : undefined;
     const address = (spec && kind.virtualIp?.(spec).address) ?? held ?? cluster.publicAddress(id);
-    const url = address === null ? null : (kind.url?.(config, address, { spec, services }) ?? null);
+    const url = address === null ? null : (kind.url?.(config, address, context) ?? null);
     return [{ node: name, url, state } as const];
   });
   return {
@@ -74,6 +75,19 @@ export function placedReport(
     nodes,
     waits_for: waitsForStorage(cluster, kind) ? "an OSD that is up: microceph disk add" : null,
   };
+}
+
+function followerUrl(cluster: KnowsMembers & KnowsServices): string | null {
+  const virtualIp = virtualIpOf(cluster);
+  if (virtualIp === null) return null;
+  const { services } = cluster.document.view();
+  for (const kind of cluster.deps.cephNode.kinds.services) {
+    const spec = specOf(cluster, kind);
+    if (spec === null || !kind.followsVirtualIp?.(spec)) continue;
+    const context = { spec, services, followerUrl: () => null };
+    return kind.url?.(kind.configFor(spec, cluster.self), virtualIp.address, context) ?? null;
+  }
+  return null;
 }
 
 /** Whether an enabled service has to wait for storage: it stores its state in Ceph pools, but no OSD is up. */

@@ -10,7 +10,7 @@ import type { MemberWork } from "../define-job.ts";
 import { addressIn } from "../interface-facts.ts";
 import { isAlive, type NamedMember } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
-import type { KnowsMembers } from "../member/member-roles.ts";
+import type { KnowsMembers, KnowsServices } from "../member/member-roles.ts";
 import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } from "./placed-report.ts";
 import { retryRequester } from "./retry-request.ts";
 
@@ -101,7 +101,7 @@ function refusalSince(cluster: KnowsMembers, kind: ServiceKind, after: number): 
 }
 
 function progressOf(
-  cluster: KnowsMembers & Pick<MemberContext, "cephView" | "publicAddress">,
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
   kind: ServiceKind,
 ): string {
   const { wanted, nodes } = placedReport(cluster, kind);

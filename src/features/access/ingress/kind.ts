@@ -47,11 +47,13 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
     if (service === s3Kind.type) return tls ? tlsPort : port;
     return service === "nfs" ? nfsPort : null;
   },
-  url(deployed, _, { spec, services }) {
+  url(deployed, _, { spec, services, followerUrl }) {
     const config = spec ?? deployed;
-    if (config.nfsPort !== undefined && spec?.fronts?.includes("rgw") === false) {
-      return `nfs://${hostPort(config.vip, config.nfsPort)}`;
-    }
+    const forwardsS3 = spec?.fronts?.includes("rgw") !== false;
+    if (config.nfsPort !== undefined && !forwardsS3) return `nfs://${hostPort(config.vip, config.nfsPort)}`;
+    const servesS3 = forwardsS3 && desiredSpec(s3Kind, services) !== null;
+    const shareUrl = servesS3 ? null : followerUrl();
+    if (shareUrl !== null) return shareUrl;
     const tlsPort = tlsPortOf(config, services);
     return tlsPort === null
       ? `http://${hostPort(config.vip, config.port)}`

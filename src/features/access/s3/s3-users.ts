@@ -3,8 +3,6 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import type { Call } from "../../../node/call.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { activeVirtualIp, placedReport, specOf } from "../../../node/services/placed-report.ts";
 import { authorityIn } from "../../cluster/certificates/gateway-certificate.ts";
@@ -13,7 +11,7 @@ import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucke
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
 import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
-import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf } from "./radosgw-admin.ts";
+import { adminTimeoutMs, hasGateway, type RadosgwAdmin, radosgwAdminOf } from "./radosgw-admin.ts";
 import { removeBucket } from "./remove-bucket.ts";
 
 const userSchema = z.object({
@@ -215,11 +213,11 @@ function refusal(error: unknown, user: string): MicrocephError | null {
   return null;
 }
 
-/** The URLs at which S3 is served: that of the virtual IP if there is one, then those of the gateways. */
-export function endpoints(
-  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
-): string[] {
-  const nodes = [...(activeVirtualIp(cluster)?.nodes ?? []), ...placedReport(cluster, s3Kind).nodes];
+/** The URLs at which S3 is served: that of the virtual IP if it forwards to a gateway, then those of the gateways. */
+export function endpoints(cluster: Call["cluster"]): string[] {
+  const virtualIp = activeVirtualIp(cluster);
+  const holders = virtualIp?.services.includes(s3Kind.type) && hasGateway(cluster) ? virtualIp.nodes : [];
+  const nodes = [...holders, ...placedReport(cluster, s3Kind).nodes];
   return [
     ...new Set(nodes.flatMap(({ url, state }) => (url?.startsWith("http") && state === "placed" ? url : []))),
   ];
