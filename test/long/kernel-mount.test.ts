@@ -10,7 +10,11 @@ import { kernelSuite } from "../lab/support/kernel-lab.ts";
 import { Lab } from "../lab/support/lab.ts";
 
 const user = "kernel-cephfs-n1";
-const sources = ["src/ceph/command/cephfs-*.sh", "src/features/storage/snapshots/snapshot_*.py"];
+const sources = [
+  "src/ceph/command/cephfs-*.sh",
+  "src/ceph/command/cephfs_*.py",
+  "src/features/storage/snapshots/snapshot_*.py",
+];
 
 /** `mounted MODE DIRECTORY SCRIPT` does what `mountedCommand` does. */
 const mounted = `#!/bin/sh
