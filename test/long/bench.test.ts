@@ -82,7 +82,7 @@ labSuite("the benchmark", () => {
             ? await cluster.run("n3", "doctor")
             : "";
           note(report);
-          return report.includes("DISK_SLOW") ? report : undefined;
+          return /\bDISK_SLOW\b/.test(report) ? report : undefined;
         },
         { ...minutes(6), everyMs: 2000 },
       );
