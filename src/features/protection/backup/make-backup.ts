@@ -20,7 +20,7 @@ import { timeLeftEstimator } from "./estimate.ts";
 import type { Message, Repository } from "./repository.ts";
 import { asFullTarget, concernsTarget, hasCrashed } from "./restic-errors.ts";
 import { catalogsOf, isInterim, numberOf, type Snapshot, tags } from "./retention.ts";
-import { incompleteCopies, unreadableText, withLastBackups } from "./unreadable-files.ts";
+import { incompleteCopies, unreadableError, withLastBackups } from "./unreadable-files.ts";
 
 /** What a source uses to store its data. */
 export interface Saving {
@@ -277,7 +277,7 @@ class BackupRun {
         signal.throwIfAborted();
         const error = asFullTarget(thrown, repository.url);
         if (concernsTarget(error) || isMicrocephError(error, "LEASE_LOST")) throw error;
-        const namesFiles = isMicrocephError(error, "BACKUP_INCOMPLETE");
+        const namesFiles = isMicrocephError(error) && error.data.namesFiles === true;
         this.#failures.push({ source, error: messageOf(error), ...(namesFiles && { names_files: true }) });
       }
       this.#pending.shift();
@@ -352,8 +352,7 @@ class BackupRun {
 
   #withLastBackups(saved: Omit<Entry, "definition">): Omit<Entry, "definition"> {
     if (saved.unreadable === undefined) return saved;
-    if (!this.#work.mayLackFiles)
-      throw new MicrocephError("BACKUP_INCOMPLETE", unreadableText(saved.unreadable));
+    if (!this.#work.mayLackFiles) throw unreadableError(saved.unreadable);
     const entry = this.#previousEntry(saved.source);
     const previous = this.#previous && entry ? { catalog: this.#previous.snapshot, entry } : null;
     return { ...saved, unreadable: withLastBackups(saved.unreadable, previous) };

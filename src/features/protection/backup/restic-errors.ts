@@ -202,7 +202,9 @@ export function resticFailure(
         options,
       );
     case exitCodes.incomplete:
-      return new MicrocephError("BACKUP_INCOMPLETE", `some files could not be read: ${reason}`, options);
+      return new MicrocephError("BACKUP_INCOMPLETE", `some files could not be read: ${reason}`, {
+        data: { exitCode, namesFiles: true },
+      });
   }
   const isFull = own.some((text) => full.test(text));
   const panic = own.find(isPanic);

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import { bucketRules, sample } from "./catalog.ts";
 import { checksumFile, saveChecksums } from "./checksums.ts";
@@ -9,7 +9,7 @@ import type { Layout } from "./contract.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource, Saved, Saving } from "./make-backup.ts";
 import { messagesOf, saveParts } from "./save-parts.ts";
-import { mostUnreadable, unreadableText } from "./unreadable-files.ts";
+import { mostUnreadable, unreadableError } from "./unreadable-files.ts";
 
 type Access = Readonly<Record<string, Json>>;
 
@@ -42,8 +42,7 @@ export function bucketSaver({ layout, hasReader, access }: ReadBucket): BackupSo
       hasRepeated = !needsReader;
       return { ...saved, stageEnd: end, isRepetition: true };
     }
-    if (unreadable.length > mostUnreadable)
-      throw new MicrocephError("BACKUP_INCOMPLETE", unreadableText(unreadable));
+    if (unreadable.length > mostUnreadable) throw unreadableError(unreadable);
     const rules = bucketRules.parse(messagesOf(messages, "rules")[0]?.rules);
     return { ...saved, bucketRules: rules, ...(unreadable.length > 0 && { unreadable }) };
   };

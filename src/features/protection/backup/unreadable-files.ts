@@ -1,3 +1,4 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 import type { Entry } from "./catalog.ts";
 import type { SourceFailure } from "./contract.ts";
@@ -39,13 +40,18 @@ export function withLastBackups(
 }
 
 /** Names the first files that a copy lacks, and the backups that may still hold them. */
-export function unreadableText(files: readonly UnreadableFile[]): string {
+function unreadableText(files: readonly UnreadableFile[]): string {
   const shown = files.slice(0, 3).map(({ path, error, backup }) => {
     const kept = backup === undefined ? "" : `; the last backup from before this error is ${backup}`;
     return `${JSON.stringify(path)} (${error}${kept})`;
   });
   const rest = files.length > shown.length ? `, and ${files.length - shown.length} more` : "";
   return `the backup lacks ${counted(files.length, "path")} that could not be read: ${shown.join(", ")}${rest}`;
+}
+
+/** The error of a source that fails because it lacks these files. */
+export function unreadableError(files: readonly UnreadableFile[]): MicrocephError {
+  return new MicrocephError("BACKUP_INCOMPLETE", unreadableText(files), { data: { namesFiles: true } });
 }
 
 /** The sources whose copies lack files. */

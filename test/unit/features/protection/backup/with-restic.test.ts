@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
 import { deleteExpired } from "../../../../../src/features/protection/backup/delete-expired.ts";
 import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
@@ -215,6 +216,13 @@ describe.skipIf(!isInstalled("restic"))(
         { source: "fs:b", error: expect.stringContaining("--exclude fs:b") },
       ]);
       expect(catalog.entries.map(({ removed }) => removed)).toEqual([true, false]);
+    });
+
+    it("does not hide the reason for a failure that names no file", async () => {
+      const error = "a restore from a snapshot is unfinished";
+      const save = () => Promise.reject(new MicrocephError("BACKUP_INCOMPLETE", error));
+      const { catalog } = await backUp({ ...directory("b"), save });
+      expect(catalog.failures).toEqual([{ source: "fs:b", error }]);
     });
 
     it("does not count an incomplete snapshot, and keeps the last good copy of failed and deleted sources", async () => {
