@@ -27,6 +27,12 @@ def is_clone(image: Any) -> bool:
     return True
 
 
+def has_receiving_peer(cluster: Any, pool: str) -> bool:
+    """Whether another site receives the pool's images. Otherwise Ceph refuses to create a mirror snapshot."""
+    with cluster.open_ioctx(pool) as ioctx:
+        return any(peer["direction"] != rbd.RBD_MIRROR_PEER_DIRECTION_RX for peer in rbd.RBD().mirror_peer_list(ioctx))
+
+
 def rewrite(cluster: Any, request: dict[str, Any]) -> None:
     pool, _, namespace = request["pool"].partition("/")
     with cluster.open_ioctx(pool) as ioctx:
@@ -55,7 +61,8 @@ def rewrite(cluster: Any, request: dict[str, Any]) -> None:
                     percent = 100 * done // len(chunks)
                     print(percent, flush=True)
             image.flush()
-            image.mirror_image_create_snapshot()
+            if has_receiving_peer(cluster, pool):
+                image.mirror_image_create_snapshot()
 
 
 def main() -> NoReturn:
