@@ -53,7 +53,7 @@ const notBackedUp: Partial<Record<Kind, Omission[]>> = {
   subvolume: ["quotas", "layouts", "fileLayouts"],
   versioned: ["versions"],
   locked: ["lock"],
-  policy: ["policy", "lifecycle", "cors", "tags", "acls"],
+  policy: ["enabledRules", "tags", "acls"],
 };
 
 function backupCells(cell: typeof copied, exceptions: Partial<Record<Kind, Cell>>): Record<Kind, Cell> {
@@ -160,7 +160,10 @@ const snapshotsAndBackups: Operation[] = [
         kind === "secondary" ? others.filter((one) => one !== target(kind)) : [target("secondary")];
       return `backup plan usb ${excluded.map((one) => `--exclude '${one}'`).join(" ")} >/dev/null; microceph backup run`;
     },
-    cells: backupCells(kept, { secondary: refused("BACKUP_INCOMPLETE", /read-only copy/) }),
+    cells: backupCells(kept, {
+      policy: kept("tags", "acls"),
+      secondary: refused("BACKUP_INCOMPLETE", /read-only copy/),
+    }),
   },
   {
     name: "snapshot restore --to",

@@ -26,9 +26,7 @@ const announcements = {
   fileLayouts: "layouts",
   versions: "earlier versions",
   lock: "object lock",
-  policy: "bucket policies",
-  lifecycle: "lifecycle",
-  cors: "CORS",
+  enabledRules: "restored as disabled",
   tags: "tags",
   acls: "ACLs",
 } satisfies Partial<Record<Property, string>>;

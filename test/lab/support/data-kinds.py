@@ -375,6 +375,8 @@ class Buckets:
             for one in earlier
         ]
         retention = {key: str(one.get("ObjectLockRetainUntilDate")) for key, one in objects.items()}
+        policy = call("get_bucket_policy").get("Policy", "null")
+        rules = call("get_bucket_lifecycle_configuration").get("Rules", [])
         return {
             "data": {key: checksum(one["Body"].read()) for key, one in objects.items()},
             "headers": {key: [one["ContentType"], one["Metadata"]] for key, one in objects.items()},
@@ -383,8 +385,10 @@ class Buckets:
             "versioning": call("get_bucket_versioning").get("Status"),
             "versions": versions + [f"{one['Key']} deleted" for one in history.get("DeleteMarkers", [])],
             "lock": [call("get_object_lock_configuration"), retention],
-            "policy": call("get_bucket_policy").get("Policy"),
-            "lifecycle": call("get_bucket_lifecycle_configuration").get("Rules"),
+            # The policy of a copy must name the copy.
+            "policy": json.loads(policy.replace(f":{place['name']}/", ":SELF/")),
+            "lifecycle": [{**rule, "Status": None} for rule in rules],
+            "enabledRules": [rule["ID"] for rule in rules if rule["Status"] == "Enabled"],
             "cors": call("get_bucket_cors").get("CORSRules"),
             "tags": {key: call("get_object_tagging", Key=key).get("TagSet") for key in keys},
             "acls": {key: [one["Permission"] for one in call("get_object_acl", Key=key)["Grants"]] for key in keys},

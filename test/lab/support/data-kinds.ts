@@ -96,7 +96,7 @@ export type Property =
   | ("size" | "isSparse" | "features" | "striping" | "dataPool" | "metadata" | "parent" | "mirroring")
   | ("owners" | "times" | "hardLinks" | "xattrs" | "quotas" | "layouts" | "fileLayouts" | "shareQuota")
   | ("headers" | "owner" | "quota" | "versioning" | "versions" | "lock")
-  | ("policy" | "lifecycle" | "cors" | "tags" | "acls");
+  | ("policy" | "lifecycle" | "enabledRules" | "cors" | "tags" | "acls");
 
 /** It has only `error` if the place could not be read. */
 export type Fingerprint = Readonly<Partial<Record<"data" | "error" | Property, unknown>>>;
