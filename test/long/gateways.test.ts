@@ -3,7 +3,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { clientSettings } from "../../src/features/access/s3/client-settings.ts";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
@@ -183,6 +183,11 @@ labSuite("S3 gateways", () => {
          done`,
       );
     });
+    const stopLoops = async (): Promise<void> => {
+      await writeFile(join(folder, "stop"), "");
+      await Promise.all(loops);
+    };
+    onTestFinished(stopLoops);
     const seen = async (kind: Kind): Promise<{ at: number; ok: boolean }[]> => {
       const text = await readFile(join(folder, kind), "utf8").catch(() => "");
       const lines = text.split("\n").filter((line) => / [01]$/.test(line));
@@ -223,7 +228,10 @@ labSuite("S3 gateways", () => {
 
     const calm = await both();
     await cluster.run("n1", "enable", "rgw", "--port", "8082");
-    expect(await served("both gateways restarted", calm)).toBe(0);
+    const failed = await served("both gateways restarted", calm);
+    const haproxyLog = ["sh", "-c", "cat /var/lib/microceph/supervisors/ingress.*/log"];
+    const logs = await Promise.all(ready.map((node) => lab.run(node, haproxyLog)));
+    expect(failed, logs.join("\n")).toBe(0);
 
     const [one = ""] = runningOn();
     const killed = await both();
@@ -251,8 +259,7 @@ labSuite("S3 gateways", () => {
     await lab.cut(host);
     await lab.kill(host, "all");
     await served(`${host}, which had the address, killed`, died);
-    await writeFile(join(folder, "stop"), "");
-    await Promise.all(loops);
+    await stopLoops();
     // With its memory the address goes, if keepalived did not take it away when the link went down.
     await lab.exec(host, ["ip", "addr", "del", `${vip}/32`, "dev", "eth0"]);
     await lab.heal(host);
@@ -338,7 +345,9 @@ labSuite("S3 gateways", () => {
       ssl_private_key: await encoded("key"),
       restart: true,
     };
-    const put = (host: unknown) => lab.api("n2", "PUT", `/1.0/certificates/rgw?target=${host}`, body);
+    // The reply comes only after the gateway has restarted.
+    const put = (host: unknown) =>
+      lab.api("n2", "PUT", `/1.0/certificates/rgw?target=${host}`, body, minutes(2).deadlineMs);
     expect((await put(three.find((host) => !hosts.includes(host)))).status).toBe(404);
     await put(hosts[1]);
     await expect.poll(subjects, { timeout: 120_000, interval: 1000 }).toBe("third third third");
