@@ -106,6 +106,8 @@ labSuite("the disks of a used cluster", () => {
     const expected = /coded would have no redundancy.*--yes.*OSD_NEEDED/;
     expect(await refusal(used, `disk replace 4 ${path} --dry-run`)).toMatch(expected);
     expect(await refusal(used, `disk replace 4 ${path}`)).toMatch(expected);
+    // The lab marks an OSD out after ten seconds, which a replacement can exceed. Ceph would then copy its data to osd.5.
+    await used.cluster.ceph("n1", "tell", "mon.*", "config", "set", "mon_osd_down_out_interval", "600");
     await whileWriting(used, () =>
       used.cluster.run("n1", "disk", "replace", "4", path, "--confirm-no-redundancy"),
     );
