@@ -92,13 +92,15 @@ labSuite("the disks of a used cluster", () => {
     expect(await weightOf(1)).toBeGreaterThan(0);
     expect((await lab.cephStatus("n3")).conditions.map(({ code }) => code)).toContain("OSD_DRAIN_PAUSED");
 
-    const fullest = await whileWriting(used, async () => {
+    await whileWriting(used, async () => {
       await used.commands(...frozen.map((key) => ({ prefix: "osd unset", key })));
       await cluster.run("n1", "disk", "add", ...(await lab.disk("n1", "1G")));
       await jobReports(/"state":"(?!running)/, minutes(4));
     });
     expect(await weightOf(1)).toBeUndefined();
-    expect(fullest).toBeLessThan(0.85);
+    // The guard predicts the usage after the move. During the move, an OSD can receive data before it has deleted any.
+    const fullest = async (): Promise<number> => Math.max(...(await used.usage()).map(({ ratio }) => ratio));
+    await expect.poll(fullest, { timeout: 60_000, interval: 2000 }).toBeLessThan(0.85);
   }, 600_000);
 
   it("asks before a replacement leaves the 2+1 pool without redundancy, and then replaces the disk", async () => {
