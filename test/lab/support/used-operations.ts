@@ -12,9 +12,9 @@ export async function refusal(used: UsedCluster, command: string): Promise<strin
 
 /**
  * Runs an operation while a client writes, waits until the cluster is healthy again, and verifies all data.
- * Returns the highest usage that any OSD reached, which must stay below Ceph's backfillfull ratio.
+ * Every OSD must stay below Ceph's backfillfull ratio meanwhile.
  */
-export async function whileWriting(used: UsedCluster, operation: () => Promise<unknown>): Promise<number> {
+export async function whileWriting(used: UsedCluster, operation: () => Promise<unknown>): Promise<void> {
   const writer = await used.startWriter();
   try {
     await operation();
@@ -29,5 +29,4 @@ export async function whileWriting(used: UsedCluster, operation: () => Promise<u
   expect(report.writes).toBeGreaterThan(0);
   expect(report.fullestRatio).toBeLessThan(backfillfullRatio);
   await used.verify();
-  return report.fullestRatio;
 }
