@@ -213,7 +213,7 @@ function refusal(error: unknown, user: string): MicrocephError | null {
   return null;
 }
 
-/** The URLs at which S3 is served: that of the virtual IP if it forwards to a gateway, then those of the gateways. */
+/** Lists the S3 gateways' URLs. If the virtual IP forwards requests to a gateway, its URL comes first. */
 export function endpoints(cluster: Call["cluster"]): string[] {
   const virtualIp = activeVirtualIp(cluster);
   const holders = virtualIp?.services.includes(s3Kind.type) && hasGateway(cluster) ? virtualIp.nodes : [];

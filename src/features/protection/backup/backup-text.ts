@@ -54,7 +54,7 @@ export function planText(target: BackupTarget): string {
   const every = (seconds: number | null): string =>
     seconds === null ? "only on request" : `every ${formatDuration(seconds * 1000)}`;
   const withError = (outcome: BackupTarget["last_backup"]): string => {
-    // The repository can hold earlier backups, such as those of the cluster from which this one was rebuilt.
+    // "Never" would be wrong after a rebuild, because the repository holds the lost cluster's backups.
     if (outcome === null) return "none since this target was added";
     return outcomeText(outcome) + (outcome.error === null ? "" : `: ${outcome.error}`);
   };

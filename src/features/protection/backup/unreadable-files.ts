@@ -49,7 +49,7 @@ function unreadableText(files: readonly UnreadableFile[]): string {
   return `the backup lacks ${counted(files.length, "path")} that could not be read: ${shown.join(", ")}${rest}`;
 }
 
-/** The error of a source that fails because it lacks these files. */
+/** Creates the error for files that a backup could not read. `namesFiles` hides their names from viewers and alerts. */
 export function unreadableError(files: readonly UnreadableFile[]): MicrocephError {
   return new MicrocephError("BACKUP_INCOMPLETE", unreadableText(files), { data: { namesFiles: true } });
 }
