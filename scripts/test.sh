@@ -39,7 +39,7 @@ if [ -n "$with" ]; then
 fi
 # The Incus test installs the package. It is built here, because the lab's tree has neither git nor apt.
 case "$*" in
-  *incus* | *"--project long" | *"--project=long") [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package.sh" || true ;;
+  *incus* | *"--project long" | *"--project=long") [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package/build-for-tests.sh" || true ;;
 esac
 if [ "$(id -u)" != 0 ]; then
   # Without a machine of one's own the lab's tests are skipped and say why.

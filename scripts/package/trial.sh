@@ -17,7 +17,7 @@ if [ -z "$deb" ]; then
     *) architectures= ;;
   esac
   # shellcheck disable=SC2086
-  sh "$root/scripts/package.sh" $architectures || exit 1
+  sh "$root/scripts/package/build-for-tests.sh" $architectures || exit 1
   deb=$(ls "$root"/dist/packages/microceph-mesh_*_"$(dpkg --print-architecture)".deb)
 fi
 

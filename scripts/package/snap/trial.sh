@@ -9,7 +9,7 @@ root=$(cd "$(dirname "$0")/../../.." && pwd)
   exit 3
 }
 sh "$root/scripts/setup.sh" --quiet
-[ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package.sh" snap
+[ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package/build-for-tests.sh" snap
 cd "$root"
 case "${1:-}" in */pages.sh) exec sh "$1" ;; esac
 vitest="sh scripts/run.sh node_modules/vitest/vitest.mjs run --project snap --passWithNoTests"

@@ -1,0 +1,26 @@
+#!/bin/sh
+# Runs package.sh with these arguments, unless its last result is still current. A build takes minutes, and
+# `npm run verify` needs the same package for a dozen files.
+set -eu
+cd "$(dirname "$0")/../.."
+case "${1:-}" in
+  snap) name=microceph ;;
+  *) name=microceph-mesh ;;
+esac
+stamp=dist/$name.built
+
+# Prints the arguments, the sources, and the packages, which another build may have replaced.
+describe_build() {
+  echo "$*"
+  git ls-tree HEAD | grep -v '[[:space:]]test$'
+  stat -c '%n %s %y' dist/packages/"$name"_*
+}
+is_committed() { changes=$(git status --porcelain -- . ':!test') && [ -z "$changes" ]; }
+
+if [ -f "$stamp" ] && is_committed && describe_build "$@" | cmp -s - "$stamp"; then
+  echo "package: dist/packages is up to date"
+  exit 0
+fi
+rm -f "$stamp"
+sh scripts/package.sh "$@"
+if is_committed; then describe_build "$@" >"$stamp"; fi
