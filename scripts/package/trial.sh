@@ -46,7 +46,7 @@ fresh() {
   # Of all that listens only the lobby (7443/tcp) and mDNS (5353/udp) are its own.
   open=$(on ss -Hltunp | grep '"node' | sed 's/^\([a-z]*\) .*:\([0-9]*\) .*:.*users.*/\2\/\1/' | sort -u | tr '\n' ' ')
   [ "$open" = "5353/udp 7443/tcp " ] || { echo "open: $open"; return 1; }
-  ! on pgrep -l '^ceph-(mon|mgr|osd|mds)' && ! on pgrep -fl '^etcd --name=node1'
+  ! on pgrep -l '^ceph-(mon|mgr|osd|mds)' && ! on pgrep -fl '(^|/)etcd .*--name=node1'
 }
 cluster() {
   on microceph cluster bootstrap || return 1
@@ -66,7 +66,7 @@ services() {
     case "$active" in *"microceph-$unit"*) ;; *) echo "no microceph-$unit among: $active"; return 1 ;; esac
   done
   on grep -l 'microceph.slice/microceph-osd@1.service' "/proc/$(on pgrep -f 'ceph-osd -f -i 1 ')/cgroup" || return 1
-  ! on sh -c 'cat /sys/fs/cgroup/system.slice/microcephd.service/cgroup.procs | xargs ps -o args= -p' | grep '^ceph-'
+  ! on sh -c 'cat /sys/fs/cgroup/system.slice/microcephd.service/cgroup.procs | xargs ps -o comm= -p' | grep '^ceph-'
 }
 # One that is taken away beside us is put back.
 service_stopped() {

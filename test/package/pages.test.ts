@@ -58,7 +58,7 @@ it("installs as docs/install.md says", async () => {
     await ok(
       "timeout 60 sh -c 'until microceph mesh status 2>/dev/null; do sleep 1; done' || microceph mesh status",
     ),
-  ).toMatch(/Window +shut/);
+  ).toMatch(/Window +closed/);
 });
 
 it("types docs/cluster.md", async () => {

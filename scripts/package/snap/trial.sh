@@ -8,7 +8,7 @@ root=$(cd "$(dirname "$0")/../../.." && pwd)
   echo "Error: the image is mounted by root [NEEDS_ROOT]" >&2
   exit 3
 }
-sh "$root/scripts/setup.sh" --quiet
+sh "$root/scripts/setup.sh" --quiet --with-vm
 [ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package/build-for-tests.sh" snap
 cd "$root"
 case "${1:-}" in */pages.sh) exec sh "$1" ;; esac
