@@ -129,7 +129,7 @@ it("downloads once, and continues a transfer over the mesh after the receiver wa
   const inode = await shell("n3", `stat -c '%i %w' ${store}/${hash}.deb.part`);
   await lab.start("n3");
   await cluster.formed(nodes);
-  expect(await update("n1", "check", "--download")).toContain("3.0 with Ceph");
+  expect(await update("n1", "check", "--download")).toContain("Version 3.0, with Ceph");
   expect(await holders(hash)).toEqual(nodes);
   expect(await shell("n3", `stat -c '%i %w' ${store}/${hash}.deb`)).toBe(inode);
   expect(readFileSync(serverLog, "utf8").match(/GET \/pool\/microceph-mesh_3\.0/g)).toHaveLength(1);
@@ -152,7 +152,7 @@ it("reads a directory that only one member has, and stops at a full disk", async
   expect(await update("n1", "check", "--download")).toMatch(/on n2, the disk of .* but needs .*DISK_FULL/s);
   expect(await partialBytes("n2", hash)).toBe(0);
   await shell("n2", `umount ${store}`);
-  expect(await update("n1", "check", "--download")).toContain("4.0 with Ceph");
+  expect(await update("n1", "check", "--download")).toContain("Version 4.0, with Ceph");
   expect(await holders(hash)).toEqual(nodes);
   for (const node of nodes)
     expect((await shell(node, `ls ${store}/*.deb`)).trim()).toBe(`${store}/${hash}.deb`);
