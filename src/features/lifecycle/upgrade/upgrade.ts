@@ -55,7 +55,7 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
     );
   }
   return {
-    steps: [...steps, ...outdatedOtherServices(cluster.deps.cephNode.kinds, facts.members)].map(
+    steps: [...steps, ...outdatedOtherServices(cluster, facts.members)].map(
       ({ type, id, host, running, installed }) => ({
         daemon: `${type}.${id}`,
         node: facts.names.get(host)?.name ?? host,
