@@ -15,7 +15,7 @@ describe_build() {
   git ls-tree HEAD | grep -v '[[:space:]]test$'
   stat -c '%n %s %y' dist/packages/"$name"_*
 }
-is_committed() { changes=$(git status --porcelain -- . ':!test') && [ -z "$changes" ]; }
+is_committed() { changes=$(git status --porcelain) && [ -z "$changes" ]; }
 
 if [ -f "$stamp" ] && is_committed && describe_build "$@" | cmp -s - "$stamp"; then
   echo "package: dist/packages is up to date"
