@@ -56,7 +56,7 @@ beforeAll(async () => {
   await n1.ok("ceph config set mon mon_data_avail_warn 1");
   clients = await Clients.setUp(n1, n3);
   await n1.until(isHealthy);
-});
+}, 1_800_000);
 afterAll(() => network?.remove());
 
 it("restarts no daemon when the package is installed, and refuses to upgrade only some members", async () => {

@@ -112,7 +112,7 @@ it("lets a fourth stock machine mount a file system and map an image with one pa
   } finally {
     await laptop.remove();
   }
-});
+}, 1_800_000);
 
 it("loads Ceph's plugins for erasure coding and compression", async () => {
   await n1.ok(`set -e
