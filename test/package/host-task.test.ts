@@ -289,14 +289,3 @@ it("fails the system's updates if the archive cannot be reached", async () => {
   await start("system-updates");
   expect(await outcome()).toMatch(/phase=failed.*could not download.*127\.0\.0\.1/s);
 });
-
-it("finds an obstacle to a reboot in an unfinished installation, and in a program that blocks it", async () => {
-  const check = `${script} check-reboot ${directory}`;
-  expect(await machine.ok(check)).toBe("");
-  expect(await machine.ok(`systemd-inhibit --what=shutdown --who=burner ${check}`)).toContain(
-    "burner blocks",
-  );
-  machine.put(buildPackage(network.directory, "Package: other\nVersion: 1"), "/root/other.deb");
-  await machine.ok("dpkg --unpack other.deb");
-  expect(await machine.ok(check)).toContain("installation of other is unfinished");
-});

@@ -5,13 +5,12 @@ import { run } from "../../scripts/lab/run.ts";
 import { StockNetwork } from "./support/stock-machines.ts";
 import { stockTree } from "./support/stock-tree.ts";
 
-it("removes the namespaces of a machine that has powered itself off", async () => {
+it("removes the namespaces of a machine that has powered itself off during a command", async () => {
   const tree = await stockTree("trixie", []);
   const network = await StockNetwork.create();
   try {
     const machine = await network.add(tree);
-    await machine.type("systemctl poweroff");
-    // No command is typed meanwhile: systemd stops all processes at the end, and a stopped nsenter never reaps its child.
+    await machine.type("systemctl poweroff; sleep infinity");
     const processes = (): Promise<string> => run("ip", ["netns", "pids", `${network.namespace}-n1`]);
     await expect.poll(processes, { timeout: 60_000, interval: 500 }).toBe("");
   } finally {
