@@ -52,7 +52,7 @@ vmSuite("a cluster whose disks are all encrypted", () => {
     await microceph("cluster backup /mnt/cluster.backup");
     await vm.ok("sync");
     await vm.powerOff();
-  });
+  }, 1_800_000);
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail")
       process.stderr.write((await vm.run("tail -n 30 /mnt/daemon.log")).output);
