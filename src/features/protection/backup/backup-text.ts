@@ -17,7 +17,9 @@ const utc = (time: string): string => `${moment(time).slice(0, 16)} UTC`;
 const size = (count: number): string => bytes(count, " ");
 
 function outcomeText(outcome: BackupTarget["last_backup"]): string {
-  return outcome === null ? "never" : `${outcome.error === null ? "" : "FAILED "}${utc(outcome.at)}`;
+  // "Never" would be wrong after a rebuild, because the repository holds the lost cluster's backups.
+  if (outcome === null) return "none since added";
+  return `${outcome.error === null ? "" : "FAILED "}${utc(outcome.at)}`;
 }
 
 /** A successful backup is shown with the time at which it began, as in `backup list`. */
@@ -54,7 +56,6 @@ export function planText(target: BackupTarget): string {
   const every = (seconds: number | null): string =>
     seconds === null ? "only on request" : `every ${formatDuration(seconds * 1000)}`;
   const withError = (outcome: BackupTarget["last_backup"]): string => {
-    // "Never" would be wrong after a rebuild, because the repository holds the lost cluster's backups.
     if (outcome === null) return "none since this target was added";
     return outcomeText(outcome) + (outcome.error === null ? "" : `: ${outcome.error}`);
   };

@@ -26,6 +26,7 @@ it("does not claim that an existing repository has never had a backup", () => {
   expect(addedText({ ...target, created: false })).toContain(
     "Last backup  none since this target was added\n",
   );
+  expect(targetTable([target]).rows[0]?.slice(3, 5)).toEqual(["none since added", "none since added"]);
 });
 
 it("does not show an operation as running while its member is offline", () => {
