@@ -1,3 +1,4 @@
+import { httpModulePorts, httpModules, httpModuleUrl } from "../../../ceph/plan/http-modules.ts";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
 import {
@@ -54,6 +55,7 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
     const servesS3 = forwardsS3 && desiredSpec(s3Kind, services) !== null;
     const shareUrl = servesS3 ? null : followerUrl();
     if (shareUrl !== null) return shareUrl;
+    if (!forwardsS3) return spec?.fronts?.includes("dashboard") ? managerUrl(config.vip, services) : null;
     const tlsPort = tlsPortOf(config, services);
     return tlsPort === null
       ? `http://${hostPort(config.vip, config.port)}`
@@ -67,6 +69,16 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
   }),
   daemon: (node) => new LocalIngress(node),
 };
+
+/** The dashboard's URL at the virtual IP, or the URL of the metrics if only Prometheus is enabled. */
+function managerUrl(vip: string, services: DesiredServices): string | null {
+  const ports = httpModulePorts(services);
+  for (const mgrModule of httpModules) {
+    const port = ports[mgrModule];
+    if (port !== undefined) return httpModuleUrl(mgrModule, vip, port + 1);
+  }
+  return null;
+}
 
 /** The ingress serves HTTPS only if the S3 gateways do. */
 function tlsPortOf({ tlsPort = defaultTlsPort }: IngressConfig, services: DesiredServices): number | null {

@@ -4,12 +4,11 @@ import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
-import { httpModulePorts } from "../../../ceph/plan/http-modules.ts";
+import { httpModulePorts, httpModuleUrl } from "../../../ceph/plan/http-modules.ts";
 import { failOver, managers } from "../../../control/services/fail-over.ts";
 import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { hostPort } from "../../../ids/host-port.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
@@ -48,12 +47,10 @@ export async function moduleReport(
   const enabled = await isEnabled(ceph, mgrModule, call);
   const port = httpModulePorts(cluster.document.view().services)[mgrModule] ?? null;
   const address = await activeAddress(cluster, call);
-  const scheme = mgrModule === "dashboard" ? "https" : "http";
-  const path = mgrModule === "dashboard" ? "/" : "/metrics";
   const virtualIp = activeVirtualIp(cluster);
   const vip = virtualIp?.services.includes("dashboard") ? virtualIp.address : null;
   const url = (host: string | null, at: number): string[] =>
-    host === null ? [] : [`${scheme}://${hostPort(host, at)}${path}`];
+    host === null ? [] : [httpModuleUrl(mgrModule, host, at)];
   const urls = !enabled || port === null ? [] : [...url(vip, port + 1), ...url(address, port)];
   return { enabled, port: enabled ? port : null, urls, user: null, password: null };
 }

@@ -36,6 +36,9 @@ it.each([
   ["S3 and SMB", { ingress, rgw, smb }, "http://192.0.2.10:80"],
   ["only SMB", { ingress, smb }, "smb://192.0.2.10:445"],
   ["SMB, and S3 that it does not forward", { ingress: dashboardOnly, rgw, smb }, "smb://192.0.2.10:445"],
+  ["only the dashboard", { ingress: dashboardOnly, dashboard: { port: 8443 } }, "https://192.0.2.10:8444/"],
+  ["only metrics", { ingress: dashboardOnly, prometheus: { port: 9283 } }, "http://192.0.2.10:9284/metrics"],
+  ["nothing to forward", { ingress: dashboardOnly, rgw }, null],
   ["NFS that follows it", { ingress, nfs: { ...nfs, followsVip: true } }, "nfs://192.0.2.10:2049"],
   [
     "gateways that do not follow it",
