@@ -79,6 +79,9 @@ it("keeps Ceph 18 across a reboot until the upgrade is run", async () => {
 });
 
 it("reaches Ceph 20 with one command and loses no acknowledged write", async () => {
+  // Like a manager that is still starting, this one runs Ceph 18 and is missing from Ceph's map when the upgrade begins.
+  await n2.until("ceph mgr metadata n2");
+  await n2.ok("pkill -STOP -x ceph-mgr && ceph mgr fail n2");
   const plan: UpgradePlan = JSON.parse(await n2.ok("microceph cluster upgrade plan --format json"));
   expect(plan.release).toBe("tentacle");
   const protocols = ["s3", "nfs"] as const;
@@ -89,11 +92,16 @@ it("reaches Ceph 20 with one command and loses no acknowledged write", async () 
       sleep 1
     done`),
   );
-  const upgrade = await n2.type("microceph cluster upgrade run --format json");
+  const [upgrade] = await Promise.all([
+    n2.type("microceph cluster upgrade run --format json"),
+    n2.until("ceph mon versions | grep -q tentacle && pkill -CONT -x ceph-mgr"),
+  ]);
   await n3.ok("touch stop");
   expect(upgrade.exitCode, upgrade.stderr).toBe(0);
   const reply: UpgradeReply = JSON.parse(upgrade.stdout);
-  expect(reply.restarted).toEqual(plan.steps.map(({ daemon }) => daemon));
+  const planned = plan.steps.map(({ daemon }) => daemon);
+  expect(reply.restarted.filter((daemon) => planned.includes(daemon))).toEqual(planned);
+  expect(reply.restarted.filter((daemon) => !planned.includes(daemon))).toContain("mgr.n2");
 
   for (const [index, protocol] of protocols.entries()) {
     const writes =

@@ -63,6 +63,22 @@ export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
     .map(({ active: _, ...step }) => step);
 }
 
+/**
+ * The restarts that an earlier plan lacks. Ceph's maps do not list a daemon while it starts, although that daemon has
+ * already loaded its binary and its settings. A gateway counts only if it is outdated, because gateways also appear on
+ * new hosts when the restarts move the virtual IP.
+ */
+export function planMissed(
+  facts: RollingFacts,
+  all: boolean,
+  planned: readonly Pick<RollingStep, "type" | "id">[],
+): RollingStep[] {
+  return [
+    ...planRolling(facts, all).filter(({ type }) => coreOrder.includes(type)),
+    ...planRolling(facts, false).filter(({ type }) => !coreOrder.includes(type)),
+  ].filter(({ type, id }) => !planned.some((step) => step.type === type && step.id === id));
+}
+
 /** The release that every OSD runs after the restarts, if it is newer than the required release; otherwise null. */
 export function nextRelease(facts: RollingFacts): string | null {
   const osds = facts.daemons.filter(({ type }) => type === "osd");

@@ -1,5 +1,12 @@
 import { z } from "zod";
-import { planRolling, type RollingFacts, refusedLeap, shortVersion } from "../../../ceph/plan/rolling.ts";
+import {
+  planMissed,
+  planRolling,
+  type RollingFacts,
+  type RollingStep,
+  refusedLeap,
+  shortVersion,
+} from "../../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
@@ -49,12 +56,16 @@ export async function restartInTurn(
   const { types, all, force = false, acceptsDowntime = false, withPending = false, prepare } = request;
   const cluster = runtimeOf(tools.daemon);
   let memory = memorySchema.safeParse(tools.memory).data;
+  const isSelected = ({ type }: RollingStep): boolean => types === null || types.includes(type);
+  const checkVersions = async (facts: RollingFacts, plan: RollingStep[]): Promise<void> => {
+    const refused = await versionObstacle(cluster, facts, plan, tools.signal);
+    if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+  };
   await untilTurn(tools);
   if (memory === undefined) {
     const facts = await readDaemonVersions(cluster, tools.signal, withPending);
-    const wanted = planRolling(facts, all).filter(({ type }) => types === null || types.includes(type));
-    const refused = await versionObstacle(cluster, facts, wanted, tools.signal);
-    if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+    const wanted = planRolling(facts, all).filter(isSelected);
+    await checkVersions(facts, wanted);
     const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
     const advice = request.force === undefined ? adviceWithoutForce : undefined;
     const { placement } = cluster.deps.cephNode;
@@ -68,15 +79,23 @@ export async function restartInTurn(
   }
   const { steps, done, warnings } = memory;
   const work = rollingOf(tools, force, warnings, { acceptsDowntime });
-  for (const [index, step] of steps.entries()) {
-    const name = `${step.type}.${step.id}`;
-    if (done.includes(name)) continue;
-    const percent = Math.floor((100 * index) / (steps.length + 1));
-    await work.restart(percent, step);
-    done.push(name);
+  while (steps.length > 0) {
+    for (const [index, step] of steps.entries()) {
+      const name = `${step.type}.${step.id}`;
+      if (done.includes(name)) continue;
+      const percent = Math.floor((100 * index) / (steps.length + 1));
+      await work.restart(percent, step);
+      done.push(name);
+      tools.remember({ steps, done, warnings } as unknown as Json);
+    }
+    await work.calm(99, "finishing");
+    const facts = await readDaemonVersions(cluster, tools.signal, false);
+    const missed = planMissed(facts, all, steps).filter(isSelected);
+    if (missed.length === 0) break;
+    await checkVersions(facts, missed);
+    steps.push(...missed.map(({ type, id, host }) => ({ type, id, host })));
     tools.remember({ steps, done, warnings } as unknown as Json);
   }
-  if (steps.length > 0) await work.calm(99, "finishing");
   const { services } = cluster.deps.cephNode.kinds;
   await work.answering(
     99,

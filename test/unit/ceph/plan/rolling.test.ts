@@ -4,6 +4,7 @@ import {
   keysHeldBack,
   knowsNewerKeys,
   nextRelease,
+  planMissed,
   planRolling,
   type RollingFacts,
   type RunningDaemon,
@@ -46,6 +47,31 @@ function facts(change: Partial<RollingFacts> = {}): RollingFacts {
 }
 const names = (steps: readonly { type: string; id: string }[]): string =>
   steps.map(({ type, id }) => `${type}.${id}`).join(" ");
+
+describe("planMissed", () => {
+  const planned = planRolling(facts(), false);
+  const withLate = (change: Partial<RunningDaemon>): RollingFacts =>
+    facts({
+      daemons: [
+        ...facts().daemons,
+        daemon("rgw", "n2", change),
+        daemon("osd", "3", { host: "n2", ...change }),
+      ],
+    });
+
+  it("adds the outdated daemons that the plan lacks, and repeats no planned restart", () => {
+    expect(names(planMissed(withLate({}), false, planned))).toBe("osd.3 rgw.n2");
+  });
+
+  it("leaves out daemons that are stopped or that started with the installed version", () => {
+    expect(planMissed(withLate({ down: true }), true, planned)).toEqual([]);
+    expect(planMissed(withLate({ running: fresh }), false, planned)).toEqual([]);
+  });
+
+  it("does not restart a gateway again on its new host when all daemons restart", () => {
+    expect(names(planMissed(withLate({ running: fresh }), true, planned))).toBe("osd.3");
+  });
+});
 
 describe("planRolling", () => {
   it("restarts monitors, managers, OSDs host by host, metadata servers, gateways; standbys before the active", () => {
