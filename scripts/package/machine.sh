@@ -55,7 +55,7 @@ boot() {
 }
 # Run a program there, as an administrator who is logged in.
 on() (
-  cd / && nsenter -t "$machine" -m -p -n -u -i -C -r -w/ env -i HOME=/root LANG=C.UTF-8 \
+  cd / && nsenter -t "$machine" -m -p -n -u -i -C -r -w env -i HOME=/root LANG=C.UTF-8 \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive "$@"
 )
 halt() {

@@ -126,7 +126,10 @@ for release in ${*:-bookworm trixie forky}; do
   check "$release: has a file for its settings" test -s "$tree/etc/default/microcephd"
   check "$release: is enabled for the boot" on systemctl is-enabled microcephd
   check "$release: runs at once, fresh and harmless" fresh
-  check "$release: becomes a cluster with three OSDs, HEALTH_OK" cluster
+  check "$release: becomes a cluster with three OSDs, HEALTH_OK" cluster || {
+    halt
+    continue
+  }
   check "$release: links the key for other programs" on test -s /etc/ceph/ceph.client.admin.keyring
   check "$release: runs each daemon of Ceph as a service" services
   check "$release: has an OSD back that was killed" osd_killed
