@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { runProgram } from "../../process/run-program.ts";
 import { retryWhile } from "../../process/wait-until.ts";
+import { bootId } from "./processes.ts";
 
 /** A supervisor that is to be started. */
 export interface Supervisor {
@@ -119,6 +120,9 @@ async function startService(
     `--description=MicroCeph Mesh: ${unit}`,
     ...properties.map((property) => `--property=${property}`),
     ...Object.entries(environment).map(([name, value]) => `--setenv=${name}=${value}`),
+    // A container's boot ID is a file that is mounted over the kernel's. The sandbox of systemd 252 drops that mount,
+    // so the supervisor would record the host's boot ID, and we would take its processes for those of an earlier boot.
+    `--setenv=MICROCEPH_BOOT_ID=${await bootId()}`,
     ...["--", ...argv],
   ];
   await retryWhile(

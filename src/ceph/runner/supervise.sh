@@ -171,6 +171,7 @@ main() {
   trap 'stopping=1; if [ -n "$napping" ]; then kill "$napping" 2>/dev/null; fi' TERM INT
   trap : HUP
   read -r boot </proc/sys/kernel/random/boot_id
+  boot=${MICROCEPH_BOOT_ID:-$boot}
   restarts=0 last_exit=null delay=$first_ms reason="started"
   start_of $$ || exit 1
   own_start=$started

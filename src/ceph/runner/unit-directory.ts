@@ -95,6 +95,7 @@ read -r line <"/proc/$$/stat" || exit 71
 # shellcheck disable=SC2086
 set -- \${line##*) }
 read -r boot </proc/sys/kernel/random/boot_id
+boot=\${MICROCEPH_BOOT_ID:-$boot}
 printf '%s %s %s %s\\n' $$ "\${20}" "$boot" ${specHash(spec)} >.child.new || exit 71
 set --
 if [ -e ${ranMarker} ]; then set -- ${(spec.afterOutage ?? []).map(quoteForShell).join(" ")}; else true >${ranMarker}; fi
