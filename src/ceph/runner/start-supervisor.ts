@@ -121,7 +121,7 @@ async function startService(
     ...properties.map((property) => `--property=${property}`),
     ...Object.entries(environment).map(([name, value]) => `--setenv=${name}=${value}`),
     // A container's boot ID is a file that is mounted over the kernel's. The sandbox of systemd 252 drops that mount,
-    // so the supervisor would record the host's boot ID, and we would take its processes for those of an earlier boot.
+    // so the supervisor would record the host's boot ID, and would appear to belong to an earlier boot.
     `--setenv=MICROCEPH_BOOT_ID=${await bootId()}`,
     ...["--", ...argv],
   ];

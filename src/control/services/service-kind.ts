@@ -106,7 +106,7 @@ export interface ServiceKind<
   forwardedPort?(config: Config, service: string, tls: boolean): number | null;
   /** What the cluster announces on the local network while this daemon serves. */
   announce?(config: Config, context: AnnouncementContext): readonly Announcement[];
-  /** The URL at which clients reach the daemon of a host with this address, or null if it serves nothing. */
+  /** The URL at which clients reach the daemon of a host with this address, or null if the daemon serves nothing. */
   url?(config: Config, hostAddress: string, context: ReportContext<Spec>): string | null;
   /** The service's configured ports and address, which the API includes in its report of the desired state. */
   summary?(spec: Spec, services: DesiredServices): Readonly<Record<string, number | string | null>>;
