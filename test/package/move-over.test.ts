@@ -79,7 +79,7 @@ it("keeps Ceph 18 across a reboot until the upgrade is run", async () => {
 });
 
 it("reaches Ceph 20 with one command and loses no acknowledged write", async () => {
-  // Like a manager that is still starting, this one runs Ceph 18 and is missing from Ceph's map when the upgrade begins.
+  // When the upgrade begins, n2's manager runs Ceph 18 but is missing from Ceph's map, as if it were still starting.
   await n2.until("ceph mgr metadata n2");
   await n2.ok("pkill -STOP -x ceph-mgr && ceph mgr fail n2");
   const plan: UpgradePlan = JSON.parse(await n2.ok("microceph cluster upgrade plan --format json"));

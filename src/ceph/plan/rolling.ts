@@ -65,18 +65,20 @@ export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
 
 /**
  * The restarts that an earlier plan lacks. Ceph's maps do not list a daemon while it starts, although that daemon has
- * already loaded its binary and its settings. A gateway counts only if it is outdated, because gateways also appear on
- * new hosts when the restarts move the virtual IP.
+ * already loaded its binary and its settings.
  */
 export function planMissed(
   facts: RollingFacts,
   all: boolean,
   planned: readonly Pick<RollingStep, "type" | "id">[],
 ): RollingStep[] {
-  return [
-    ...planRolling(facts, all).filter(({ type }) => coreOrder.includes(type)),
-    ...planRolling(facts, false).filter(({ type }) => !coreOrder.includes(type)),
-  ].filter(({ type, id }) => !planned.some((step) => step.type === type && step.id === id));
+  // A program that is not part of Ceph is reported by its host, even while it starts. If the plan lacks such a program,
+  // the program has started since, for example because it followed the virtual IP to another host.
+  const daemons = facts.daemons.filter(
+    ({ type, id, installed }) =>
+      installed === undefined && !planned.some((step) => step.type === type && step.id === id),
+  );
+  return planRolling({ ...facts, daemons }, all);
 }
 
 /** The release that every OSD runs after the restarts, if it is newer than the required release; otherwise null. */

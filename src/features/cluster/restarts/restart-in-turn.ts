@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import {
   planMissed,
   planRolling,
@@ -12,6 +13,7 @@ import type { Json } from "../../../ids/json.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { retryWhile } from "../../../process/wait-until.ts";
 import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { restartObstacle } from "./restart-obstacle.ts";
@@ -19,6 +21,7 @@ import { untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
 
 const callTimeoutMs = 30_000;
+const recheckTimeoutMs = 120_000;
 
 const memorySchema = z.object({
   steps: z.array(z.object({ type: z.string(), id: z.string(), host: z.string() })),
@@ -46,8 +49,8 @@ interface InTurn {
 
 /**
  * Restarts daemons one at a time, each only while all data is complete and available without it. After an interruption
- * it continues with the remaining daemons. Throws UPGRADE_BLOCKED, and NOT_READY if a restarted service does not
- * answer in the end.
+ * it continues with the remaining daemons. Finally, it restarts the daemons that have appeared in Ceph's maps since the
+ * plan was made. Throws UPGRADE_BLOCKED, and NOT_READY if a restarted service does not answer in the end.
  */
 export async function restartInTurn(
   request: InTurn,
@@ -79,28 +82,35 @@ export async function restartInTurn(
   }
   const { steps, done, warnings } = memory;
   const work = rollingOf(tools, force, warnings, { acceptsDowntime });
-  while (steps.length > 0) {
+  if (steps.length === 0) return { restarted: done, warnings };
+  const { services } = cluster.deps.cephNode.kinds;
+  const planned = steps.length;
+  for (;;) {
     for (const [index, step] of steps.entries()) {
       const name = `${step.type}.${step.id}`;
       if (done.includes(name)) continue;
-      const percent = Math.floor((100 * index) / (steps.length + 1));
+      const percent = index < planned ? Math.floor((100 * index) / (planned + 1)) : 99;
       await work.restart(percent, step);
       done.push(name);
       tools.remember({ steps, done, warnings } as unknown as Json);
     }
     await work.calm(99, "finishing");
-    const facts = await readDaemonVersions(cluster, tools.signal, false);
+    await work.answering(
+      99,
+      services.filter(({ type }) => steps.some((step) => step.type === type)),
+    );
+    // One unanswered query must not fail a job whose restarts have all succeeded.
+    const facts = await retryWhile(isUnanswered, () => readDaemonVersions(cluster, tools.signal, false), {
+      deadlineMs: recheckTimeoutMs,
+      intervalMs: 1_000,
+      signal: tools.signal,
+    });
     const missed = planMissed(facts, all, steps).filter(isSelected);
     if (missed.length === 0) break;
     await checkVersions(facts, missed);
     steps.push(...missed.map(({ type, id, host }) => ({ type, id, host })));
     tools.remember({ steps, done, warnings } as unknown as Json);
   }
-  const { services } = cluster.deps.cephNode.kinds;
-  await work.answering(
-    99,
-    services.filter(({ type }) => steps.some((step) => step.type === type)),
-  );
   return { restarted: done, warnings };
 }
 

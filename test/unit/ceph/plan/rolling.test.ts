@@ -68,8 +68,13 @@ describe("planMissed", () => {
     expect(planMissed(withLate({ running: fresh }), false, planned)).toEqual([]);
   });
 
-  it("does not restart a gateway again on its new host when all daemons restart", () => {
-    expect(names(planMissed(withLate({ running: fresh }), true, planned))).toBe("osd.3");
+  it("adds up-to-date daemons when all daemons restart, because they have read the former settings", () => {
+    expect(names(planMissed(withLate({ running: fresh }), true, planned))).toBe("osd.3 rgw.n2");
+  });
+
+  it("does not restart a gateway again after it has followed the virtual IP", () => {
+    const daemons = [daemon("nfs", "n2", { running: "6.5", installed: "6.5" })];
+    expect(planMissed(facts({ daemons }), true, [{ type: "nfs", id: "n1" }])).toEqual([]);
   });
 });
 
