@@ -102,6 +102,7 @@ it("reaches Ceph 20 with one command and loses no acknowledged write", async () 
   const planned = plan.steps.map(({ daemon }) => daemon);
   expect(reply.restarted.filter((daemon) => planned.includes(daemon))).toEqual(planned);
   expect(reply.restarted.filter((daemon) => !planned.includes(daemon))).toContain("mgr.n2");
+  expect(reply.renewed, upgrade.stderr).toContain("mgr.n2");
 
   for (const [index, protocol] of protocols.entries()) {
     const writes =
