@@ -7,7 +7,9 @@ import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { builtPackage, releasedPackage, stockTree } from "./support/stock-tree.ts";
 
 const distribution = "radosgw haproxy keepalived nfs-ganesha nfs-ganesha-ceph";
-const daemons = "pgrep -x 'ceph-(mon|mgr|osd|mds)|radosgw|ganesha.nfsd|haproxy|keepalived'";
+/** The S3 gateway of Debian 13's Ceph 18 renames its process when it has started. */
+const s3Gateway = "radosgw|notif-worker0";
+const daemons = `pgrep -x 'ceph-(mon|mgr|osd|mds)|${s3Gateway}|ganesha.nfsd|haproxy|keepalived'`;
 const executables = `for pid in $(${daemons}); do readlink /proc/$pid/exe; done | sort -u`;
 
 let network: StockNetwork;
@@ -72,7 +74,7 @@ it("restarts no daemon when the package is installed, and refuses to upgrade onl
 it("keeps Ceph 18 across a reboot until the upgrade is run", async () => {
   await n2.halt("shutdown");
   await n2.boot();
-  await n2.until("pgrep -x ceph-osd && pgrep -x radosgw");
+  await n2.until(`pgrep -x ceph-osd && pgrep -x '${s3Gateway}'`);
   await n1.until(isHealthy);
   expect(await releases()).toEqual(["18"]);
   expect(await n2.ok("ceph --version")).toMatch(/^ceph version 18\./);

@@ -166,7 +166,8 @@ it("leaves Ceph's monitor and OSDs alone when its service restarts", async () =>
 it("leaves nothing running once it is removed", async () => {
   await (typeof way.uninstall === "string" ? ok(way.uninstall) : typeSections(way.uninstall));
   expect(
-    (await type("pgrep -a '^(ceph-(mon|mgr|mds|osd)|radosgw|ganesha|keepalived|etcd|node)'")).stdout,
+    (await type("pgrep -a '^(ceph-(mon|mgr|mds|osd)|radosgw|notif-worker|ganesha|keepalived|etcd|node)'"))
+      .stdout,
   ).toBe("");
   expect((await type("command -v microceph")).stdout).toBe("");
 });
