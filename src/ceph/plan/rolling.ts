@@ -72,8 +72,8 @@ export function planMissed(
   all: boolean,
   planned: readonly Pick<RollingStep, "type" | "id">[],
 ): RollingStep[] {
-  // A program that is not part of Ceph is reported by its host, even while it starts. If the plan lacks such a program,
-  // the program has started since, for example because it followed the virtual IP to another host.
+  // Only Ceph's own daemons can be missed, and those have no `installed` field. A host reports every other program even
+  // while it starts. Such a program is new if the plan lacks it, for example because it has followed the virtual IP.
   const daemons = facts.daemons.filter(
     ({ type, id, installed }) =>
       installed === undefined && !planned.some((step) => step.type === type && step.id === id),

@@ -1,5 +1,4 @@
 import { z } from "zod";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import {
   planMissed,
   planRolling,
@@ -13,15 +12,14 @@ import type { Json } from "../../../ids/json.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import { retryWhile } from "../../../process/wait-until.ts";
 import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
 import { severalRanks } from "./metadata-ranks.ts";
+import { readRegisteredVersions } from "./registered-versions.ts";
 import { restartObstacle } from "./restart-obstacle.ts";
 import { untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
 
 const callTimeoutMs = 30_000;
-const recheckTimeoutMs = 120_000;
 
 const memorySchema = z.object({
   steps: z.array(z.object({ type: z.string(), id: z.string(), host: z.string() })),
@@ -47,15 +45,19 @@ interface InTurn {
   readonly prepare?: (facts: DaemonVersions) => Promise<void>;
 }
 
+interface Restarts {
+  readonly restarted: string[];
+  readonly warnings: string[];
+  /** The versions after the last restart; null if no daemon had to restart. */
+  readonly versions: DaemonVersions | null;
+}
+
 /**
  * Restarts daemons one at a time, each only while all data is complete and available without it. After an interruption
  * it continues with the remaining daemons. Finally, it restarts the daemons that have appeared in Ceph's maps since the
  * plan was made. Throws UPGRADE_BLOCKED, and NOT_READY if a restarted service does not answer in the end.
  */
-export async function restartInTurn(
-  request: InTurn,
-  tools: MemberWork,
-): Promise<{ restarted: string[]; warnings: string[] }> {
+export async function restartInTurn(request: InTurn, tools: MemberWork): Promise<Restarts> {
   const { types, all, force = false, acceptsDowntime = false, withPending = false, prepare } = request;
   const cluster = runtimeOf(tools.daemon);
   let memory = memorySchema.safeParse(tools.memory).data;
@@ -82,7 +84,7 @@ export async function restartInTurn(
   }
   const { steps, done, warnings } = memory;
   const work = rollingOf(tools, force, warnings, { acceptsDowntime });
-  if (steps.length === 0) return { restarted: done, warnings };
+  if (steps.length === 0) return { restarted: done, warnings, versions: null };
   const { services } = cluster.deps.cephNode.kinds;
   const planned = steps.length;
   for (;;) {
@@ -99,19 +101,18 @@ export async function restartInTurn(
       99,
       services.filter(({ type }) => steps.some((step) => step.type === type)),
     );
-    // One unanswered query must not fail a job whose restarts have all succeeded.
-    const facts = await retryWhile(isUnanswered, () => readDaemonVersions(cluster, tools.signal, false), {
-      deadlineMs: recheckTimeoutMs,
-      intervalMs: 1_000,
+    const read = (): Promise<DaemonVersions> => readDaemonVersions(cluster, tools.signal, false);
+    const versions = await readRegisteredVersions(read, done, {
       signal: tools.signal,
+      onWait: (names) =>
+        tools.report(99, `waiting for Ceph to report the new version of ${names.join(", ")}`),
     });
-    const missed = planMissed(facts, all, steps).filter(isSelected);
-    if (missed.length === 0) break;
-    await checkVersions(facts, missed);
+    const missed = planMissed(versions, all, steps).filter(isSelected);
+    if (missed.length === 0) return { restarted: done, warnings, versions };
+    await checkVersions(versions, missed);
     steps.push(...missed.map(({ type, id, host }) => ({ type, id, host })));
     tools.remember({ steps, done, warnings } as unknown as Json);
   }
-  return { restarted: done, warnings };
 }
 
 /** Why these daemons cannot switch to the installed version; null if they can. */

@@ -12,7 +12,6 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 import { restartInTurn, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
@@ -25,7 +24,6 @@ import { outdatedOtherServices, restartOtherServices } from "./other-services.ts
 import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
 
 const callTimeoutMs = 30_000;
-const registrationTimeoutMs = 90_000;
 
 /** Lists what an upgrade would restart, in order. Errors from Ceph's monitors are passed on. */
 export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, signal }) => {
@@ -89,11 +87,11 @@ export const upgradeJob = defineJob({
     const restarts = { ...tools, report };
     const prepare = ({ members }: DaemonVersions): Promise<void> =>
       switchRelease(members, request.force, restarts);
-    const { restarted, warnings } = await restartInTurn(
+    const { restarted, warnings, versions } = await restartInTurn(
       { ...request, acceptsDowntime: request.accept_downtime, types: null, withPending: true, prepare },
       restarts,
     );
-    const facts = await versionsAfter(restarted, restarts);
+    const facts = versions ?? (await readDaemonVersions(tools.cluster, tools.signal));
     restarted.push(...(await restartOtherServices(facts.members, restarts)));
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);
@@ -110,31 +108,11 @@ export const restartInTurnJob = defineJob({
   request: restartInTurnRequest,
   needs: "ceph",
   cancellable: true,
-  run: ({ service }, tools) => restartInTurn({ types: [service], all: true }, tools),
+  run: async ({ service }, tools) => {
+    const { restarted, warnings } = await restartInTurn({ types: [service], all: true }, tools);
+    return { restarted, warnings };
+  },
 });
-
-/**
- * Reads the versions once Ceph reports the new version of these daemons, or after a timeout. Until a restarted daemon
- * has registered, Ceph's maps list its former version, which would prevent the renewal of all keys.
- */
-async function versionsAfter(
-  restarted: readonly string[],
-  { cluster, signal, report }: MemberWork,
-): Promise<DaemonVersions> {
-  const current = await pollUntil(
-    async () => {
-      const facts = await readDaemonVersions(cluster, signal);
-      const stale = planRolling(facts, false)
-        .map(({ type, id }) => `${type}.${id}`)
-        .filter((name) => restarted.includes(name));
-      if (stale.length === 0) return facts;
-      report(99, `waiting for Ceph to report the new version of ${stale.join(", ")}`);
-      return undefined;
-    },
-    { deadlineMs: registrationTimeoutMs, intervalMs: 2_000, signal },
-  );
-  return current ?? readDaemonVersions(cluster, signal);
-}
 
 /** Switches the members to a Ceph release that waits for approval, if there is one. Throws UPGRADE_BLOCKED. */
 async function switchRelease(

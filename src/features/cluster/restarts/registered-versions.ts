@@ -1,0 +1,45 @@
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
+import { planRolling, type RollingFacts } from "../../../ceph/plan/rolling.ts";
+import { pollUntil, retryWhile } from "../../../process/wait-until.ts";
+
+const registrationTimeoutMs = 90_000;
+const unansweredTimeoutMs = 120_000;
+
+interface RegistrationWait {
+  readonly signal: AbortSignal;
+  /** Called with the daemons whose former version Ceph still reports. */
+  readonly onWait: (daemons: readonly string[]) => void;
+  /** The default is 90 seconds. */
+  readonly deadlineMs?: number;
+  /** The default is two seconds. */
+  readonly intervalMs?: number;
+}
+
+/**
+ * Reads the daemons' versions after a rolling restart. A restart ends when the daemon's admin socket answers, but Ceph
+ * reports the former version until the daemon has registered with the monitors. This function waits for that, and
+ * returns the last reading if the deadline passes first.
+ * @param restarted names such as `mgr.n2`
+ */
+export async function readRegisteredVersions<Facts extends RollingFacts>(
+  read: () => Promise<Facts>,
+  restarted: readonly string[],
+  { signal, onWait, deadlineMs = registrationTimeoutMs, intervalMs = 2_000 }: RegistrationWait,
+): Promise<Facts> {
+  // One unanswered query must not fail a job whose restarts have all succeeded.
+  const readWithRetries = (): Promise<Facts> =>
+    retryWhile(isUnanswered, read, { deadlineMs: unansweredTimeoutMs, intervalMs, signal });
+  const registered = await pollUntil(
+    async () => {
+      const facts = await readWithRetries();
+      const stale = planRolling(facts, false)
+        .map(({ type, id }) => `${type}.${id}`)
+        .filter((name) => restarted.includes(name));
+      if (stale.length === 0) return facts;
+      onWait(stale);
+      return undefined;
+    },
+    { deadlineMs, intervalMs, signal },
+  );
+  return registered ?? readWithRetries();
+}
