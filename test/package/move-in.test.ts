@@ -1,15 +1,12 @@
 // A household moves from a stock Samba server to three stock machines, in the web page, and the importing host loses its
 // power on the way. test/long/household.test.ts has the other sources and cases.
-import { mkdirSync } from "node:fs";
-import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
 import { run } from "../../scripts/lab/run.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import { browserThrough } from "../lab/support/browser.ts";
 import { awkwardNames, oldFilesScript } from "../lab/support/old-nas.ts";
 import { WebPage } from "../lab/support/web-page.ts";
 import { isHealthy } from "./support/clients.ts";
+import { browserDirectory, browserIn, downloadBrowser } from "./support/stock-browser.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 
@@ -31,6 +28,7 @@ async function importJob(): Promise<Job | undefined> {
 }
 
 beforeAll(async () => {
+  await downloadBrowser();
   const tree = await stockTree("trixie", [builtPackage(), ...oldPackages]);
   network = await StockNetwork.create();
   const hosts = await Promise.all([
@@ -63,12 +61,10 @@ beforeAll(async () => {
 afterAll(() => network?.remove());
 
 async function openPage(): Promise<WebPage> {
-  const directory = join(network.directory, "browser");
-  mkdirSync(directory);
   await run("ip", ["-n", network.namespace, "addr", "add", `${stockSubnet}.254/24`, "dev", "br0"]);
-  const inTree = `sh ${join(checkout, "scripts/lab/in-tree.sh")} --with-clients`;
-  const browser = await browserThrough(`${inTree} nsenter --net=/run/netns/${network.namespace}`, directory);
-  return (await WebPage.through(browser, await n1.ok("microceph ui"), directory)).createAdministrator();
+  const browser = await browserIn(network);
+  const page = await WebPage.through(browser, await n1.ok("microceph ui"), browserDirectory(network));
+  return page.createAdministrator();
 }
 
 it("sets up the family and starts the import in the page, which continues after a power cut", {

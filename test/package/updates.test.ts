@@ -1,19 +1,19 @@
 // Three stock Debian 13 machines update and reboot themselves from a signed repository, while a fourth machine writes
 // through SMB, NFS and S3. The cases build on each other. host-task.test.ts has more faults of a single host.
 import { spawn } from "node:child_process";
-import { mkdirSync, renameSync, rmSync } from "node:fs";
+import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
 import { run } from "../../scripts/lab/run.ts";
 import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
 import type { RolloutReport } from "../../src/features/lifecycle/rollouts/contract.ts";
 import { webhookServerAt } from "../lab/support/alert-receivers.ts";
-import { browserThrough, visit } from "../lab/support/browser.ts";
+import { visit } from "../lab/support/browser.ts";
 import { TestRepository } from "../support/release-repository.ts";
 import { isHealthy } from "./support/clients.ts";
 import { type DerivedRelease, DerivedReleases } from "./support/derived-releases.ts";
 import { buildPackage } from "./support/small-package.ts";
+import { browserIn, downloadBrowser } from "./support/stock-browser.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 import { Writers } from "./support/writers.ts";
@@ -91,6 +91,7 @@ async function offerSystemUpdate(): Promise<void> {
 }
 
 beforeAll(async () => {
+  await downloadBrowser();
   tree = await stockTree("trixie", [builtPackage(), ...Writers.packages]);
   network = await StockNetwork.create();
   const deriving = DerivedReleases.of(builtPackage(), network.directory).then(async (derived) => {
@@ -139,10 +140,7 @@ afterAll(async () => {
 });
 
 async function updateInPage(): Promise<void> {
-  const folder = join(network.directory, "browser");
-  mkdirSync(folder);
-  const inTree = `sh ${join(checkout, "scripts/lab/in-tree.sh")} --with-clients`;
-  const browser = await browserThrough(`${inTree} nsenter --net=/run/netns/${network.namespace}`, folder);
+  const browser = await browserIn(network);
   try {
     const page = await visit(browser, /https:\S+/.exec(await n1.ok("microceph ui"))?.[0] ?? "");
     const press = (name: string): Promise<void> =>
