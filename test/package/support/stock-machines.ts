@@ -1,11 +1,18 @@
 // Stock Debian machines on one network: containers with systemd, which share only the kernel with this machine.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { capture, type RunResult, run } from "../../../scripts/lab/run.ts";
+import {
+  controlGroups,
+  networkName,
+  removeAbandonedNetworks,
+  removeControlGroup,
+  trialDirectory,
+} from "./abandoned-networks.ts";
 import { typeOn } from "./machine.ts";
 
 const slow = { deadlineMs: 5 * 60_000 };
@@ -36,8 +43,7 @@ export class StockMachine {
     this.address = address;
     this.#root = root;
     this.#namespace = namespace;
-    const hierarchy = /^\S+ (\S+) cgroup2 /m.exec(readFileSync("/proc/mounts", "utf8"))?.[1];
-    this.#cgroup = `${hierarchy}/${namespace}`;
+    this.#cgroup = join(controlGroups(), namespace);
   }
 
   /** Switch the machine on. It starts again by itself after `systemctl reboot`. */
@@ -69,7 +75,7 @@ export class StockMachine {
   }
 
   async #release(): Promise<void> {
-    await capture("find", [this.#cgroup, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"]);
+    await removeControlGroup(this.#cgroup);
     // The network namespace outlives the machine, whereas a real host loses its virtual IP.
     await ip(this.#namespace, "addr flush dev lan0 scope global");
     await ip(this.#namespace, `addr add ${this.address}/24 dev lan0`);
@@ -148,11 +154,12 @@ export class StockMachine {
 
 /** A bridge `br0` in a network namespace of its own, with no route to anywhere else. */
 export class StockNetwork {
-  readonly namespace = `mcstock${process.pid}`;
-  readonly directory = mkdtempSync(join(process.env.MICROCEPH_TRIAL ?? "/var/tmp", "microceph-stock-"));
+  readonly namespace = networkName(process.pid);
+  readonly directory = mkdtempSync(join(trialDirectory, `${this.namespace}-`));
   readonly #machines: StockMachine[] = [];
 
   static async create(): Promise<StockNetwork> {
+    await removeAbandonedNetworks();
     const network = new StockNetwork();
     await run("ip", ["netns", "add", network.namespace]);
     await ip(network.namespace, "link add br0 up type bridge mcast_snooping 0");
