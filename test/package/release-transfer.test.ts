@@ -104,6 +104,8 @@ it("announces a security update on every member, unless updates are held", async
 it("refuses a package with a changed byte, and an index that is replayed", async () => {
   const index = join(repository.directory, "dists/edge/InRelease");
   const earlier = readFileSync(index);
+  // The date of an index has a resolution of one second, and the next index must have a later date.
+  await vi.waitUntil(() => !earlier.includes(`Date: ${new Date().toUTCString()}`), { timeout: 5000 });
   const hash = publish("2.1", 1000);
   for (const { file } of JSON.parse(repository.read("dists/edge/releases.json"))[0].packages) {
     const path = join(repository.directory, file);
