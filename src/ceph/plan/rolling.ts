@@ -25,6 +25,8 @@ export interface RunningDaemon {
 
 export interface RollingFacts {
   readonly daemons: readonly RunningDaemon[];
+  /** The daemons that run on their hosts but have not registered with the monitors. Their versions are unknown. */
+  readonly starting?: readonly Pick<RunningDaemon, "type" | "id" | "host">[];
   /** The types of the services, in the order in which they are restarted after Ceph's own daemons. */
   readonly services: readonly string[];
   /** The Ceph version that each host has installed. Hosts that do not answer are absent. */
@@ -63,22 +65,34 @@ export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
     .map(({ active: _, ...step }) => step);
 }
 
+/** The names of the daemons that ran on each host at one moment. A host that did not report its daemons is absent. */
+export type UnitsByHost = Readonly<Record<string, readonly string[]>>;
+
 /**
  * The restarts that an earlier plan lacks. Ceph's maps do not list a daemon while it starts, although that daemon has
- * already loaded its binary and its settings.
+ * already loaded its binary and its settings. A daemon that is still starting counts as outdated.
+ * @param earlier the daemons that ran when the change took effect. Any other daemon has started with the change.
  */
 export function planMissed(
   facts: RollingFacts,
   all: boolean,
   planned: readonly Pick<RollingStep, "type" | "id">[],
+  earlier: UnitsByHost = {},
 ): RollingStep[] {
+  const ranEarlier = ({ type, id, host }: Pick<RollingStep, "type" | "id" | "host">): boolean =>
+    earlier[host]?.includes(`${type}.${id}`) ?? true;
+  const starting = (facts.starting ?? [])
+    .filter(ranEarlier)
+    .map((daemon): RunningDaemon => ({ ...daemon, running: "unknown", active: false, down: false }));
   // Only Ceph's own daemons can be missed, and those have no `installed` field. A host reports every other program even
   // while it starts. Such a program is new if the plan lacks it, for example because it has followed the virtual IP.
-  const daemons = facts.daemons.filter(
-    ({ type, id, installed }) =>
-      installed === undefined && !planned.some((step) => step.type === type && step.id === id),
-  );
-  return planRolling({ ...facts, daemons }, all);
+  const daemons = [...facts.daemons, ...starting]
+    .filter(
+      ({ type, id, installed }) =>
+        installed === undefined && !planned.some((step) => step.type === type && step.id === id),
+    )
+    .map((daemon) => (all && ranEarlier(daemon) ? { ...daemon, outdated: true } : daemon));
+  return planRolling({ ...facts, daemons }, false);
 }
 
 /** The release that every OSD runs after the restarts, if it is newer than the required release; otherwise null. */

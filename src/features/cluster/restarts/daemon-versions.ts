@@ -1,5 +1,10 @@
 import { z } from "zod";
-import { type RollingFacts, type RunningDaemon, shortVersion } from "../../../ceph/plan/rolling.ts";
+import {
+  coreOrder,
+  type RollingFacts,
+  type RunningDaemon,
+  shortVersion,
+} from "../../../ceph/plan/rolling.ts";
 import { managers } from "../../../control/services/fail-over.ts";
 import { daemonRemovedBy } from "../../../control/services/placed-daemons.ts";
 import type { Handle } from "../../../ids/ids.ts";
@@ -76,6 +81,7 @@ export async function readDaemonVersions(
   const outdated = new Set(nodes.flatMap(({ programs }) => programs?.outdated_units ?? []));
   const buildOf = (programs: InstalledPrograms | null): string =>
     (withPending && programs?.pending_ceph) || (programs?.ceph ?? "");
+  const mappedTypes = kinds.services.filter(({ cephx }) => cephx?.inServiceMap).map(({ type }) => type);
   const daemons = [
     ...named("mon", mons),
     ...named("mgr", mgrs, [active.active]),
@@ -90,7 +96,7 @@ export async function readDaemonVersions(
       }),
     ),
     ...named("mds", mdss, mds.active),
-    ...kinds.services.flatMap(({ type, cephx }) => (cephx?.inServiceMap ? named(type, mapped(type)) : [])),
+    ...mappedTypes.flatMap((type) => named(type, mapped(type))),
     ...nodes.flatMap(({ handle, programs }) => unlistedDaemons(handle, programs)),
   ]
     .filter((one) => one.running !== "")
@@ -100,8 +106,18 @@ export async function readDaemonVersions(
       buildOf(programs) === "" ? [] : [[handle, buildOf(programs)]],
     ),
   );
+  const registered = new Set(daemons.filter(({ down }) => !down).map(({ type, id }) => `${type}.${id}`));
+  const starting = nodes.flatMap(({ handle: host, programs }) =>
+    (programs?.running_units ?? []).flatMap((unit) => {
+      const type = [...coreOrder, ...mappedTypes].find((one) => unit.startsWith(`${one}.`));
+      if (type === undefined || registered.has(unit) || (mappedTypes.includes(type) && isOff(type, host)))
+        return [];
+      return { type, id: unit.slice(type.length + 1), host };
+    }),
+  );
   return {
     daemons,
+    starting,
     services: kinds.services.map(({ type }) => type),
     installed,
     members: nodes,

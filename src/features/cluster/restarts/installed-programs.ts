@@ -33,6 +33,12 @@ export const installedPrograms = z.object({
     .array(z.string())
     .default([])
     .describe("running daemons, such as `osd.3`, whose binaries are from an earlier package"),
+  running_units: z
+    .array(z.string())
+    .optional()
+    .describe(
+      "daemons, such as `osd.3`, that are running or starting; absent if the node does not report them",
+    ),
   etcd: z.string(),
   product: z.string(),
   ...ownPrograms.shape,

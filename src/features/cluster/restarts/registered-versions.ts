@@ -1,5 +1,5 @@
 import { isUnanswered } from "../../../ceph/command/arguments.ts";
-import { planRolling, type RollingFacts } from "../../../ceph/plan/rolling.ts";
+import { planRolling, type RollingFacts, type RollingStep } from "../../../ceph/plan/rolling.ts";
 import { pollUntil, retryWhile } from "../../../process/wait-until.ts";
 
 const registrationTimeoutMs = 90_000;
@@ -7,7 +7,9 @@ const unansweredTimeoutMs = 120_000;
 
 interface RegistrationWait {
   readonly signal: AbortSignal;
-  /** Called with the daemons whose former version Ceph still reports. */
+  /** The restarts that are still due. If such a daemon is starting, its registration is awaited too. */
+  readonly missed?: (facts: RollingFacts) => readonly RollingStep[];
+  /** Called with the daemons whose current version Ceph does not report yet. */
   readonly onWait: (daemons: readonly string[]) => void;
   /** The default is 90 seconds. */
   readonly deadlineMs?: number;
@@ -24,7 +26,7 @@ interface RegistrationWait {
 export async function readRegisteredVersions<Facts extends RollingFacts>(
   read: () => Promise<Facts>,
   restarted: readonly string[],
-  { signal, onWait, deadlineMs = registrationTimeoutMs, intervalMs = 2_000 }: RegistrationWait,
+  { signal, missed, onWait, deadlineMs = registrationTimeoutMs, intervalMs = 2_000 }: RegistrationWait,
 ): Promise<Facts> {
   // One unanswered query must not fail a job whose restarts have all succeeded.
   const readWithRetries = (): Promise<Facts> =>
@@ -35,8 +37,11 @@ export async function readRegisteredVersions<Facts extends RollingFacts>(
       const stale = planRolling(facts, false)
         .map(({ type, id }) => `${type}.${id}`)
         .filter((name) => restarted.includes(name));
-      if (stale.length === 0) return facts;
-      onWait(stale);
+      const starting = (missed?.(facts) ?? [])
+        .filter(({ type, id }) => facts.starting?.some((one) => one.type === type && one.id === id))
+        .map(({ type, id }) => `${type}.${id}`);
+      if (stale.length + starting.length === 0) return facts;
+      onWait([...stale, ...starting]);
       return undefined;
     },
     { deadlineMs, intervalMs, signal },

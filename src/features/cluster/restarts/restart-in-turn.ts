@@ -8,11 +8,11 @@ import {
   shortVersion,
 } from "../../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Json } from "../../../ids/json.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
+import { programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { readRegisteredVersions } from "./registered-versions.ts";
 import { restartObstacle } from "./restart-obstacle.ts";
@@ -25,6 +25,8 @@ const memorySchema = z.object({
   steps: z.array(z.object({ type: z.string(), id: z.string(), host: z.string() })),
   done: z.array(z.string()),
   warnings: z.array(z.string()),
+  /** The daemons that ran on each host when the change took effect. */
+  earlier: z.record(z.string(), z.array(z.string())).default({}),
 });
 
 const adviceWithoutForce =
@@ -48,13 +50,13 @@ interface InTurn {
 interface Restarts {
   readonly restarted: string[];
   readonly warnings: string[];
-  /** The versions after the last restart; null if no daemon had to restart. */
-  readonly versions: DaemonVersions | null;
+  /** The versions after the last restart. */
+  readonly versions: DaemonVersions;
 }
 
 /**
  * Restarts daemons one at a time, each only while all data is complete and available without it. After an interruption
- * it continues with the remaining daemons. Finally, it restarts the daemons that have appeared in Ceph's maps since the
+ * it continues with the remaining daemons. Finally, it restarts the daemons that were starting when the
  * plan was made. Throws UPGRADE_BLOCKED, and NOT_READY if a restarted service does not answer in the end.
  */
 export async function restartInTurn(request: InTurn, tools: MemberWork): Promise<Restarts> {
@@ -79,12 +81,17 @@ export async function restartInTurn(request: InTurn, tools: MemberWork): Promise
     if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
     await prepare?.(facts);
     const steps = wanted.map(({ type, id, host }) => ({ type, id, host }));
-    memory = { steps, done: [], warnings: [] };
-    tools.remember(memory as unknown as Json);
+    const units = (await programsOfMembers(cluster, tools.signal)).flatMap(
+      ({ handle, programs }): [string, string[]][] =>
+        programs?.running_units ? [[handle, [...programs.running_units]]] : [],
+    );
+    memory = { steps, done: [], warnings: [], earlier: Object.fromEntries(units) };
+    tools.remember(memory);
   }
-  const { steps, done, warnings } = memory;
+  const { steps, done, warnings, earlier } = memory;
   const work = rollingOf(tools, force, warnings, { acceptsDowntime });
-  if (steps.length === 0) return { restarted: done, warnings, versions: null };
+  const missedIn = (facts: RollingFacts): RollingStep[] =>
+    planMissed(facts, all, steps, earlier).filter(isSelected);
   const { services } = cluster.deps.cephNode.kinds;
   const planned = steps.length;
   for (;;) {
@@ -94,9 +101,9 @@ export async function restartInTurn(request: InTurn, tools: MemberWork): Promise
       const percent = index < planned ? Math.floor((100 * index) / (planned + 1)) : 99;
       await work.restart(percent, step);
       done.push(name);
-      tools.remember({ steps, done, warnings } as unknown as Json);
+      tools.remember(memory);
     }
-    await work.calm(99, "finishing");
+    if (steps.length > 0) await work.calm(99, "finishing");
     await work.answering(
       99,
       services.filter(({ type }) => steps.some((step) => step.type === type)),
@@ -104,14 +111,14 @@ export async function restartInTurn(request: InTurn, tools: MemberWork): Promise
     const read = (): Promise<DaemonVersions> => readDaemonVersions(cluster, tools.signal, false);
     const versions = await readRegisteredVersions(read, done, {
       signal: tools.signal,
-      onWait: (names) =>
-        tools.report(99, `waiting for Ceph to report the new version of ${names.join(", ")}`),
+      missed: missedIn,
+      onWait: (names) => tools.report(99, `waiting for Ceph to report the version of ${names.join(", ")}`),
     });
-    const missed = planMissed(versions, all, steps).filter(isSelected);
+    const missed = missedIn(versions);
     if (missed.length === 0) return { restarted: done, warnings, versions };
     await checkVersions(versions, missed);
     steps.push(...missed.map(({ type, id, host }) => ({ type, id, host })));
-    tools.remember({ steps, done, warnings } as unknown as Json);
+    tools.remember(memory);
   }
 }
 

@@ -40,7 +40,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
     programs: async (_, { daemon }) => {
       const node = daemon.cluster?.deps.cephNode;
       const { pending, refusal } = daemon.cephRuntime;
-      const [ceph, etcd, own, pending_ceph, outdated_units] = await Promise.all([
+      const [ceph, etcd, own, pending_ceph, outdated_units, units] = await Promise.all([
         cephBuild(),
         etcdVersion(),
         Promise.all(
@@ -51,6 +51,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         ),
         pending === null ? "" : cephBuild(pending.runtime),
         node === undefined ? [] : outdatedUnits(node.deps, pending?.runtime),
+        node?.deps.runner.list() ?? [],
       ]);
       const missing_packages = missingPackages(daemon.kinds.services);
       return {
@@ -59,6 +60,9 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         // A pending runtime is usable, and replaces a runtime that is not.
         ...(pending === null && refusal !== null && { refused_runtime: upgradeBlocker(refusal) }),
         outdated_units,
+        running_units: units
+          .filter(({ state, pid }) => state === "starting" || (pid !== null && state !== "stopping"))
+          .map(({ unit }) => unit),
         etcd,
         product: productVersion,
         ...ownPrograms.parse(Object.fromEntries(own)),

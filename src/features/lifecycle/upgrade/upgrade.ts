@@ -87,11 +87,14 @@ export const upgradeJob = defineJob({
     const restarts = { ...tools, report };
     const prepare = ({ members }: DaemonVersions): Promise<void> =>
       switchRelease(members, request.force, restarts);
-    const { restarted, warnings, versions } = await restartInTurn(
+    const {
+      restarted,
+      warnings,
+      versions: facts,
+    } = await restartInTurn(
       { ...request, acceptsDowntime: request.accept_downtime, types: null, withPending: true, prepare },
       restarts,
     );
-    const facts = versions ?? (await readDaemonVersions(tools.cluster, tools.signal));
     restarted.push(...(await restartOtherServices(facts.members, restarts)));
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);

@@ -72,6 +72,17 @@ describe("planMissed", () => {
     expect(names(planMissed(withLate({ running: fresh }), true, planned))).toBe("osd.3 rgw.n2");
   });
 
+  it("leaves out a daemon that was added after the settings changed", () => {
+    const earlier = { n2: ["osd.3"] };
+    expect(names(planMissed(withLate({ running: fresh }), true, planned, earlier))).toBe("osd.3");
+  });
+
+  it.each([true, false])("adds a daemon that has been starting since before the plan (all: %s)", (all) => {
+    const starting = [daemon("rbd-mirror", "n1"), daemon("rbd-mirror", "n2")];
+    const earlier = { n1: ["rbd-mirror.n1"], n2: [] };
+    expect(names(planMissed(facts({ starting }), all, planned, earlier))).toBe("rbd-mirror.n1");
+  });
+
   it("does not restart a gateway again after it has followed the virtual IP", () => {
     const daemons = [daemon("nfs", "n2", { running: "6.5", installed: "6.5" })];
     expect(planMissed(facts({ daemons }), true, [{ type: "nfs", id: "n1" }])).toEqual([]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { RollingFacts } from "../../../../../src/ceph/plan/rolling.ts";
+import { planMissed, type RollingFacts } from "../../../../../src/ceph/plan/rolling.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { readRegisteredVersions } from "../../../../../src/features/cluster/restarts/registered-versions.ts";
 
@@ -25,6 +25,7 @@ async function readAfter(restarted: string[], replies: (RollingFacts | Error)[],
   };
   const { daemons } = await readRegisteredVersions(read, restarted, {
     signal: new AbortController().signal,
+    missed: (facts) => planMissed(facts, false, []),
     onWait: (names) => awaited.push(...names),
     deadlineMs,
     intervalMs: 0,
@@ -41,6 +42,14 @@ describe("readRegisteredVersions", () => {
   it("does not wait for an outdated daemon that was not restarted", async () => {
     const replies = [managerAt(former), managerAt(installed)];
     expect(await readAfter(["mgr.n1"], replies)).toEqual({ running: former, awaited: [] });
+  });
+
+  it("waits for the version of a starting daemon, although nothing was restarted", async () => {
+    const unlisted = { ...managerAt(former), daemons: [], starting: [{ type: "mgr", id: "n2", host: "n2" }] };
+    expect(await readAfter([], [unlisted, managerAt(former)])).toEqual({
+      running: former,
+      awaited: ["mgr.n2"],
+    });
   });
 
   it("repeats every query that Ceph does not answer", async () => {
