@@ -1,8 +1,10 @@
 // Unprivileged daemons write the crash directory, and root reads it. Nothing here follows a link or deletes recursively.
+
 import { constants } from "node:fs";
 import { open, readdir, rmdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { ignoring } from "../../../files/if-present.ts";
 import { readUntrustedFile } from "../../../files/untrusted-file.ts";
 import { jsonIn } from "../../../ids/json.ts";
 
@@ -92,10 +94,4 @@ async function inDump<T>(
   } finally {
     await handle.close();
   }
-}
-
-function ignoring(...codes: readonly string[]): (error: NodeJS.ErrnoException) => undefined {
-  return (error) => {
-    if (!codes.includes(error.code ?? "")) throw error;
-  };
 }
