@@ -1,4 +1,4 @@
-import { mkdir, readdir, rename, rm } from "node:fs/promises";
+import { mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
@@ -7,6 +7,7 @@ import { unitNames } from "../ceph/runner/unit-directory.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
 import { exists } from "../files/exists.ts";
+import { listIfPresent } from "../files/if-present.ts";
 import { jsonIn } from "../ids/json.ts";
 import { discardIdentity } from "../mesh/identity/node-identity.ts";
 import { restoredDirectory } from "../state/etcd/snapshot.ts";
@@ -108,7 +109,7 @@ export async function finishReset(stateDir: string): Promise<boolean> {
   const paths = cephPaths(stateDir);
   const osds = join(paths.data, "osd");
   const kept = join(stateDir, "kept", at.replaceAll(":", ""));
-  if ((await readdir(osds).catch(() => [])).length > 0) {
+  if ((await listIfPresent(osds)).length > 0) {
     await mkdir(kept, { recursive: true, mode: 0o700 });
     await rename(osds, join(kept, "osd"));
     await syncDirectory(kept);
@@ -117,7 +118,7 @@ export async function finishReset(stateDir: string): Promise<boolean> {
   const { conf, data, run, gatewayRun, supervisors, rebuild, copies } = paths;
   // The configuration directory is emptied but not deleted, because it is mounted at /etc/ceph and in other snaps. The
   // file metadata.yaml is kept too, because it holds the snap's version.
-  const configs = (await readdir(conf).catch(() => []))
+  const configs = (await listIfPresent(conf))
     .filter((name) => name !== "metadata.yaml")
     .map((name) => join(conf, name));
   for (const directory of [

@@ -5,6 +5,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { ifPresent } from "../../files/if-present.ts";
 import { programEnvironment } from "../../process/program-environment.ts";
 import { activeRuntime, pathWithRuntime, runtimeOfExecutable } from "../../process/runtime.ts";
 import { accountSchema, accountVariables } from "./account.ts";
@@ -218,7 +219,7 @@ export class UnitDirectory {
 
 /** The sorted names of the units in the directory. Other entries are ignored. */
 export async function unitNames(supervisors: string): Promise<string[]> {
-  const entries = await readdir(supervisors, { withFileTypes: true }).catch(() => []);
+  const entries = (await ifPresent(readdir(supervisors, { withFileTypes: true }))) ?? [];
   return entries
     .filter((entry) => entry.isDirectory() && unitPattern.test(entry.name))
     .map(({ name }) => name)

@@ -9,6 +9,7 @@ import {
   openWindow,
   removeLeftoverCopies,
 } from "../../../src/node/node-reset.ts";
+import { failFile } from "../../support/failing-files.ts";
 
 let dir: string;
 beforeEach(async () => {
@@ -80,4 +81,24 @@ it("a node that its cluster has removed is not taken back before somebody says s
   expect(await isShut(dir)).toBe(true);
   await openWindow(dir);
   expect(await isShut(dir)).toBe(false);
+});
+
+it.each(["data/osd", "conf"])(
+  "keeps the OSDs and stays pending if %s cannot be listed",
+  async (directory) => {
+    await markReset(dir, { now: 0, shut: false });
+    {
+      using _ = failFile("readdir", join(dir, directory));
+      await expect(finishReset(dir)).rejects.toThrow("EIO");
+    }
+    expect(await finishReset(dir)).toBe(true);
+    expect(await readdir(join(dir, "kept/1970-01-01T000000.000Z/osd/ceph-3"))).toEqual(["osd-backing.img"]);
+    expect(await readdir(join(dir, "conf"))).toEqual([]);
+  },
+);
+
+it("keeps the spare copies if the daemons cannot be listed", async () => {
+  using _ = failFile("readdir", join(dir, "supervisors"));
+  await expect(removeLeftoverCopies(dir)).rejects.toThrow("EIO");
+  expect(await readdir(dir)).toContain("copies");
 });
