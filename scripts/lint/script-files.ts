@@ -28,7 +28,10 @@ function languageOf(file: string): ScriptFile["language"] | undefined {
 }
 
 /** Removes the exempt files. An exempt file that is no longer at its path is recognised by its name in any directory. */
-export function withoutExempt(files: readonly ScriptFile[], exempt: readonly string[]): ScriptFile[] {
+export function withoutExempt<T extends { readonly path: string }>(
+  files: readonly T[],
+  exempt: readonly string[],
+): T[] {
   const movedNames = exempt
     .filter((old) => files.every(({ path }) => path !== old))
     .map((old) => basename(old));

@@ -2,12 +2,14 @@
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
+import { findCatchAlls } from "../../scripts/lint/catch-alls.ts";
+import { withoutExempt } from "../../scripts/lint/script-files.ts";
 
 const source = resolve(import.meta.dirname, "../../src");
-const files = globSync("**/*.{ts,tsx}", { cwd: source }).map((path) => ({
-  path,
-  code: readFileSync(join(source, path), "utf8").replace(/^\s*(?:\/\/|\/?\*).*\n/gm, ""),
-}));
+const files = globSync("**/*.{ts,tsx}", { cwd: source }).map((path) => {
+  const text = readFileSync(join(source, path), "utf8");
+  return { path, text, code: text.replace(/^\s*(?:\/\/|\/?\*).*\n/gm, "") };
+});
 
 /** True if a timer is awaited within a loop. The formatter's indentation shows which blocks enclose a line. */
 function sleepsInLoop(code: string): boolean {
@@ -128,5 +130,31 @@ describe("one mechanism for each job", () => {
   it.each(jobs)("only a listed file $job", ({ isDoneBy, allowed }) => {
     const found = files.filter(({ code }) => isDoneBy(code)).map(({ path }) => path);
     expect(found.sort()).toEqual(Object.keys(allowed).sort());
+  });
+});
+
+describe("an error is not an empty answer", () => {
+  it("no new file turns every error into a constant", () => {
+    const exempt = readFileSync(join(source, "../scripts/lint/catch-alls-exempt.txt"), "utf8").split("\n");
+    const found = withoutExempt(files, exempt).flatMap(({ path, text }) =>
+      findCatchAlls(text).map((line) => `src/${path}:${line}`),
+    );
+    const remedy =
+      "Use ifPresent, tolerate or askMembers, or explain the handler with `// Any error: REASON`";
+    expect(found, remedy).toEqual([]);
+  });
+
+  it.each<[string, number[]]>([
+    ["first();\nlist().catch(() => []);", [2]],
+    ["list().catch(\n  (_error): string[] => [],\n);", [1]],
+    ["read().then(parse, () => null);", [1]],
+    ["read().then(\n  () => {\n    use();\n  },\n  () => false,\n);", [1]],
+    ["try {\n} catch {\n  // Gone.\n  signal.throwIfAborted();\n  return {};\n}", [2]],
+    ["try {\n} catch {}", [2]],
+    ["read().then(\n  () => true,\n  tolerate(code),\n);", []],
+    ["read().catch((error) => {\n  if (isBad(error)) throw error;\n  return [];\n});", []],
+    ["// Any error: the caller shows null as unknown.\nread().catch(() => null);", []],
+  ])("in %j, reports the lines %j", (code, lines) => {
+    expect(findCatchAlls(code)).toEqual(lines);
   });
 });
