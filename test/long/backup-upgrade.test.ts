@@ -1,4 +1,5 @@
-// The last release makes a backup, and the current version takes the cluster over. The tests run in order.
+// The last release without the layout `parts` makes a backup, and the current version takes the cluster over. The tests
+// run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
@@ -7,11 +8,12 @@ import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
-import { latestRelease, useVersion } from "../lab/support/released.ts";
+import { useVersion } from "../lab/support/released.ts";
 
+const release = "9f8c854";
 const repository = "/mnt/usb/backup";
 
-rootSuite(`a backup target of the release ${latestRelease}`, "mounts", () => {
+rootSuite(`a backup target of the release ${release}`, "mounts", () => {
   let lab: Lab;
   let host: BackupHost;
   let curl: string;
@@ -22,7 +24,7 @@ rootSuite(`a backup target of the release ${latestRelease}`, "mounts", () => {
     `restic -r ${repository} dump latest --tag ${tag} ${path}`;
 
   beforeAll(async () => {
-    useVersion(latestRelease);
+    useVersion(release);
     lab = await Lab.up("bkupgr", { nodes: 1 });
     host = new BackupHost(lab, "n1");
     await host.attachDisk("200M");
@@ -75,7 +77,7 @@ rootSuite(`a backup target of the release ${latestRelease}`, "mounts", () => {
     const archive = await host.sh(
       `cd ${repository}; tar -c config keys index snapshots $(find data -size -200k -type f) | base64`,
     );
-    useVersion(latestRelease);
+    useVersion(release);
     await lab.down();
     lab = await Lab.up("bkupgr-old", { nodes: 1 });
     host = new BackupHost(lab, "n1");

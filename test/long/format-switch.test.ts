@@ -1,4 +1,4 @@
-// A cluster of the last release without format 4 is upgraded, switches its format, and then meets that release again.
+// A cluster of the last release without a format is upgraded, switches its format, and then meets that release again.
 // The tests run in order.
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
@@ -9,13 +9,16 @@ import { newestFormat } from "../../src/version/formats.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { type ReleasedCommit, releasedFormats, useVersion } from "../lab/support/released.ts";
 import { pidOf } from "../lab/support/supervised.ts";
 
-const released = "9f8c854";
 const trio = ["n1", "n2", "n3"];
 
-labSuite(`the switch of format in a cluster of the release ${released}`, () => {
+for (const released of ["6fb8956", "9f8c854"] as const)
+  labSuite(`the switch of format in a cluster of the release ${released}`, () => switchTests(released));
+
+function switchTests(released: ReleasedCommit): void {
+  const former = releasedFormats[released];
   let lab: Lab;
   let cluster: LabCluster;
 
@@ -28,11 +31,11 @@ labSuite(`the switch of format in a cluster of the release ${released}`, () => {
   const quorum = async (node: string): Promise<string> => (await lab.mesh(node)).lease.quorum;
   const incidents = async (): Promise<readonly Incident[]> => (await lab.cephStatus("n1")).incidents ?? [];
   const waitsFor = (reason: string): object => ({
-    inForce: 3,
-    next: 4,
+    inForce: former,
+    next: former + 1,
     obstacles: [expect.stringContaining(reason)],
   });
-  async function restart(node: string, version: typeof released | "current"): Promise<void> {
+  async function restart(node: string, version: ReleasedCommit | "current"): Promise<void> {
     await lab.kill(node, "daemon");
     useVersion(version);
     await lab.start(node).finally(() => useVersion("current"));
@@ -97,12 +100,14 @@ labSuite(`the switch of format in a cluster of the release ${released}`, () => {
   });
 
   it("does not switch while the hold is set, so that a member can be downgraded", async () => {
-    await run("n2", "mesh setting set format 3");
+    await run("n2", `mesh setting set format ${former}`);
     await restart("n2", "current");
     await cluster.formed(trio);
     await soon(() => format("n1")).toEqual(waitsFor("microceph mesh setting reset format"));
     await soon(() => run("n1", "explain format")).toContain("the setting format delays the switch");
-    expect(await run("n1", "mesh status")).toMatch(/^Format +3; the switch to format 4 is waiting/m);
+    expect(await run("n1", "mesh status")).toMatch(
+      new RegExp(`^Format +${former}; the switch to format ${former + 1} is waiting`, "m"),
+    );
     await restart("n2", released);
     await cluster.formed(trio);
     await run("n1", "mesh setting reset format");
@@ -113,8 +118,8 @@ labSuite(`the switch of format in a cluster of the release ${released}`, () => {
     await restart("n2", "current");
     for (const node of trio)
       await soon(() => format(node)).toEqual({ inForce: newestFormat, next: null, obstacles: [] });
-    const refused = await cluster.cli("n1", "mesh", "setting", "set", "format", "3");
-    expect(refused.stderr).toContain("cannot return to format 3");
+    const refused = await cluster.cli("n1", "mesh", "setting", "set", "format", String(former));
+    expect(refused.stderr).toContain(`cannot return to format ${former}`);
   });
 
   it("makes the release refuse the state of a member, and leaves that state intact", async () => {
@@ -134,7 +139,7 @@ labSuite(`the switch of format in a cluster of the release ${released}`, () => {
     const backup = await sh("n1", "microceph cluster backup /run/backup >&2; base64 /run/backup");
     await lab.run("n4", ["sh", "-c", "base64 -d >/run/backup"], { input: backup });
     await expect(sh("n4", "microceph cluster restore /run/backup")).rejects.toThrow(
-      "the contents of the backup are invalid",
+      former === 3 ? "the contents of the backup are invalid" : `supports only formats up to ${former}`,
     );
     expect((await lab.mesh("n4")).self.state).toBe("fresh");
     await lab.kill("n4", "all");
@@ -176,4 +181,4 @@ labSuite(`the switch of format in a cluster of the release ${released}`, () => {
     await lab.kill("n2", "daemon");
     await cluster.holder("n3", ({ name }) => name !== "n2");
   });
-});
+}

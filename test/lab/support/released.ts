@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { checkout } from "../../../scripts/lab/layout.ts";
 
 /** The released commits, oldest first. scripts/lab/released.sh builds the same list. */
-export const releasedCommits = ["b3edead", "d72783f", "9f8c854"] as const;
+export const releasedCommits = ["b3edead", "d72783f", "9f8c854", "6fb8956"] as const;
 export type ReleasedCommit = (typeof releasedCommits)[number];
 
-/** The only release that `npm test` builds. Tests of the other releases belong in test/long. */
-export const latestRelease: ReleasedCommit = "9f8c854";
+/** The only release that is built for test/lab. Tests of the other releases belong in test/long. */
+export const latestRelease: ReleasedCommit = "6fb8956";
 
 /** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */
 export function releasedBinary(commit: ReleasedCommit, name: "microceph" | "microcephd"): string {
@@ -26,9 +26,20 @@ export function useVersion(version: ReleasedCommit | "current"): void {
   else process.env.MICROCEPH_LAB_DAEMON = releasedBinary(version, "microcephd");
 }
 
-/** The clusters of the daemons that `start` starts stay in the format of the releases, so that those can join. */
-export async function inReleasedFormat<T>(start: () => Promise<T>): Promise<T> {
-  process.env.MICROCEPH_LAB_FORMAT = "3";
+/** The newest format that each release supports. */
+export const releasedFormats: Readonly<Record<ReleasedCommit, number>> = {
+  b3edead: 3,
+  d72783f: 3,
+  "9f8c854": 3,
+  "6fb8956": 4,
+};
+
+/** The daemons that `start` starts create their cluster in a format that `oldest` and all later releases can join. */
+export async function inReleasedFormat<T>(
+  start: () => Promise<T>,
+  oldest: ReleasedCommit = "b3edead",
+): Promise<T> {
+  process.env.MICROCEPH_LAB_FORMAT = String(releasedFormats[oldest]);
   try {
     return await start();
   } finally {
