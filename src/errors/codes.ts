@@ -793,6 +793,13 @@ export const errorCodes = {
     remedy:
       "`microceph update status` shows each step. Correct the reported cause, and run the command again. An update skips the members that already have the package.",
   },
+  STOP_REFUSED: {
+    http: 409,
+    exit: 4,
+    meaning: "A monitor or an OSD was not restarted, because data would be unavailable without it.",
+    remedy:
+      "Repeat the command when the cause has ended, which `microceph status` shows. To restart an OSD anyway, run `microceph disk stop OSD` and `microceph disk start OSD`.",
+  },
   UPGRADE_BLOCKED: {
     http: 409,
     exit: 4,

@@ -24,6 +24,7 @@ export const list = {
   "lifecycle/roles": { api: await import("./lifecycle/roles/routes.ts"), words: ["cluster"] },
   "lifecycle/adopt": { api: await import("./lifecycle/adopt/routes.ts"), words: ["cluster"] },
   "lifecycle/move-in": { api: await import("./lifecycle/move-in/routes.ts"), words: ["cluster"] },
+  "cluster/permits": { api: await import("./cluster/permits/routes.ts"), words: [] },
   "cluster/maintenance": { api: await import("./cluster/maintenance/routes.ts"), words: ["cluster"] },
   "cluster/shutdown": { api: await import("./cluster/shutdown/routes.ts"), words: ["cluster"] },
   "lifecycle/recovery": { api: await import("./lifecycle/recovery/routes.ts"), words: ["cluster"] },

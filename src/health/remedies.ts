@@ -218,6 +218,10 @@ export const remedies = {
   unblockNode: { ...recovery, command: "microceph cluster unblock" },
 
   // Services and clients
+  cancelJob: {
+    ...terminalOnly,
+    command: ({ job }: { readonly job: string }) => sh`microceph jobs cancel ${job}`,
+  },
   restartService: {
     button: "Restart service",
     command: ({ service, member }: OnMember & { readonly service: string }) =>

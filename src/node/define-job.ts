@@ -11,7 +11,11 @@ import { commandsOf, runtimeOf } from "./runtime-of.ts";
 
 /** The context that a job receives, for each value of `needs`. */
 interface Work {
-  readonly node: JobTools & { readonly daemon: NodeContext };
+  readonly node: JobTools & {
+    readonly daemon: NodeContext;
+    /** Registers a step that runs before the job succeeds or fails. The step must not throw, and a crash skips it. */
+    atEnd(step: () => Promise<void>): void;
+  };
   readonly member: Work["node"] & { readonly cluster: MemberContext };
   readonly ceph: Work["member"] & { readonly ceph: CephCommands };
 }
@@ -66,16 +70,21 @@ export function defineJob<Request extends z.ZodType, Needs extends keyof Work>(
       }
       // If the job is resuming after a crash, this node's components may still be starting.
       await daemon.settled();
-      const work = await workFor(needs, daemon, tools);
-      return (await definition.run(data as DeepReadonly<z.output<Request>>, work as Work[Needs])) as Json;
+      const lastSteps: (() => Promise<void>)[] = [];
+      const work = await workFor(needs, { ...tools, daemon, atEnd: (step) => lastSteps.unshift(step) });
+      try {
+        return (await definition.run(data as DeepReadonly<z.output<Request>>, work as Work[Needs])) as Json;
+      } finally {
+        for (const step of lastSteps) await step();
+      }
     },
   };
 }
 
-async function workFor(needs: keyof Work, daemon: NodeContext, tools: JobTools): Promise<Work[keyof Work]> {
-  if (needs === "node") return { ...tools, daemon };
-  const cluster = runtimeOf(daemon);
-  if (needs === "member") return { ...tools, daemon, cluster };
-  await untilCephAnswers(cluster, tools);
-  return { ...tools, daemon, cluster, ceph: commandsOf(cluster) };
+async function workFor(needs: keyof Work, work: NodeWork): Promise<Work[keyof Work]> {
+  if (needs === "node") return work;
+  const cluster = runtimeOf(work.daemon);
+  if (needs === "member") return { ...work, cluster };
+  await untilCephAnswers(cluster, work);
+  return { ...work, cluster, ceph: commandsOf(cluster) };
 }

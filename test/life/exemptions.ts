@@ -117,6 +117,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ],
   ] as const,
   "rewrites the data of etcd or of the monitors, which are not simulated": ["recover", "recoverFromRollback"],
+  "is called by the jobs of other operations": ["recordPermit"],
   "sets the same pins as enableCounted and disableCounted": ["setPlacement", "clearPlacement"],
   "acts on a job that is under way, and a life lets every job finish": [
     "cancelJob",

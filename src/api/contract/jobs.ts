@@ -47,7 +47,7 @@ export const jobEndpoints = {
   },
   cancelJob: {
     summary:
-      "Cancel a removal, upgrade or rolling restart at the next safe point; the job then fails with CANCELLED",
+      "Cancel a removal, upgrade or rolling restart at the next safe point; the job then fails with CANCELLED. For a job of an offline member, end its permits",
     params: jobParams,
     body: z.strictObject({}),
     reply: job,

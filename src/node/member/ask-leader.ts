@@ -63,6 +63,18 @@ async function askOnce(
   else await runtime.mesh.request(holder, request.method, request.body, call);
 }
 
+/** Fetches the leader's newest records into this member's journal. Returns false if there is no leader. */
+export async function catchUpWithLeader(
+  { quorum, journalSync, self }: Pick<MemberContext, "quorum" | "journalSync" | "self">,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { ok, holder } = quorum.report();
+  if (!ok || holder === null) return false;
+  const unreached = { generation: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER };
+  if (holder !== self) await journalSync.reach(holder, unreached, signal);
+  return true;
+}
+
 function noLeader(isMajorityOnline: boolean): MicrocephError {
   if (!isMajorityOnline)
     return new MicrocephError("NO_QUORUM", "the cluster has no reachable leader to make this change");

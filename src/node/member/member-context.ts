@@ -34,7 +34,7 @@ import type { DocumentSync } from "../../state/document/document-sync.ts";
 import type { Declarations } from "../../state/document/key-rules.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 import type { JournalSync } from "../../state/journal/journal-sync.ts";
-import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
+import type { DecisionNumber, Draft, Entry } from "../../state/journal/types.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 import type { CephView } from "../ceph-view.ts";
 import type { ClusterEvents } from "../events/cluster-events.ts";
@@ -201,7 +201,11 @@ export interface VoterContext {
   /** Ends the long pauses of the decisions that keep failing, if this voter is the leader. */
   retrySoon(): void;
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
-  decide(draft: Draft): Promise<void>;
+  decide(draft: Draft): Promise<Entry>;
+  /** Marks a decision without an executor as begun. Throws like `decide`, and STALE_DECISION if it is closed. */
+  handed(id: EntryId): Promise<void>;
+  /** Ends a decision without an executor. Throws like `decide`. */
+  close(id: EntryId, state: "done" | "abandoned", reason: string): Promise<void>;
   /**
    * Whether a decision is still open and still has the given decision number. `confirm`, `certify` and `secrets` throw
    * NO_QUORUM unless this member is a voter.

@@ -15,7 +15,7 @@ import { EtcdDirectory } from "../../state/etcd/etcd-directory.ts";
 import type { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { saveSnapshot } from "../../state/etcd/snapshot.ts";
 import { recordKey as journalKey } from "../../state/journal/keys.ts";
-import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
+import type { DecisionNumber, Draft, Entry } from "../../state/journal/types.ts";
 import { decodeLease, leaseKey } from "../../state/lease/lease-value.ts";
 import { hasLostVoterRole } from "./cluster-facts.ts";
 import { cephSecret } from "./genesis.ts";
@@ -178,10 +178,24 @@ export class Voter {
   }
 
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
-  async decide(draft: Draft): Promise<void> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    await this.#parts.decider.open(draft);
+  async decide(draft: Draft): Promise<Entry> {
+    const entry = await this.#decider().open(draft);
     this.wake();
+    return entry;
+  }
+
+  async handed(id: EntryId): Promise<void> {
+    await this.#decider().handed(id);
+  }
+
+  async close(id: EntryId, state: "done" | "abandoned", reason: string): Promise<void> {
+    await this.#decider().close(id, state, { reason });
+    this.wake();
+  }
+
+  #decider(): VoterParts["decider"] {
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
+    return this.#parts.decider;
   }
 
   /** The cluster's key and a snapshot of etcd, for a backup. Throws NO_QUORUM unless this member is a voter. */

@@ -287,13 +287,12 @@ export class RolloutWorld {
             : null,
         ),
       competitors: async () => [],
-      stoppedVoters: () => [],
-      otherMaintenance: () => [],
       unrecovered: () =>
         observe(() =>
           this.hosts.flatMap((one) => (one.outage && !one.isRemoved ? [`${one.name} is missing`] : [])),
         ),
-      outageObstacles: async () => [],
+      requestPermit: async () => [],
+      releasePermit: async () => undefined,
       yieldLease: () => {
         if (host !== self || hasYielded || epoch !== this.#epoch) return false;
         hasYielded = true;

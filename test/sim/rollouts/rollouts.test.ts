@@ -98,7 +98,7 @@ describe("a rollout", () => {
   it("updates no further voter while one does not vote", async () => {
     const world = new RolloutWorld(1, 3);
     world.weaken = () => ({
-      stoppedVoters: () => (tasksOf(world).join("") ? ["a voter does not vote"] : []),
+      requestPermit: async () => (tasksOf(world).join("") ? ["a voter does not vote"] : []),
     });
     world.request("update", "2");
     await settle(world);

@@ -21,6 +21,7 @@ const args = {
   network: "192.0.2.0/24",
   node: "n2",
   osd: 3,
+  job: "1f0c",
   osds: [3, 4],
   path: "/dev/sdb",
   reboot: "if-needed",

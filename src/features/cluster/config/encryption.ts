@@ -107,7 +107,7 @@ export const encryptionJob = defineJob({
   run: async ({ mode, force }, tools): Promise<EncryptionReply> => {
     const { ceph, cluster, signal } = tools;
     const call = { deadlineMs: callMs, signal };
-    await untilTurn(tools);
+    await untilTurn(tools, force);
     const isDone = pendingMode(cluster) === undefined && (await readEncryption(ceph, call)) === mode;
     if (isDone) {
       cluster.document.setSetting(encryptionSetting, mode);

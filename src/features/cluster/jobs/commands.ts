@@ -18,7 +18,7 @@ export const commands: CliCommand[] = [
     .argument("<id>", "job ID, or a unique prefix")
     .option("--target <node>", "member that runs the job (default: this node)")
     .run(async (session, id) => {
-      const found = await jobNamed(session, id);
+      const found = await session.client.job({ id: await fullId(session, id) });
       await session.print(found.state === "running" ? await session.finish(found) : found, jobText);
     }),
 
@@ -26,7 +26,8 @@ export const commands: CliCommand[] = [
     .argument("<id>", "job ID, or a unique prefix")
     .option("--target <node>", "member that runs the job (default: this node)")
     .run(async (session, id) => {
-      const job = await session.client.cancelJob({ id: (await jobNamed(session, id)).id });
+      const job = await session.client.cancelJob({ id: await fullId(session, id) });
+      if (job.error?.code === "CANCELLED") return session.print(job, jobText);
       await session.finish(job).catch((error: unknown) => {
         if (session.io.signal.aborted || !isMicrocephError(error, "CANCELLED")) throw error;
       });
@@ -34,12 +35,12 @@ export const commands: CliCommand[] = [
     }),
 ];
 
-/** Throws NOT_FOUND, USAGE. */
-async function jobNamed({ client }: Session, id: string): Promise<Job> {
+/** Completes a unique prefix. Throws USAGE. */
+async function fullId({ client }: Session, id: string): Promise<string> {
   // An unset variable of a script must not cancel the only job.
   if (id === "") throw new MicrocephError("USAGE", "the job ID is empty: see `microceph jobs list`");
   const [job, another] = (await client.jobs()).filter((one) => one.id.startsWith(id));
-  return another === undefined && job !== undefined ? job : client.job({ id });
+  return another === undefined && job !== undefined ? job.id : id;
 }
 
 function jobTable(jobs: readonly Job[]): Table {

@@ -3,6 +3,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { publicJob } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { JobRecord } from "../../../node/jobs.ts";
+import { revokePermits } from "../permits/release-unused.ts";
 
 /** What takes long, and how far it is. */
 export const feature: Feature<typeof jobEndpoints> = {
@@ -10,7 +11,11 @@ export const feature: Feature<typeof jobEndpoints> = {
   handlers: {
     jobs: (_, { daemon }) => daemon.jobs.list().map(publicJob),
     job: ({ id }, { daemon }) => publicJob(found(daemon.jobs.get(id), id)),
-    cancelJob: ({ id }, { daemon }) => {
+    cancelJob: async ({ id }, { daemon, signal }) => {
+      if (daemon.jobs.get(id) === undefined && daemon.cluster !== null) {
+        const revoked = await revokePermits(daemon.cluster, id, signal);
+        if (revoked !== undefined) return revoked;
+      }
       const job = found(daemon.jobs.get(id), id);
       daemon.jobs.cancel(job);
       return publicJob(job);

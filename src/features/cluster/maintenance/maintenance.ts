@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Outlook } from "../../../api/contract/outlook.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
@@ -9,6 +10,10 @@ import { runJobOn } from "../../../node/member-job.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { virtualIpOf } from "../../../node/services/placed-report.ts";
+import { openPermits } from "../permits/entries.ts";
+import { checkStop } from "../permits/facts.ts";
+import { type Obstacle, textOf, type Verdict } from "../permits/judge.ts";
+import { Permit } from "../permits/permit.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,
@@ -17,7 +22,7 @@ import {
 } from "./contract.ts";
 import { handOverCephDaemons, handOverGateways } from "./hand-over.ts";
 import { nooutOf } from "./noout.ts";
-import { checkOsds, daemonObstacle, maintenanceWarnings } from "./outage-checks.ts";
+import { maintenanceWarnings } from "./outage-warnings.ts";
 import { markMaintained, storeMaintenance } from "./planned-outage.ts";
 
 export type MaintenanceRequest = Shape<typeof maintenanceRequest> & { readonly node: string };
@@ -96,16 +101,40 @@ export const maintenanceJob = defineJob({
   },
 });
 
+/** Throws STOP_REFUSED if the verdict has an obstacle, or one of the given kind. */
+function refuse({ obstacles }: Verdict, kind?: Obstacle["about"]): void {
+  const found = obstacles.filter(({ about }) => kind === undefined || about === kind);
+  if (found.length > 0) throw new MicrocephError("STOP_REFUSED", textOf(found));
+}
+
 /** The steps into and out of one member's maintenance. */
-function maintenanceOf(member: NamedMember, { cluster, signal }: MemberWork) {
+function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd }: MemberWork) {
   const { id, handle, name } = member;
   const call = { deadlineMs: callMs, signal };
   const osds = osdsOf(cluster, id).map(({ osd }) => osd);
   const noout = nooutOf(cluster, member, call);
   /** Filled by the check of the OSDs. */
   const predicted: { outlook?: Outlook } = {};
+  const scope = { kind: "host", peer: id } as const;
+  const permit = new Permit(cluster, {
+    holder,
+    member: cluster.self,
+    purpose: `the maintenance of ${name}`,
+    scope,
+  });
+  // The permit lasts as long as the maintenance, whose record in the document can reach other members late.
+  atEnd(async () => (isMaintained(cluster, handle) ? undefined : permit.release(signal)));
+  const judgeNow = (): Promise<Verdict> => checkStop(cluster, { scope, holder }, call);
 
-  function entering({ set_noout, stop_osds }: MaintenanceRequest): Step[] {
+  function entering({ set_noout, stop_osds, force, ignore_check }: MaintenanceRequest): Step[] {
+    const isForced = force || ignore_check;
+    let first: Promise<Verdict> | undefined;
+    const checkOf = (about: Obstacle["about"]) => async (): Promise<void> => {
+      first ??= judgeNow();
+      const verdict = await first;
+      if (verdict.forecast !== null) predicted.outlook = outlookOf(verdict.forecast);
+      refuse(verdict, about);
+    };
     const moveGateways: Step = {
       ...change(`Move the virtual IP and its gateways away from node '${name}'.`, () =>
         handOverGateways(cluster, member, signal),
@@ -113,12 +142,13 @@ function maintenanceOf(member: NamedMember, { cluster, signal }: MemberWork) {
       isOptional: true,
     };
     const steps: Step[] = [
-      check(`Check if osds [${osds.join(" ")}] in node '${name}' are ok-to-stop.`, okToStop),
+      check(`Check if osds [${osds.join(" ")}] in node '${name}' are ok-to-stop.`, checkOf("data")),
       check(
         `Check if there are at least a majority of mon services, 1 mds service, and 1 mgr service in the cluster besides those in node '${name}'.`,
-        othersServe,
+        checkOf("daemons"),
       ),
       change(`Mark node '${name}' as being in maintenance mode.`, async () => {
+        if (!isForced && !isMaintained(cluster, handle)) refuse(await permit.request({}, call));
         markMaintained(cluster, member, { noout: set_noout && !(await noout.isSet()) });
       }),
       ...(set_noout ? nooutSteps("set") : []),
@@ -130,6 +160,11 @@ function maintenanceOf(member: NamedMember, { cluster, signal }: MemberWork) {
     if (stop_osds) {
       steps.push(
         change(`Stop osd service in node '${name}'.`, async () => {
+          if (!isForced) {
+            // Moving the services has taken a while, in which another disk may have failed.
+            refuse(await judgeNow(), "data");
+            await permit.confirm(signal);
+          }
           const { nodes } = cluster.document.view();
           const running = (nodes[id]?.osds ?? [])
             .filter(({ osd, state }) => osds.includes(osd) && state !== "stopped")
@@ -151,9 +186,16 @@ function maintenanceOf(member: NamedMember, { cluster, signal }: MemberWork) {
     const stopped = (memory?.stopped ?? []).filter((osd) => osds.includes(osd));
     const which = stopped.length > 0 ? "" : " (nothing to start: no OSD was stopped for the maintenance)";
     const steps = [change(`Start osd service in node '${name}'${which}.`, () => control("start", stopped))];
-    if (memory === null || memory.noout) steps.push(...nooutSteps("unset"));
+    if (memory?.noout) steps.push(...nooutSteps("unset"));
     steps.push(
-      change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => remember(null)),
+      change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => {
+        remember(null);
+        // A maintenance that has not begun yet keeps its permit.
+        for (const held of memory === null ? [] : openPermits(cluster)) {
+          if (held.member !== null && isDeepStrictEqual(held.scope, scope))
+            await new Permit(cluster, held).release(signal);
+        }
+      }),
     );
     return steps;
   }
@@ -170,18 +212,6 @@ function maintenanceOf(member: NamedMember, { cluster, signal }: MemberWork) {
 
   function remember(memory: Maintained | null): void {
     storeMaintenance(cluster, member, memory);
-  }
-
-  async function okToStop(): Promise<void> {
-    const verdict = await checkOsds(cluster, member, call);
-    if (verdict === null) return;
-    predicted.outlook = outlookOf(verdict.forecast);
-    if (verdict.obstacle !== null) throw new MicrocephError("OSD_NEEDED", verdict.obstacle);
-  }
-
-  async function othersServe(): Promise<void> {
-    const obstacle = await daemonObstacle(cluster, member, call);
-    if (obstacle !== null) throw new MicrocephError("NO_QUORUM", obstacle);
   }
 
   /** On the member itself, by its own job. */

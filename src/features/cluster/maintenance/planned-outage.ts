@@ -11,12 +11,13 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { checkStop } from "../permits/facts.ts";
 import { unansweredServices } from "../services/answers.ts";
 import { placedServices, serviceOutages } from "../services/redundancy.ts";
 import { cephUnrest } from "./ceph-unrest.ts";
 import { handOverCephDaemons, handOverGateways, untilGatewaysAnswer } from "./hand-over.ts";
 import { nooutOf } from "./noout.ts";
-import { absentWith, checkOsds, daemonObstacle } from "./outage-checks.ts";
+import { absentWith } from "./outage-warnings.ts";
 
 export { watchPauses } from "./pause-watch.ts";
 
@@ -28,12 +29,17 @@ export async function outageObstacles(
   member: NamedMember,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const call = { deadlineMs, signal };
-  return [
-    (await checkOsds(cluster, member, call))?.obstacle ?? [],
-    (await daemonObstacle(cluster, member, call)) ?? [],
-    serviceOutages(placedServices(cluster), absentWith(cluster, member), member.name),
-  ].flat();
+  const { obstacles } = await checkStop(
+    cluster,
+    { scope: { kind: "host", peer: member.id } },
+    { deadlineMs, signal },
+  );
+  return [...obstacles.map(({ text }) => text), ...servicesLostWith(cluster, member)];
+}
+
+/** The gateways and other services that no other host could take over. */
+export function servicesLostWith(cluster: MemberContext, member: NamedMember): string[] {
+  return serviceOutages(placedServices(cluster), absentWith(cluster, member), member.name);
 }
 
 /**

@@ -68,7 +68,7 @@ export async function restartInTurn(request: InTurn, tools: MemberWork): Promise
     const refused = await versionObstacle(cluster, facts, plan, tools.signal);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
   };
-  await untilTurn(tools);
+  await untilTurn(tools, force);
   if (memory === undefined) {
     const facts = await readDaemonVersions(cluster, tools.signal, withPending);
     const wanted = planRolling(facts, all).filter(isSelected);

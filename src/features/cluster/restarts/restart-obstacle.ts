@@ -4,6 +4,8 @@ import { summarize } from "../../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../../ceph/placement/placement-model.ts";
 import type { RollingStep } from "../../../ceph/plan/rolling.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { type BoundedCall, checkStop, hostFacts, type Observer } from "../permits/facts.ts";
+import { hasCause, type StopRequest, textOf } from "../permits/judge.ts";
 
 /**
  * Why restarting these OSDs one at a time would block I/O even with every OSD up and all data clean; null if it would
@@ -35,4 +37,30 @@ async function cleanPools(placement: Placement, call: CallOptions): Promise<read
   const snapshot = await placement.read({ ...call, brief: true });
   const allUp = { ...snapshot, osds: snapshot.osds.map((osd) => ({ ...osd, up: true })) };
   return (await placement.predict(allUp, [], call.signal)).pools;
+}
+
+/** What the restart of a daemon asks for; undefined for the types whose restart needs no permit of its own. */
+export function stopRequestOf(
+  { type, id }: Pick<RollingStep, "type" | "id">,
+  acceptsDowntime = false,
+): StopRequest | undefined {
+  const accepts = acceptsDowntime ? "any" : undefined;
+  if (type === "osd") return { scope: { kind: "osd", osd: Number(id) }, accepts };
+  // With fewer than three monitors, every restart of one pauses the cluster.
+  return type === "mon" ? { scope: { kind: "mon", name: id }, accepts: accepts ?? "unavoidable" } : undefined;
+}
+
+/** Why one of these daemons gets no permit until the owner acts, as beside a maintenance; null if there is no such reason. */
+export async function reservationObstacle(
+  cluster: Observer,
+  steps: readonly Pick<RollingStep, "type" | "id">[],
+  call: BoundedCall,
+): Promise<string | null> {
+  if (hostFacts(cluster).every(({ alive, maintainedBy }) => alive && maintainedBy !== "operator"))
+    return null;
+  for (const request of steps.flatMap((step) => stopRequestOf(step) ?? [])) {
+    const { obstacles } = await checkStop(cluster, request, call);
+    if (hasCause(obstacles, "reservation")) return textOf(obstacles);
+  }
+  return null;
 }

@@ -1,96 +1,75 @@
-import { z } from "zod";
-import { job } from "../../../api/contract/jobs.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
 import type { Call } from "../../../node/call.ts";
-import type { NodeWork } from "../../../node/define-job.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
+import { DecisionWait } from "../../../node/decision-wait.ts";
+import type { MemberWork } from "../../../node/define-job.ts";
+import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
+import { namesByHandle } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { checkStop } from "../permits/facts.ts";
+import { textOf } from "../permits/judge.ts";
+import { canRecord, jobPermit, type Terms } from "../permits/permit.ts";
+import { polledRestarts, untilPolledTurn } from "./polled-turn.ts";
 
-/** Kinds of jobs that restart daemons in turn: one job at a time. */
-export const rollingKinds = {
-  upgrade: "cluster.upgrade",
-  restart: "cluster.restart",
-  keys: "cluster.rotate-keys",
-  config: "config.change",
-  encryption: "cluster.encryption",
-  networks: "cluster.networks",
-  move: "cluster.move-in",
-} as const;
-const rollingJobs: readonly string[] = Object.values(rollingKinds);
-const askMs = 10_000;
-const pollIntervalMs = 2_000;
-/** Other members, including older versions, recognise a waiting job by this exact text. Never change it. */
-const waits = "other daemons are being restarted first";
+export { isRollingRestart, rollingKinds } from "./rolling-kinds.ts";
 
-const runningJob = job.pick({ id: true, kind: true, state: true, step: true, createdAt: true }).loose();
-interface RollingJob extends z.infer<typeof runningJob> {
-  /** The member on which it runs. */
-  readonly on: string;
-  readonly peer: PeerId;
+const scope = { kind: "series" } as const;
+const deadlineMs = 10_000;
+
+/** A forced restart works without a quorum, and does not wait for the job of a member that is offline. */
+function termsOf(cluster: MemberContext, force: boolean): Terms | null {
+  if (!canRecord(cluster) || (force && !cluster.quorum.report().ok)) return null;
+  return force ? { accepts: "any" } : {};
 }
 
-/** The jobs of all members that answer. */
-export async function jobsOfMembers(
-  cluster: KnowsMembers & CallsMembers,
-  signal: AbortSignal,
-): Promise<RollingJob[]> {
-  const alive = namedMembers(cluster).filter((member) => member.alive);
-  const found = await Promise.all(
-    alive.map(async ({ id, name }) => {
-      const said = await readFrom(cluster, id, "/1.0/jobs", { deadlineMs: askMs, signal }).catch(() => []);
-      const jobs = z.array(runningJob).safeParse(said).data ?? [];
-      return jobs.map((one) => ({ ...one, on: name, peer: id }));
-    }),
-  );
-  return found.flat();
-}
-
-async function runningOnes(cluster: KnowsMembers & CallsMembers, signal: AbortSignal): Promise<RollingJob[]> {
-  return (await jobsOfMembers(cluster, signal)).filter(isRollingRestart);
-}
-
-/** True for a running job that restarts daemons one at a time. */
-export function isRollingRestart({ kind, state }: Pick<RollingJob, "kind" | "state">): boolean {
-  return rollingJobs.includes(kind) && state === "running";
-}
-
-/** Names each rolling restart that is running on a member. */
+/** Why no further rolling restart may begin; empty if one may. */
 export async function runningRestarts(
-  cluster: KnowsMembers & CallsMembers,
+  cluster: MemberContext,
   signal: AbortSignal,
+  force = false,
 ): Promise<string[]> {
-  return (await runningOnes(cluster, signal)).map(
-    ({ on }) => `a rolling restart is already running on ${on}`,
-  );
+  const terms = termsOf(cluster, force);
+  if (terms === null) return polledRestarts(cluster, signal);
+  await catchUpWithLeader(cluster, signal);
+  const { obstacles } = await checkStop(cluster, { ...terms, scope }, { deadlineMs, signal });
+  return obstacles.map(({ text }) => text);
 }
 
-/** Throws UPGRADE_BLOCKED when another member is upgrading already. */
-export async function checkUpgrade({ cluster, signal }: Call): Promise<void> {
-  const [running] = await runningRestarts(cluster, signal);
+/** Throws UPGRADE_BLOCKED if a rolling restart is already running. */
+export async function checkUpgrade({ cluster, signal }: Call, force: boolean): Promise<void> {
+  const [running] = await runningRestarts(cluster, signal, force);
   if (running !== undefined) throw new MicrocephError("UPGRADE_BLOCKED", running);
 }
 
-/** Wait until no other job restarts daemons. Of several that wait, the one that was asked for first goes on. */
-export async function untilTurn(tools: NodeWork): Promise<void> {
-  for (;;) {
-    if (tools.isCancelled?.()) throw new MicrocephError("CANCELLED", "the restarts were cancelled");
-    const jobs = await runningOnes(runtimeOf(tools.daemon), tools.signal);
-    const own = jobs.find(({ id }) => id === tools.id);
-    if (jobs.every((other) => other === own || (own !== undefined && givesWay(other, own)))) break;
-    tools.report(0, waits);
-    await tools.daemon.events.next(tools.signal, pollIntervalMs);
-  }
+/** Waits until no other job restarts daemons, and keeps the others waiting until this job ends. Throws like `holdTurn`. */
+export async function untilTurn(tools: MemberWork, force = false): Promise<void> {
+  if (termsOf(tools.cluster, force) === null) await untilPolledTurn(tools);
+  await holdTurn(tools, force, 0);
   // Report a new step at once, so that other jobs no longer see this one as waiting.
   tools.report(0, "comparing the running and installed versions");
 }
 
-export function givesWay(
-  other: Pick<RollingJob, "id" | "step" | "createdAt">,
-  to: Pick<RollingJob, "id" | "createdAt">,
-): boolean {
-  const order = (one: Pick<RollingJob, "id" | "createdAt">): string => `${one.createdAt} ${one.id}`;
-  return other.step === waits && order(other) > order(to);
+/**
+ * Gets or confirms the permit for a rolling restart. A job that began before the cluster used permits thereby gets
+ * one at its next step. Throws CANCELLED, NO_QUORUM.
+ */
+export async function holdTurn(tools: MemberWork, force: boolean, percent: number): Promise<void> {
+  const { cluster, daemon, signal } = tools;
+  const permit = jobPermit(tools, rollingPurpose(tools), scope);
+  const wait = new DecisionWait(daemon, tools, "the rolling restart, if you repeat the command,");
+  for (;;) {
+    if (tools.isCancelled?.()) throw new MicrocephError("CANCELLED", "the restarts were cancelled");
+    const terms = termsOf(cluster, force);
+    const obstacles = terms === null ? [] : await permit.attempt(terms, { deadlineMs, signal });
+    if (obstacles.length === 0) return;
+    // A holder that merely cannot reach the leader keeps its permit.
+    if (obstacles.some(({ about }) => about === "order")) await permit.queue(signal);
+    wait.report(percent, `waiting, because ${textOf(obstacles)}`);
+    await wait.next();
+  }
+}
+
+/** Names a job's permits in `status`. */
+export function rollingPurpose({ cluster, daemon, id }: MemberWork): string {
+  const host = namesByHandle(cluster).get(cluster.handle) ?? cluster.handle;
+  return `the job ${daemon.jobs.get(id)?.kind ?? id} on ${host}`;
 }

@@ -5,13 +5,16 @@ import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { inMaintenance, maintenanceNote } from "../../../node/member/maintained-osds.ts";
 import { runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { cephUnrest, type Tolerated } from "../maintenance/ceph-unrest.ts";
 import { handOverMetadataServer } from "../maintenance/hand-over.ts";
-import { judgeStop } from "../maintenance/spare-osds.ts";
+import { usesPermits } from "../permits/entries.ts";
+import { hasCause, textOf } from "../permits/judge.ts";
+import { jobPermit, type Permit } from "../permits/permit.ts";
 import { untilServicesAnswer } from "../services/answers.ts";
+import { reservationObstacle, stopRequestOf } from "./restart-obstacle.ts";
+import { holdTurn, rollingPurpose } from "./restart-turn.ts";
 
 const callMs = 30_000;
 /** Milliseconds that one daemon has to come back. An OSD has no limit: its own job fails if it cannot start. */
@@ -25,6 +28,12 @@ const neededMs = 30_000;
 
 type Restarted = Pick<RunningDaemon, "type" | "id" | "host">;
 
+interface RollingOptions extends Tolerated {
+  readonly acceptsDowntime?: boolean;
+  /** True if the data may become whole only through the restart, so that the permit alone decides. */
+  readonly repairs?: boolean;
+}
+
 /**
  * Restarts one daemon after the other, each only while all data is whole and stays served without it. The restart of an
  * OSD tolerates no fault.
@@ -33,14 +42,24 @@ export function rollingOf(
   tools: MemberWork,
   force: boolean,
   warnings: string[],
-  { acceptsDowntime, ...tolerated }: Tolerated & { readonly acceptsDowntime?: boolean } = {},
+  { acceptsDowntime, repairs, ...tolerated }: RollingOptions = {},
 ) {
   const { cluster, daemon, signal } = tools;
   const ceph = (): CephCommands => commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
 
-  /** Wait until nothing is out of quorum, all data is whole, and it stays served without this OSD. */
-  async function calm(percent: number, before: string, osd: number | null = null): Promise<void> {
+  /**
+   * Waits until nothing is out of quorum and all data is whole. If `next` is a monitor or an OSD, it also waits for the
+   * permit to stop that daemon, and returns the permit.
+   */
+  async function calm(
+    percent: number,
+    before: string,
+    next?: Pick<Restarted, "type" | "id">,
+  ): Promise<Permit | undefined> {
+    const stop =
+      next && stopRequestOf(next, next.type === "mon" ? tolerated.missingMonitors : acceptsDowntime);
+    const permit = stop && jobPermit(tools, rollingPurpose(tools), stop.scope);
     let end = performance.now() + (force ? forcedCalmMs : calmMs);
     let neededSince: number | null = null;
     let fewestLeft = Number.POSITIVE_INFINITY;
@@ -51,77 +70,58 @@ export function rollingOf(
     for (;;) {
       if (tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped before ${before}`);
-      const restless = await cephUnrest(ceph(), call, osd === null ? tolerated : {}, onRecovery).catch(
-        (error: unknown) => {
-          if (signal.aborted) throw error;
-          return [messageOf(error)];
-        },
-      );
-      // A host in maintenance may be unplugged at any moment, which is more than the owner has accepted.
-      const isAccepted = acceptsDowntime === true && inMaintenance(cluster).members.length === 0;
-      const objection = restless.length === 0 && osd !== null && !isAccepted ? await objectionTo(osd) : null;
-      const needed = objection !== null;
-      if (restless.length === 0 && !needed) return;
-      neededSince = needed ? (neededSince ?? performance.now()) : null;
-      const why = needed
-        ? `some data would be unavailable while osd.${osd} restarts: ${objection}`
-        : restless.join("; ");
+      const restless =
+        repairs && permit
+          ? []
+          : await cephUnrest(ceph(), call, next?.type === "osd" ? {} : tolerated, onRecovery).catch(
+              (error: unknown) => {
+                if (signal.aborted) throw error;
+                return [messageOf(error)];
+              },
+            );
+      const obstacles =
+        restless.length === 0 && permit ? await permit.attempt({ accepts: stop.accepts }, call) : [];
+      if (restless.length === 0 && obstacles.length === 0) return permit;
+      const isLasting = obstacles.length > 0 && !hasCause(obstacles, "permit");
+      neededSince = isLasting ? (neededSince ?? performance.now()) : null;
+      const why = textOf(obstacles) || restless.join("; ");
       // With all data whole that changes by itself only where a manager has not heard of everything yet.
       const isNeeded = neededSince !== null && performance.now() - neededSince > neededMs;
       if (isNeeded || performance.now() > end) {
         if (!force) throw new MicrocephError("UPGRADE_BLOCKED", `gave up waiting before ${before}: ${why}`);
         warnings.push(`continued despite a problem before ${before}: ${why}`);
-        return;
+        return permit;
       }
+      await permit?.queue(signal);
       tools.report(percent, `waiting before ${before}: ${why}`);
       await daemon.events.next(signal, 1_000);
     }
   }
 
-  async function objectionTo(osd: number): Promise<string | null> {
-    const { placement } = cluster.deps.cephNode;
-    try {
-      const maintenance = inMaintenance(cluster);
-      const stopped = [...new Set([osd, ...maintenance.osds])];
-      const { objection } = await judgeStop(daemon, { ceph: ceph(), placement }, stopped, call);
-      return objection === null ? null : `${objection}${maintenanceNote(maintenance)}`;
-    } catch (error) {
-      if (signal.aborted) throw error;
-      return messageOf(error);
-    }
-  }
-
-  /** Throws UPGRADE_BLOCKED if the quorum would depend on a host in maintenance while a monitor restarts. */
-  async function checkMonitorsBeside(host: string): Promise<void> {
-    const maintenance = inMaintenance(cluster);
-    const off = maintenance.members.map(({ handle }) => handle).filter((handle) => handle !== host);
-    if (off.length === 0) return;
-    const monitors = (await ceph().monMap(call)).monitors.map(({ name }) => name);
-    const others = monitors.filter((name) => name !== host);
-    const left = others.filter((name) => !off.includes(name)).length;
-    if (left === others.length || left * 2 > monitors.length) return;
-    const why = `the monitors would lose their quorum while mon.${host} restarts${maintenanceNote(maintenance)}`;
-    if (!force) throw new MicrocephError("UPGRADE_BLOCKED", why);
-    warnings.push(`continued despite a problem: ${why}`);
-  }
-
   /** Once it is calm. `rekey`: the entity that gets another key. A member that does not know how throws NOT_FOUND. */
   async function restart(percent: number, { type, id, host }: Restarted, rekey?: string): Promise<void> {
-    if (type === "mon" && !tolerated.missingMonitors) await checkMonitorsBeside(host);
-    await calm(percent, `restarting ${rekey ?? `${type}.${id}`}`, type === "osd" ? Number(id) : null);
+    await holdTurn(tools, force, percent);
+    const refusal =
+      type === "mon" && !force ? await reservationObstacle(cluster, [{ type, id }], call) : null;
+    if (refusal !== null) throw new MicrocephError("UPGRADE_BLOCKED", refusal);
+    const permit = await calm(percent, `restarting ${rekey ?? `${type}.${id}`}`, { type, id });
+    // The wait may have been long. A daemon's own permit has just proved that the job may continue.
+    if (permit === undefined) await holdTurn(tools, force, percent);
     const member = namedMembers(cluster).find(({ handle }) => handle === host);
-    if (member === undefined) return;
+    if (member === undefined) return permit?.release(signal);
     tools.report(percent, `restarting ${type}.${id} on ${member.name}${rekey ? " with a new key" : ""}`);
     if (type === "mgr") await failOver(ceph(), type, host, call);
     if (type === "mds") await handOverMetadataServer(cluster, host, call);
     const verb = rekey ? "rekey" : "restart";
     const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;
     const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
-    await runJobOn(cluster, member.id, path, { deadlineMs, signal }, (step) => {
+    const body = permit && usesPermits(cluster) ? { permitted: true } : {};
+    await runJobOn(cluster, member.id, path, { deadlineMs, signal, body }, (step) => {
       if (type === "osd" && tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped while osd.${id} was starting`);
       tools.report(percent, `${member.name}: ${step}`);
     });
+    await permit?.release(signal);
   }
 
   /** Waits until these services answer through their own protocols; by default, all services. Throws NOT_READY. */

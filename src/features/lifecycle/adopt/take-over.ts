@@ -100,11 +100,11 @@ export const takeOverJob = defineJob({
     const { cluster, daemon, signal } = tools;
     const { journal } = cluster;
     if (!journal.entries().some(({ kind }) => kind === kinds.takeOver) && isGuest(journal.entries())) {
-      // Another job may be restarting a daemon.
-      await untilTurn(tools);
+      const { holder } = cluster.quorum.report();
+      // Another job may be restarting a daemon. Only the leader's job takes the turn, because the other job waits for it.
+      if (holder === cluster.self) await untilTurn(tools);
       const seen = await inspect(cluster, signal);
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
-      const { holder } = cluster.quorum.report();
       if (holder === null)
         throw new MicrocephError("NO_QUORUM", "the cluster has no leader to approve the take-over");
       if (holder === cluster.self) await decide(seen, tools);

@@ -2,7 +2,10 @@ import { answersAt } from "../../../ceph/daemons/listens.ts";
 import { isMicrocephError, type MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { untilTurn } from "../../cluster/restarts/restart-turn.ts";
+import type { Cause } from "../../cluster/permits/absences.ts";
+import { textOf } from "../../cluster/permits/judge.ts";
+import { jobPermit } from "../../cluster/permits/permit.ts";
+import { rollingPurpose, untilTurn } from "../../cluster/restarts/restart-turn.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
@@ -21,16 +24,18 @@ export async function untilSpare(mover: Mover, tools: MemberWork): Promise<void>
   requireGuest(tools.cluster);
 }
 
-async function requireQuorumWithout({ id, name }: Mover, { cluster, signal }: MemberWork): Promise<void> {
-  const { quorum, monMap } = await commandsOf(cluster).quorumStatus({ signal });
+async function requireQuorumWithout({ id }: Mover, tools: MemberWork): Promise<void> {
+  const call = { deadlineMs: 30_000, signal: tools.signal };
+  const { monMap } = await commandsOf(tools.cluster).quorumStatus(call);
   // Ceph counts a stopped monitor as in quorum until its lease times out.
-  const others = await Promise.all(
-    monMap.monitors
-      .filter((one) => one.name !== id && quorum.includes(one.name))
-      .map(({ addresses: [first] }) => first !== undefined && answersAt(first.address)),
-  );
-  if (others.filter(Boolean).length * 2 <= monMap.monitors.length)
-    throw needed(`the monitors have no quorum without ${name}`);
+  const besides: Cause[] = [];
+  for (const { name, addresses } of monMap.monitors.filter((one) => one.name !== id)) {
+    if (addresses[0] !== undefined && (await answersAt(addresses[0].address))) continue;
+    besides.push({ scope: { kind: "mon", name }, kind: "fault", reason: `mon.${name} does not answer` });
+  }
+  const permit = jobPermit(tools, rollingPurpose(tools), { kind: "mon", name: id });
+  const { obstacles } = await permit.request({ besides }, call);
+  if (obstacles.length > 0) throw needed(textOf(obstacles));
 }
 
 async function untilServedWithout({ id, name }: Mover, tools: MemberWork): Promise<void> {
@@ -38,7 +43,7 @@ async function untilServedWithout({ id, name }: Mover, tools: MemberWork): Promi
   const { osds } = await commandsOf(cluster).osdDump({ signal });
   if (!osds.some((osd) => osd.up && String(osd.id) === id)) return;
   await rollingOf(tools, false, [])
-    .calm(10, `stopping ${name}`, Number(id))
+    .calm(10, `stopping ${name}`, { type: "osd", id })
     .catch((error: unknown) => {
       throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
     });

@@ -6,6 +6,7 @@ import type { CephNode } from "../../../control/ceph-node.ts";
 import { type OwnKey, ownOsdKeys, ownServiceKeys } from "../../../control/own-keys.ts";
 import { storeKey } from "../../../control/renew-key.ts";
 import { osdId } from "../../../ids/ids.ts";
+import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
@@ -25,10 +26,7 @@ export const repairDaemonKeys: ReconcilerFactory = (member) => {
       return cephNode.commands === null ? [] : startedUnits(cephNode, cephNode.commands, placed);
     },
     catchUp: async (signal) => {
-      const { ok, holder } = member.quorum.report();
-      if (!ok || holder === null) return false;
-      const unreached = { generation: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER };
-      if (holder !== member.self) await member.journalSync.reach(holder, unreached, signal);
+      if (!(await catchUpWithLeader(member, signal))) return false;
       const isStaying = member.journal.members().has(member.self) && leavingNow(member)(member.self) === null;
       return isStaying && !owesKeysToMonitors(member.journal.entries(), store);
     },

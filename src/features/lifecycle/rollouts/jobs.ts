@@ -5,8 +5,8 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { askMember } from "../../../node/member-job.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
+import { jobsOfMembers, type MemberJob } from "../../cluster/jobs/member-jobs.ts";
 import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
-import { jobsOfMembers } from "../../cluster/restarts/restart-turn.ts";
 import { distribute, importPackage, obtainRelease } from "../releases/distribution.ts";
 import { updateSettings } from "../releases/settings.ts";
 import { isInWindow, missedBuild, onlineBuilds } from "./automatic.ts";
@@ -190,12 +190,9 @@ export const cancelJob = defineJob({
 });
 
 /** The jobs that are still fetching a package for a rollout. */
-export async function preparations(
-  cluster: MemberContext,
-  signal: AbortSignal,
-): ReturnType<typeof jobsOfMembers> {
+export async function preparations(cluster: MemberContext, signal: AbortSignal): Promise<MemberJob[]> {
   const kinds = [updateJob, packageJob, automaticJob].map(({ kind }) => kind);
-  const jobs = await jobsOfMembers(cluster, signal);
+  const { jobs } = await jobsOfMembers(cluster, signal);
   return jobs.filter(({ kind, state }) => state === "running" && kinds.includes(kind));
 }
 

@@ -4,17 +4,17 @@ import type { Executor } from "../../../control/engine/controller.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import { recordOnlyExecutor } from "../../../node/member/expulsions.ts";
-import { isMaintained, maintainedOf } from "../../../node/member/maintained.ts";
+import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
 import { hasOtherLiveVoter } from "../../../node/member/other-voter.ts";
-import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import {
   beginOutage,
   endOutage,
-  outageObstacles,
+  servicesLostWith,
   unrecovered,
   watchPauses,
 } from "../../cluster/maintenance/planned-outage.ts";
+import { Permit } from "../../cluster/permits/permit.ts";
 import { automaticPlanner } from "./automatic.ts";
 import { agentReply, rolloutKind, stopKind, turnBody } from "./decisions.ts";
 import { readHostState } from "./host-state.ts";
@@ -22,6 +22,7 @@ import { isTurnOwner, outageOwnerOf } from "./outage-owner.ts";
 import { nextTurn } from "./progress.ts";
 import { record } from "./record.ts";
 import { restartDaemons } from "./restart-daemons.ts";
+import { stepTitle } from "./step-title.ts";
 import { HostTurn, type TurnPorts } from "./turn.ts";
 import { activitySubject, competitors, isStopped, pollIntervalMs, type TurnWork } from "./turn-work.ts";
 
@@ -62,7 +63,20 @@ function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
   const { cluster, leader, deps, tools, entry, turn, signal } = work;
   const host = (): NamedMember | undefined => namedMembers(cluster).find(({ id }) => id === turn.peer);
   const outageOwner = outageOwnerOf(turn.action);
-  const others = (): NamedMember[] => namedMembers(cluster).filter(({ id }) => id !== turn.peer);
+  const isInstallation = turn.action === "install";
+  const permit = new Permit(cluster, {
+    holder: entry.id,
+    member: null,
+    purpose: `the step "${stepTitle(turn.action, turn.name)}"`,
+    scope: { kind: isInstallation ? "voter" : "host", peer: turn.peer ?? "" },
+  });
+  const requestPermit = async (member: NamedMember): Promise<string[]> => {
+    const accepts = isInstallation || turn.interrupts ? "any" : undefined;
+    const lost = accepts ? [] : servicesLostWith(cluster, member);
+    if (lost.length > 0) return lost;
+    const { obstacles } = await permit.request({ accepts }, { deadlineMs: 60_000, signal });
+    return obstacles.map(({ text }) => text);
+  };
   /** An error of a check, such as a timeout of Ceph, is a reason to wait like any other. */
   const reasons = (check: Promise<readonly string[]> | undefined): Promise<readonly string[]> =>
     (check ?? Promise.resolve([`${turn.name} is not a member`])).catch((error: unknown) => {
@@ -85,21 +99,14 @@ function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
     hostState: async () =>
       (await onHost(({ id }) => readHostState(cluster, id, signal).catch(() => null))) ?? null,
     competitors: () => reasons(competitors(work)),
-    stoppedVoters: () =>
-      others().flatMap(({ id, name }) =>
-        isStoppedVoter(cluster, id) ? [`the voter ${name} does not vote`] : [],
-      ),
-    otherMaintenance: () =>
-      others().flatMap(({ handle, name }) =>
-        isMaintained(cluster, handle) ? [`${name} is in maintenance`] : [],
-      ),
     unrecovered: async () => [
       ...(await reasons(unrecovered(cluster, signal))),
       ...(turn.osds ?? []).flatMap((osd) =>
         cluster.cephView.osds?.get(osd)?.up === false ? [`osd.${osd} on ${turn.name} is down`] : [],
       ),
     ],
-    outageObstacles: () => reasons(onHost((member) => outageObstacles(cluster, member, signal))),
+    requestPermit: () => reasons(onHost(requestPermit)),
+    releasePermit: () => permit.release(signal),
     yieldLease: () => {
       if (turn.peer !== cluster.self || !hasOtherLiveVoter(cluster) || resigned.entry === entry.id)
         return false;

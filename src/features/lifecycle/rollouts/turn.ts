@@ -37,14 +37,11 @@ export interface TurnPorts {
   hostState(): Promise<HostState | null>;
   /** Why another operation must finish first. */
   competitors(): Promise<readonly string[]>;
-  /** Names each other voter that is online but does not vote, for example because its new etcd does not work. */
-  stoppedVoters(): readonly string[];
-  /** Names each other host that is in maintenance. */
-  otherMaintenance(): readonly string[];
   /** Why the cluster is not whole. */
   unrecovered(): Promise<readonly string[]>;
-  /** What would be unavailable without the host. */
-  outageObstacles(): Promise<readonly string[]>;
+  /** Requests the permit for the turn's step. Returns why it is refused, or nothing if the turn now holds it. */
+  requestPermit(): Promise<readonly string[]>;
+  releasePermit(): Promise<void>;
   /** Gives the lease to another voter if this leader is the turn's host. Returns true if it tried. */
   yieldLease(): boolean;
   /** When this turn's planned outage began; null if the host has no such outage. */
@@ -132,6 +129,8 @@ export class HostTurn {
     const waiting = host === null ? [`${name} does not answer`] : await this.#obstacles();
     if (waiting.length > 0) {
       await ports.endOutage();
+      // A task that was sent may still arrive.
+      if (!ports.isHanded()) await ports.releasePermit();
       return this.#wait(waiting.join("; "));
     }
     if (ports.yieldLease()) return null;
@@ -161,14 +160,11 @@ export class HostTurn {
   /** An installation restarts only microcephd and etcd, which are not in the data path, so it needs no whole cluster. */
   async #obstacles(): Promise<readonly string[]> {
     const ports = this.#ports;
-    const { action, interrupts } = this.#turn;
+    const { action } = this.#turn;
     const competitors = await ports.competitors();
     if (competitors.length > 0) return competitors;
-    if (action === "install") return ports.stoppedVoters();
-    const faults = await ports.unrecovered();
-    if (faults.length > 0 || action === "system-updates") return faults;
-    // The owner has accepted the downtime of this host alone. A host in maintenance may be unplugged at any moment.
-    return interrupts ? ports.otherMaintenance() : ports.outageObstacles();
+    const faults = action === "install" ? [] : await ports.unrecovered();
+    return faults.length > 0 || action === "system-updates" ? faults : ports.requestPermit();
   }
 
   #wait(obstacle: string): null {
@@ -212,6 +208,7 @@ export class HostTurn {
     const taskMs = this.#sentAt === null ? null : ports.now() - this.#sentAt;
     // The outage ends before the wait for recovery, so that a disk that has not returned is reported like any other.
     await ports.endOutage();
+    await ports.releasePermit();
     if (task.state === "rolled-back") {
       const reason = `${build} did not work on ${name}, which has returned to its previous package: ${task.error}`;
       return this.#result("rolled-back", reason, null);

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, name, type Shape, text } from "../../../api/contract/shape.ts";
 import { disconnectClients } from "../../cluster/config/contract.ts";
+import { singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { installedPrograms } from "../../cluster/restarts/installed-programs.ts";
 import { osdParams } from "../../storage/disks/contract.ts";
 
@@ -123,6 +124,6 @@ export const upgradeEndpoints = {
     summary:
       "Restart this node's monitor, manager, metadata server, gateway, mirror or ingress. The job ends when the daemon is serving and, for NFS, when clients have reclaimed their locks",
     params: restartParams,
-    body: restartRequest,
+    body: singleRestartRequest,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -71,12 +71,12 @@ export const feature: Feature<typeof upgradeEndpoints> = {
     },
     planUpgrade,
     upgrade: async (request, call) => {
-      await checkUpgrade(call);
+      await checkUpgrade(call, request.force);
       return call.start(upgradeJob, request);
     },
     restartInTurn: (request, { start }) => start(restartInTurnJob, request),
     rotateKeys: async (request, call) => {
-      await checkUpgrade(call);
+      await checkUpgrade(call, request.force);
       if (!request.disconnect_clients)
         checkUnused(await connectedClients(call.cluster, call.signal), "client.admin");
       return call.start(rotationJob, request);
@@ -87,7 +87,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       }
       return join(liveOsdKeyJob, { osd: osdid });
     },
-    rekeyService: ({ service }, call) => startRestart(service, true, call),
-    restartService: ({ service }, call) => startRestart(service, false, call),
+    rekeyService: ({ service }, call) => startRestart({ service, rekey: true }, call),
+    restartService: startRestart,
   },
 };

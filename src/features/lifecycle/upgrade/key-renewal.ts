@@ -60,9 +60,9 @@ export async function renewKeys(
     const percent =
       keysFromPercent +
       Math.floor(((99 - keysFromPercent) * renewed.length) / (renewed.length + remaining + 1));
-    const { step, notes } = await nextSafeStep(facts, request, tools, (before) =>
-      rolling.calm(percent, before),
-    );
+    const { step, notes } = await nextSafeStep(facts, request, tools, async (before) => {
+      await rolling.calm(percent, before);
+    });
     warnings.push(...notes);
     if (step.act !== "stop" && step.act !== "set" && step.act !== "tickets") {
       const entity = step.act === "own" ? "client.admin" : step.entity;

@@ -53,7 +53,7 @@ export const rotationJob = defineJob({
     };
     const { done, warnings } = memory;
     tools.remember(memory);
-    await untilTurn(tools);
+    await untilTurn(tools, force);
     const isRevocation = revoked !== undefined;
     // After the loss of a host, recovery can take hours, and with too few hosts left it never ends.
     const rolling = rollingOf(tools, force, warnings, { degradedData: true, missingMonitors: isRevocation });

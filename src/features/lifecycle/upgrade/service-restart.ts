@@ -8,16 +8,18 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
+import { singleRestartRequest } from "../../cluster/permits/contract.ts";
+import { permitRestart } from "../../cluster/permits/single-restart.ts";
 import { untilServicesAnswer } from "../../cluster/services/answers.ts";
 import { passVirtualIp } from "../../cluster/services/planned-moves.ts";
 import { restartParams } from "./contract.ts";
 
 const quorumTimeoutMs = 120_000;
+const jobRequest = restartParams.extend({ ...singleRestartRequest.shape, rekey: z.boolean().default(false) });
 
 /** Throws NOT_FOUND if this node has no such daemon. */
 export async function startRestart(
-  service: z.infer<typeof restartParams>["service"],
-  rekey: boolean,
+  { service, rekey = false, permitted = false }: z.input<typeof jobRequest>,
   call: Call,
 ): Promise<Job> {
   const { cephNode } = call.cluster.deps;
@@ -25,18 +27,19 @@ export async function startRestart(
   if ((await cephNode.deps.runner.status(unit)) === undefined) {
     throw new MicrocephError("NOT_FOUND", `${unit} is not on this node`, { data: { service } });
   }
-  return call.start(restartServiceJob, { service, rekey });
+  return call.start(restartServiceJob, { service, rekey, ...(permitted && { permitted }) });
 }
 
 /** Restarts one of this node's daemons with the installed binaries, and waits until the daemon serves. */
 export const restartServiceJob = defineJob({
   kind: "service.restart",
-  request: restartParams.extend({ rekey: z.boolean().default(false) }),
+  request: jobRequest,
   needs: "member",
-  run: async ({ service, rekey }, tools) => {
+  run: async ({ service, rekey, permitted }, tools) => {
     const { cluster, signal } = tools;
     const { cephNode } = cluster.deps;
     const { handle, deps } = cephNode;
+    if (service === "mon") await permitRestart(tools, { kind: "mon", name: handle }, permitted);
     tools.report(10, `restarting ${unitName(service, handle)}`);
     if (service === "mon") {
       await cephNode.inOrder(async () => {

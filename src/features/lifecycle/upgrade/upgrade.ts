@@ -15,7 +15,7 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 import { restartInTurn, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
-import { restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
+import { reservationObstacle, restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
 import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { restartInTurnRequest, type UpgradeReply, upgradeRequest } from "./contract.ts";
@@ -37,10 +37,10 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
     behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [], warnings: [] };
   const warnings = [...releaseWarnings(facts), ...keysHeldBack(facts, behind), ...older.warnings];
   const refused = (await versionObstacle(cluster, facts, steps, signal)) ?? refusedApproval(facts.members);
-  const interruption = await restartObstacle(cluster.deps.cephNode.placement, steps, {
-    deadlineMs: callTimeoutMs,
-    signal,
-  });
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const interruption =
+    (await restartObstacle(cluster.deps.cephNode.placement, steps, call)) ??
+    (await reservationObstacle(cluster, steps, call));
   warnings.push(...[refused, interruption].filter((reason) => reason !== null));
   const versions = new Set(facts.installed.values());
   if (versions.size > 1) {

@@ -9,6 +9,7 @@ import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { outlook } from "../../../api/contract/outlook.ts";
 import { type DeepReadonly, flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { classPlan } from "../pools/contract.ts";
 import { deviceClass } from "../pools/storage-contract.ts";
 import { checkDiskRequest } from "./disk-request.ts";
@@ -240,7 +241,7 @@ export const diskEndpoints = {
   restartOsd: {
     summary: "Restart one OSD of this node",
     params: osdParams,
-    body: osdActionRequest,
+    body: singleRestartRequest,
   },
   stopOsd: {
     summary: "Stop an OSD of this node; it stays stopped after a reboot",
@@ -260,7 +261,7 @@ export const diskEndpoints = {
   rekeyOsd: {
     summary: "Rotate the CephX key of an OSD of this node, and restart the OSD",
     params: osdParams,
-    body: osdActionRequest,
+    body: singleRestartRequest,
   },
   encryptionSupport: {
     summary: "Whether this node can encrypt disks, or what is missing",

@@ -18,6 +18,7 @@ import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { MemoryReconciler } from "../../cluster/memory/memory-reconciler.ts";
 import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
+import { permitRestart } from "../../cluster/permits/single-restart.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
 import { createHostBucket, type HostPlan } from "./host-place.ts";
@@ -115,12 +116,18 @@ async function isNeeded(cluster: RunsCephCommands, osd: OsdId, signal: AbortSign
  * The jobs of `disk restart`, `disk stop`, `disk start` and `disk rotate-key` on this node, and the one that gives an OSD
  * another key to Ceph.
  */
-const controlJob = (action: OsdAction | "rotate-key" | "rekey"): JobKind<{ readonly osd: number }> =>
+const controlJob = (
+  action: OsdAction | "rotate-key" | "rekey",
+): JobKind<{ readonly osd: number; readonly permitted?: boolean }> =>
   defineJob({
     kind: `disk.${action}`,
-    request: z.object({ osd: z.int().min(0) }),
+    request: z.object({ osd: z.int().min(0), permitted: z.boolean().optional() }),
     needs: "member",
-    run: ({ osd }, tools) => controlOsdHere(action, osdId(osd), tools),
+    run: async ({ osd, permitted }, tools) => {
+      if (action === "restart" || action === "rekey")
+        await permitRestart(tools, { kind: "osd", osd }, permitted);
+      return controlOsdHere(action, osdId(osd), tools);
+    },
   });
 export const osdJobs = {
   restart: controlJob("restart"),
@@ -140,7 +147,9 @@ async function controlOsdHere(action: keyof typeof osdJobs, osd: OsdId, tools: M
     // Two changes of one key at a time would each undo the other's half.
     await daemon.diskTurns.run([`key of osd.${osd}`], () => rotateOsdKey(deps, osd));
   } else if (action === "rekey") {
-    await renewKey(cluster.deps.cephNode, osd, tools.signal);
+    await daemon.diskTurns.run([`key of osd.${osd}`], () =>
+      renewKey(cluster.deps.cephNode, osd, tools.signal),
+    );
     // One that was stopped stays so, and has the key for its next start.
     const own = (await listLocalOsds(deps)).find((one) => one.osd === osd);
     if (own?.stopped === false) await controlOsd(deps, osd, "restart", wait);

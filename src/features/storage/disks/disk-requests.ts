@@ -63,6 +63,7 @@ export async function startOsdJob(
   { cluster, start, join }: Call,
   action: keyof typeof osdJobs,
   osd: number,
+  permitted = false,
 ): Promise<Job> {
   const own = await cluster.deps.cephNode.osds();
   if (!own.some((one) => one.osd === osd)) {
@@ -76,5 +77,5 @@ export async function startOsdJob(
   // A revocation asks this of every OSD: NOT_ENCRYPTED must not leave a failed job.
   if (action === "rotate-key") await encryptedOsd(cluster.deps.cephNode.deps, osdId(osd));
   // Two changes of one key at a time could leave the OSD with the earlier key.
-  return (action === "rekey" ? join : start)(osdJobs[action], { osd });
+  return (action === "rekey" ? join : start)(osdJobs[action], { osd, ...(permitted && { permitted }) });
 }

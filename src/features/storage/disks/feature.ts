@@ -82,10 +82,10 @@ export const feature: Feature<typeof diskEndpoints> = {
       await daemon.disks.refresh();
       return { path };
     },
-    restartOsd: ({ osdid }, call) => startOsdJob(call, "restart", osdid),
+    restartOsd: ({ osdid, permitted }, call) => startOsdJob(call, "restart", osdid, permitted),
     stopOsd: ({ osdid }, call) => startOsdJob(call, "stop", osdid),
     startOsd: ({ osdid }, call) => startOsdJob(call, "start", osdid),
-    rekeyOsd: ({ osdid }, call) => startOsdJob(call, "rekey", osdid),
+    rekeyOsd: ({ osdid, permitted }, call) => startOsdJob(call, "rekey", osdid, permitted),
     rotateOsdKey: ({ osdid }, call) => startOsdJob(call, "rotate-key", osdid),
   },
 };

@@ -72,7 +72,7 @@ beforeEach(() => {
     },
     presence: { stateOf: () => "alive" },
     quorum: { report: () => ({ holder }) },
-    voter: { decide: async (draft: Draft) => decided(draft, "open") },
+    voter: { decide: async (draft: Draft) => void decided(draft, "open") },
     mesh: {
       request: async (peer: PeerId, method: string, body: Json) => {
         asked.push([peer, method, body]);

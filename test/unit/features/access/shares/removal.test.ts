@@ -45,7 +45,14 @@ async function interruptedDeletion() {
     state.memory = memory;
   };
   const resume = (report = (): void => undefined) =>
-    runRemoval(removal, { ...call, id: "job", memory: state.memory, remember, report });
+    runRemoval(removal, {
+      ...call,
+      id: "job",
+      memory: state.memory,
+      remember,
+      report,
+      atEnd: () => undefined,
+    });
   await expect(resume(() => expect.fail("killed"))).rejects.toThrow("killed");
   return { state, ceph, resume };
 }

@@ -17,6 +17,8 @@ import { placementOf, snapshotOf, type TestPool } from "../../../../support/plac
 import { registeredKinds } from "../../../control/registered.ts";
 
 const hosts = ["n1", "n2", "n3", "n4", "n5"];
+const besideN2 =
+  "n2 is in maintenance, and counts as off until you run `microceph cluster maintenance exit n2`";
 let members: string[];
 let seats: string[];
 let settings: Record<string, string>;
@@ -78,6 +80,7 @@ const cluster = {
   },
   deps: {
     now: Date.now,
+    store: { requiredFormat: () => 4 },
     cephNode: {
       kinds: registeredKinds,
       commands: ceph,
@@ -131,7 +134,7 @@ it("data of the host alone stays where it is, also when the host's name is that 
 it("a second host is not maintained where both away would leave no quorum, until the first is back", async () => {
   expect(await set("n2", "maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([
-    "without node 'n3', the cluster would have less than a majority of mon services and a majority of voters: n2 is in maintenance, too",
+    `without node 'n3', the cluster would have less than a majority of mon services and a majority of voters: ${besideN2}`,
   ]);
   expect(await set("n2", "non-maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([]);
@@ -145,7 +148,7 @@ it("a second host is maintained where five have seats, and where its disks can b
   hasOsds = true;
   expect(await set("n3", "non-maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([
-    "osds [2] cannot be safely stopped: n2 is in maintenance, too (Ceph reports that some data would be unavailable)",
+    `osds [2] cannot be safely stopped (Ceph reports that some data would be unavailable): ${besideN2}`,
   ]);
 });
 
@@ -157,9 +160,16 @@ it("a dry run is refused as the command would be, shows the whole plan, and chan
   const forced = await ask("n3", "maintenance", { ...dry, force: true });
   expect([refused.done, forced.done]).toEqual([false, true]);
   expect(refused.steps).toEqual(forced.steps);
-  expect(refused.steps.filter(({ error }) => error.includes("n2 is in maintenance, too"))).toHaveLength(1);
+  expect(refused.steps.filter(({ error }) => error.includes(besideN2))).toHaveLength(1);
   expect(refused.steps.at(-1)?.name).toMatch(/^Fail over/);
   expect([settings, [...flagged]]).toEqual([before, []]);
+});
+
+it("keeps the owner's own noout flag if `exit` finds no maintenance", async () => {
+  hasOsds = true;
+  flagged.add("n2");
+  expect(await set("n2", "non-maintenance")).toEqual([]);
+  expect([...flagged]).toEqual(["n2"]);
 });
 
 it("names the pool that would block, even where Ceph's own check agrees", async () => {

@@ -37,13 +37,15 @@ function host(commands: object = {}) {
   const cluster = {
     ...adoptedMember(),
     forward: answer(elsewhere),
-    deps: { cephNode, inject: answer([]), versions: { ceph: "20.2.0" } },
+    voters: () => [],
+    deps: { cephNode, inject: answer([]), versions: { ceph: "20.2.0" }, store: { requiredFormat: () => 4 } },
   };
-  const daemon = { cluster, settled: vi.fn(), events: { next } };
+  const daemon = { cluster, settled: vi.fn(), events: { next }, jobs: { get: vi.fn() } };
   const tools = {
     cluster,
     daemon,
     report: vi.fn(),
+    atEnd: vi.fn(),
     signal: new AbortController().signal,
   } as unknown as MemberWork;
   return { from, theirs, paths, stop, next, elsewhere, entries: cluster.entries, tools };

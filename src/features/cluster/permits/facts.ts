@@ -1,0 +1,117 @@
+import { readReported } from "../../../ceph/placement/read-reported.ts";
+import { managers } from "../../../control/services/fail-over.ts";
+import { osdId } from "../../../ids/ids.ts";
+import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import { ranksOf } from "../../../node/member/expected-roles.ts";
+import { hungOsds } from "../../../node/member/hung-osds.ts";
+import { maintainedOf } from "../../../node/member/maintained.ts";
+import type {
+  KnowsMembers,
+  PredictsPlacement,
+  RunsCephCommands,
+  WaitsForEvents,
+} from "../../../node/member/member-roles.ts";
+import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { type Cause, type HostFacts, listAbsences, partsOf } from "./absences.ts";
+import type { Scope } from "./contract.ts";
+import { openPermits, type RecordedPermit } from "./entries.ts";
+import { judge, osdsDownWith, type PermitFacts, type StopRequest, type Verdict } from "./judge.ts";
+
+export type Observer = KnowsMembers & RunsCephCommands & PredictsPlacement & WaitsForEvents;
+
+export interface BoundedCall {
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface StopQuestion extends StopRequest {
+  /** The permits of this holder do not count. */
+  readonly holder?: string;
+  /** What the caller knows to be down, or about to stop, before Ceph and the journal show it. */
+  readonly besides?: readonly Cause[];
+}
+
+/**
+ * Judges a request by the current facts, and reserves nothing. The journal is read before Ceph, so a stop shows either
+ * as a permit or in Ceph's maps. Errors from Ceph are passed on.
+ */
+export async function checkStop(
+  cluster: Observer,
+  question: StopQuestion,
+  call: BoundedCall,
+): Promise<Verdict> {
+  const { scope, holder, besides } = question;
+  const hosts = hostFacts(cluster);
+  const known = { hosts, absences: listAbsences(hosts, countedPermits(cluster, hosts, holder), besides) };
+  const data = partsOf(scope, hosts).osds.length > 0 && (await readData(cluster, question, known, call));
+  const daemons =
+    (scope.kind === "host" || scope.kind === "mon") && (await readDaemons(cluster, scope, call));
+  return judge(question, { ...known, ...(data && { data }), ...(daemons && { daemons }) });
+}
+
+export function hostFacts(cluster: KnowsMembers): HostFacts[] {
+  const [voters, hung] = [cluster.voters(), hungOsds(cluster)];
+  return namedMembers(cluster).map((member) => {
+    const maintenance = maintainedOf(cluster.document, member.handle);
+    const osds = osdsOf(cluster, member.id).map(({ osd }) => osd);
+    return {
+      ...member,
+      isVoter: voters.includes(member.id),
+      isStoppedVoter: isStoppedVoter(cluster, member.id),
+      maintainedBy: maintenance && (maintenance.owner === undefined ? "operator" : "cluster"),
+      osds,
+      hungOsds: osds.filter((osd) => hung.includes(osd)),
+    };
+  });
+}
+
+/** The permits that others hold, and the rolling restarts of online members that are ahead in the queue. */
+function countedPermits(
+  cluster: KnowsMembers,
+  hosts: readonly HostFacts[],
+  holder?: string,
+): RecordedPermit[] {
+  const permits = openPermits(cluster);
+  const queue = permits.filter(({ scope }) => scope.kind === "series");
+  const own = queue.find((one) => one.holder === holder);
+  const ahead = own?.entry.handed ? [] : queue.slice(0, own && queue.indexOf(own));
+  const isAhead = (one: RecordedPermit): boolean =>
+    ahead.includes(one) && hosts.some(({ id, alive }) => id === one.member && alive);
+  return permits.filter((one) => one.holder !== holder && (one.entry.handed || isAhead(one)));
+}
+
+/** A manager that has just taken over does not know the placement groups yet, so it is asked until the deadline. */
+async function readData(
+  cluster: Observer,
+  { scope }: StopRequest,
+  known: PermitFacts,
+  call: BoundedCall,
+): Promise<NonNullable<PermitFacts["data"]>> {
+  const down = osdsDownWith(scope, known);
+  const end = performance.now() + call.deadlineMs;
+  for (;;) {
+    const snapshot = await readReported(cluster.deps.cephNode.placement, call, down);
+    const isOkToStop = await commandsOf(cluster).okToStop(down.map(osdId), call);
+    if (isOkToStop !== null || performance.now() > end) return { snapshot, isOkToStop };
+    await cluster.deps.events.next(call.signal, 1_000);
+  }
+}
+
+async function readDaemons(
+  cluster: RunsCephCommands,
+  scope: Scope,
+  call: BoundedCall,
+): Promise<NonNullable<PermitFacts["daemons"]>> {
+  const ceph = commandsOf(cluster);
+  const { quorum, monMap } = await ceph.quorumStatus(call);
+  const monitors = { monitors: monMap.monitors.map(({ name }) => name), monitorsInQuorum: quorum };
+  if (scope.kind === "mon") return { ...monitors, managers: [], metadataServers: [] };
+  const [mgr, mds] = await Promise.all([managers(ceph, call), ceph.mdsStat(call)]);
+  return {
+    ...monitors,
+    managers: [mgr.active, ...mgr.standbys].filter((one) => one !== null),
+    metadataServers: [...mds.active, ...mds.standby],
+    ranks: ranksOf(mds),
+  };
+}

@@ -1,0 +1,186 @@
+import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
+import type { Forecast } from "../../../ceph/placement/forecast.ts";
+import { blockedText, poolNamed, summarize } from "../../../ceph/placement/obstacles.ts";
+import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
+import { missingWithout, type Serving } from "../../../ceph/plan/without-hosts.ts";
+import { type Absence, type HostFacts, partsOf } from "./absences.ts";
+import type { Scope } from "./contract.ts";
+
+export interface StopRequest {
+  readonly scope: Scope;
+  /**
+   * Which interruption is acceptable; by default none. `unavoidable` is an interruption that occurs although nothing
+   * else is missing, as with a pool of one replica. Even `any` does not include one to which another operation adds.
+   */
+  readonly accepts?: "unavoidable" | "any" | undefined;
+}
+
+export interface PermitFacts {
+  readonly hosts: readonly HostFacts[];
+  readonly absences: readonly Absence[];
+  /** Absent if the request stops no OSD. */
+  readonly data?: {
+    readonly snapshot: PlacementSnapshot;
+    /** Ceph's `ok-to-stop` for the requested and the absent OSDs together; null if Ceph cannot tell. */
+    readonly isOkToStop: boolean | null;
+  };
+  /** Absent if the request stops neither a host nor a monitor. */
+  readonly daemons?: Omit<Serving, "voters" | "votersAlive">;
+}
+
+export interface Obstacle {
+  readonly about: "data" | "daemons" | "order" | "unknown";
+  /** What would go wrong, followed by the causes, without a full stop. */
+  readonly text: string;
+  /** The absences that contribute to the obstacle. */
+  readonly causes: readonly Absence[];
+}
+
+export interface Verdict {
+  /** Empty if the permit may be granted. */
+  readonly obstacles: readonly Obstacle[];
+  /** The pools during the stop; null if the request stops no OSD. */
+  readonly forecast: Forecast | null;
+}
+
+/** Decides whether something may be stopped or erased now. Whatever is absent counts as down, even while it runs. */
+export function judge(request: StopRequest, facts: PermitFacts): Verdict {
+  const { snapshot } = facts.data ?? {};
+  const forecast = snapshot ? evaluateNow(snapshot, osdsDownWith(request.scope, facts)) : null;
+  return { obstacles: obstaclesTo(request, facts).filter((one) => one !== null), forecast };
+}
+
+/** The OSDs that a scope stops, and those that are absent anyway. */
+export function osdsDownWith(scope: Scope, { hosts, absences }: PermitFacts): number[] {
+  return [...new Set([partsOf(scope, hosts), ...absences].flatMap(({ osds }) => osds))];
+}
+
+export function textOf(obstacles: readonly Obstacle[]): string {
+  return obstacles.map(({ text }) => text).join("; ");
+}
+
+export function hasCause(obstacles: readonly Obstacle[], ...kinds: readonly Absence["kind"][]): boolean {
+  return obstacles.some(({ causes }) => causes.some(({ kind }) => kinds.includes(kind)));
+}
+
+function obstaclesTo(request: StopRequest, facts: PermitFacts): (Obstacle | null)[] {
+  const { scope } = request;
+  switch (scope.kind) {
+    case "series":
+      return [seriesObstacle(request, facts)];
+    case "voter":
+      return [voterObstacle(request, facts)];
+    case "mon":
+      return [monitorObstacle(scope.name, request, facts)];
+    case "osd":
+      return [dataObstacle(request, facts)];
+    case "host":
+      return [dataObstacle(request, facts), hostObstacle(scope.peer, request, facts)];
+  }
+}
+
+function obstacle(about: Obstacle["about"], problem: string, causes: readonly Absence[]): Obstacle {
+  const reasons = summarize([...new Set(causes.map(({ reason }) => reason))]);
+  return { about, causes, text: reasons === "" ? problem : `${problem}: ${reasons}` };
+}
+
+/** @param isWhole whether Ceph lacks nothing else of what the request stops */
+function isAccepted({ accepts }: StopRequest, causes: readonly Absence[], isWhole: boolean): boolean {
+  if (accepts === "any") return causes.every(({ kind }) => kind === "fault");
+  return accepts === "unavoidable" && isWhole && causes.length === 0;
+}
+
+/** The absences that take further parts down. A host's own maintenance is no obstacle to work on that host. */
+function absencesOf(part: "osds" | "monitors" | "voters", scope: Scope, facts: PermitFacts): Absence[] {
+  const own: readonly (string | number)[] = partsOf(scope, facts.hosts)[part];
+  return facts.absences.filter((one) => one[part].length > 0 && !one[part].some((id) => own.includes(id)));
+}
+
+function seriesObstacle({ accepts }: StopRequest, { absences }: PermitFacts): Obstacle | null {
+  const causes = absences.filter(
+    ({ scope, kind }) => scope.kind === "series" && (kind === "permit" || accepts !== "any"),
+  );
+  return causes.length === 0 ? null : obstacle("order", "a rolling restart is already running", causes);
+}
+
+/** Voters are not in the data path, so an update accepts a short loss of their quorum beside a host that is off. */
+function voterObstacle({ scope, accepts }: StopRequest, facts: PermitFacts): Obstacle | null {
+  const causes = absencesOf("voters", scope, facts).filter(
+    (one) => one.scope.kind === "voter" || accepts !== "any",
+  );
+  return causes.length === 0 ? null : obstacle("daemons", "the voters could lose their quorum", causes);
+}
+
+function monitorObstacle(name: string, request: StopRequest, facts: PermitFacts): Obstacle | null {
+  const { monitors, monitorsInQuorum } = daemonsOf(facts);
+  if (!monitorsInQuorum.includes(name)) return null;
+  const causes = absencesOf("monitors", request.scope, facts).filter((one) =>
+    one.monitors.some((monitor) => monitors.includes(monitor)),
+  );
+  const down = [name, ...causes.flatMap((one) => one.monitors)];
+  const left = monitorsInQuorum.filter((monitor) => !down.includes(monitor));
+  const isWhole = monitorsInQuorum.length === monitors.length;
+  if (left.length * 2 > monitors.length || isAccepted(request, causes, isWhole)) return null;
+  return obstacle("daemons", `the monitors have no quorum without mon.${name}`, causes);
+}
+
+function hostObstacle(peer: string, request: StopRequest, facts: PermitFacts): Obstacle | null {
+  const { hosts, absences } = facts;
+  const daemons = daemonsOf(facts);
+  const isOff = (id: string): boolean =>
+    id === peer || absences.some(({ scope }) => scope.kind === "host" && scope.peer === id);
+  const without = (part: "monitors" | "voters", names: readonly string[]): string[] =>
+    names.filter((name) => !absences.some((one) => one[part].includes(name)));
+  const voters = hosts.flatMap(({ handle, isVoter }) => (isVoter ? handle : []));
+  const missing = missingWithout(
+    {
+      ...daemons,
+      monitorsInQuorum: without("monitors", daemons.monitorsInQuorum),
+      voters,
+      votersAlive: without("voters", voters),
+    },
+    new Set(hosts.flatMap(({ id, handle }) => (isOff(id) ? handle : []))),
+  );
+  const causes = (["monitors", "voters"] as const).flatMap((part) => absencesOf(part, request.scope, facts));
+  if (missing.length === 0 || isAccepted(request, causes, false)) return null;
+  const name = hosts.find(({ id }) => id === peer)?.name ?? peer;
+  const problem = `without node '${name}', the cluster would have less than ${missing.join(" and ")}`;
+  return obstacle("daemons", problem, causes);
+}
+
+function daemonsOf({ daemons }: PermitFacts): NonNullable<PermitFacts["daemons"]> {
+  if (daemons === undefined) throw new Error("the facts for a permit lack Ceph's daemons");
+  return daemons;
+}
+
+function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null {
+  const { scope } = request;
+  const { osds } = partsOf(scope, facts.hosts);
+  if (osds.length === 0) return null;
+  if (facts.data === undefined) throw new Error("the facts for a permit lack Ceph's maps");
+  const { snapshot, isOkToStop } = facts.data;
+  const causes = absencesOf("osds", scope, facts);
+  if (scope.kind === "osd" && !snapshot.osds.some(({ id, up }) => id === scope.osd && up)) return null;
+  if (isAccepted(request, causes, isSettled(snapshot))) return null;
+  const now = evaluateNow(snapshot);
+  const blocked = evaluateNow(snapshot, osdsDownWith(scope, facts)).pools.filter(
+    ({ name, belowMinSize }) => belowMinSize > (poolNamed(now, name)?.belowMinSize ?? 0),
+  );
+  if (blocked.length === 0 && isOkToStop === true) return null;
+  const cephsReason =
+    isOkToStop === null
+      ? "Ceph cannot tell whether all data would stay available"
+      : "Ceph reports that some data would be unavailable";
+  const subject = scope.kind === "osd" ? `osd.${scope.osd}` : `osds [${osds.join(" ")}]`;
+  const reason = summarize(blocked.map(blockedText)) || cephsReason;
+  return obstacle("data", `${subject} cannot be safely stopped (${reason})`, causes);
+}
+
+/** Whether waiting would add no replica: every OSD that is in is up, and no placement group is catching up. */
+function isSettled({ osds, pools }: PlacementSnapshot): boolean {
+  const isCatchingUp = /\b(unknown|stale|peering|activating|recover|backfill)/;
+  return (
+    osds.every(({ up, reweight }) => up || reweight === 0) &&
+    pools.every(({ groups }) => !groups.some(({ state }) => isCatchingUp.test(state)))
+  );
+}
