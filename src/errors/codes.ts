@@ -430,6 +430,13 @@ export const errorCodes = {
     meaning: "The disk or loop file is too small for an OSD.",
     remedy: "Use a larger disk. An OSD needs at least 512 MiB; 4 GiB or more is recommended.",
   },
+  DISK_CHANGED: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "A job stopped, because it cannot prove that a disk is still the one that you chose. The names of disks can change when a host restarts.",
+    remedy: "Find the disk's present name with `microceph disk list`, then run the command with that name.",
+  },
   DISK_IN_USE: {
     http: 409,
     exit: 4,

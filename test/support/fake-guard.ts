@@ -1,5 +1,7 @@
 import type { WriteGuard } from "../../src/ceph/disks/device-guard.ts";
+import { emptyContents } from "../../src/ceph/disks/disk-identity.ts";
 import type { WritableDevice } from "../../src/ceph/disks/writable-device.ts";
+import type { DiskReader } from "../../src/features/storage/disks/bound-disks.ts";
 
 /** What the guard gives out for a device; in a test also for a file or for nothing at all. */
 export function writable(path: string, bytes = 2 ** 30): WritableDevice {
@@ -23,3 +25,9 @@ export function fakeGuard(ask: (question: string, path: string) => void = () => 
     toClear: pass("may clear"),
   };
 }
+
+/** Reads empty disks that never change their names. */
+export const steadyDisks: DiskReader = {
+  identify: async (path) => ({ path, connection: path, serial: null }),
+  fingerprint: async () => emptyContents,
+};

@@ -144,7 +144,8 @@ export async function openClaimed(path: string, flags: number): Promise<FileHand
   }
 }
 
-async function attribute(directory: string, name: string): Promise<string> {
+/** The text of a file in sysfs; empty if the device does not provide it. */
+export async function attribute(directory: string, name: string): Promise<string> {
   const text = await readFile(join(directory, name), "utf8").catch(() => "");
   return text.slice(0, 4096).trim();
 }

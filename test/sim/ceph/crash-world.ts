@@ -22,7 +22,7 @@ import { AgentFence } from "../../../src/state/journal/agent-fence.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { LocalStore } from "../../../src/state/store/local-store.ts";
 import { CrashableProcess } from "../../support/crashable-process.ts";
-import { fakeGuard } from "../../support/fake-guard.ts";
+import { fakeGuard, steadyDisks } from "../../support/fake-guard.ts";
 import { SimulatedCeph } from "../../support/simulated-ceph.ts";
 import { SimulatedVoters, silent } from "../../support/simulated-voter.ts";
 import { registeredKinds } from "../../unit/control/registered.ts";
@@ -110,6 +110,9 @@ export class CrashWorld {
     return replaceInTurn(
       {
         check: async () => ({ uuid: ceph.osds[0]?.uuid ?? null, wished: false, mode: "replace", add: null }),
+        bind: async () => [],
+        confirm: async () => undefined,
+        withdraw: (uuid) => document.setRemoval(uuid, null),
         requestRemoval: (uuid, mode) => document.setRemoval(uuid, { osd: 0, mode }),
         gone: async (uuid) => {
           const isLocal = async () => (await listLocalOsds(node.deps)).some((one) => one.uuid === uuid);
@@ -357,6 +360,7 @@ async function addOneDisk(
       newUuid: () =>
         `aaaaaaaa-bbbb-4ccc-8ddd-00000000${replaces === null ? "00" : "ff"}${name.replace("n", "0")}`,
       inspect: async (path) => ({ path, bytes: 4 * 2 ** 30, disk: path, backingFile: null }),
+      reader: steadyDisks,
       survey: async () => [],
       readTable: async () => undefined,
       patternTest: () => false,

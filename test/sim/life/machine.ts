@@ -1,4 +1,5 @@
 // A simulated machine with its disks. The product's jobs run unchanged; only the functions that touch devices are replaced.
+
 import { vi } from "vitest";
 import * as keyKinds from "../../../src/ceph/daemons/key-kind.ts";
 import * as osds from "../../../src/ceph/daemons/osd.ts";
@@ -8,12 +9,14 @@ import * as control from "../../../src/ceph/daemons/osd-control.ts";
 import * as making from "../../../src/ceph/daemons/osd-make.ts";
 import * as parts from "../../../src/ceph/daemons/osd-parts.ts";
 import * as starting from "../../../src/ceph/daemons/osd-start-wait.ts";
+import * as identities from "../../../src/ceph/disks/disk-identity.ts";
 import * as disks from "../../../src/ceph/disks/disks.ts";
 import * as classes from "../../../src/ceph/disks/guessed-class.ts";
 import * as inventory from "../../../src/ceph/disks/inventory.ts";
 import * as luks from "../../../src/ceph/disks/luks.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { type Handle, type OsdId, osdId, type PeerId } from "../../../src/ids/ids.ts";
+import { steadyDisks } from "../../support/fake-guard.ts";
 import { simulatePrograms } from "./programs.ts";
 
 /** The devices of an OSD, which outlive the system of their machine. */
@@ -79,6 +82,8 @@ export function simulateDevices(): void {
     if (units === undefined) throw new MicrocephError("NOT_FOUND", `${path} does not exist on this node`);
     return { path, disk: path, backingFile: null, bytes: Number(units) * 2 ** 40 };
   });
+  vi.spyOn(identities, "identifyDisk").mockImplementation(steadyDisks.identify);
+  vi.spyOn(identities, "fingerprintDisk").mockImplementation(steadyDisks.fingerprint);
   vi.spyOn(inventory, "listBlockDevices").mockResolvedValue([]);
   vi.spyOn(luks, "encryptionSupport").mockResolvedValue({ supported: true });
   vi.spyOn(classes, "guessedClass").mockResolvedValue("hdd");

@@ -9,6 +9,8 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { type AddRequest, type AddRequestDraft, addRequest } from "./add-request.ts";
+import { bindChoice, confirmPlanned, wholeDevices } from "./bound-choice.ts";
+import { type BoundDisks, confirmDisk } from "./bound-disks.ts";
 import {
   type CarrierDeps,
   carrierKeys,
@@ -93,12 +95,15 @@ export async function addDisks(
   let joining: Promise<string[]> | undefined;
   return deps
     .exclusive(isAutomatic ? [choiceKey] : [], async () => {
-      const chosen = await storedChoice(tools, choose);
+      const chosen = await storedChoice(tools, async () => {
+        const choice = await choose();
+        return { ...(await bindChoice(choice, request, deps)), ...warningsField(choice.warnings) };
+      });
       const prepare = async (): Promise<void> => {
         joining ??= deps.beforeJoining?.(chosen.wanted);
         await joining;
       };
-      const works = await start(chosen, request, { ...deps, prepare }, tools);
+      const works = await start(chosen, request, { ...deps, prepare, bound: chosen.disks }, tools);
       await Promise.allSettled(works.map(({ taken }) => taken));
       return { chosen, works };
     })
@@ -150,13 +155,13 @@ async function storedChoice(
 ): Promise<DesiredDisks> {
   const before = desiredDisks.safeParse(tools.memory);
   if (before.success) return before.data;
-  const { wanted, refused, carriers, warnings } = await choose();
-  const memory: DesiredDisks = { wanted, refused, carriers, ...warningsField(warnings) };
+  const memory = await choose();
   tools.remember(memory as unknown as Json);
   return memory;
 }
 
 interface CreationDeps extends AddDisksDeps {
+  readonly bound: BoundDisks;
   /** Prepares the cluster for the new OSDs. */
   readonly prepare: () => Promise<void>;
 }
@@ -177,7 +182,7 @@ async function start(
   const ready = new Map(
     carriers.map((carrier) => [
       carrier.path,
-      deps.exclusive([carrier.path], () => prepareCarrier(carrier, deps)),
+      deps.exclusive([carrier.path], () => prepareCarrier(carrier, deps.bound, deps)),
     ]),
   );
   for (const prepared of ready.values()) prepared.catch(() => undefined);
@@ -211,7 +216,7 @@ async function claimDevices(
   osd: DesiredOsd,
   ready: ReadonlyMap<string, Promise<void>>,
   request: AddRequest,
-  deps: AddDisksDeps,
+  deps: CreationDeps,
 ): Promise<void> {
   // After a crash, a finished OSD must not be planned again, because its own device would be found in use.
   if (await isFinished(osd.uuid, deps)) return;
@@ -233,6 +238,7 @@ async function claimDevices(
         else if (wipes[part]) toErase.push(await guard.toWipe(path));
         else await guard.toFill(path);
       }
+      for (const device of wholeDevices(osd, request)) await confirmDisk(deps.bound, device, deps.reader);
       for (const device of toErase) {
         await deps.wipe(device);
         await guard.toFill(device.path);
@@ -277,6 +283,7 @@ async function createOsd(
         if (deviceClass !== undefined) await presetClass(deps.ceph(), registered.osd, deviceClass, call);
         return registered;
       },
+      confirm: () => confirmPlanned(osd, deps.bound, deps.reader),
       onStep,
       beforeStart: deps.beforeStart,
       signal: tools.signal,

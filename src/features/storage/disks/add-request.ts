@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { diskIdentity } from "../../../ceph/disks/disk-identity.ts";
 
 const path = z.string().max(4096);
 const spec = z.discriminatedUnion("kind", [
@@ -42,6 +43,8 @@ export const addRequest = z.object({
   deviceClass: z.string().max(64).optional(),
   /** The ID of the destroyed OSD that the request's single device replaces. */
   replaces: z.int().min(0).nullable().default(null),
+  /** The disks as they were when the request was accepted. Absent if any empty disk may be chosen. */
+  disks: z.array(diskIdentity).readonly().optional(),
 });
 export type AddRequest = Readonly<z.infer<typeof addRequest>>;
 /** The request as a caller writes it. Every field is optional. */

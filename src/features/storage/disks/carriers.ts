@@ -13,11 +13,13 @@ import {
 } from "../../../ceph/disks/partitions.ts";
 import type { WritableDevice } from "../../../ceph/disks/writable-device.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type BoundDisks, confirmDisk, type DiskReader } from "./bound-disks.ts";
 import type { DesiredAux, DesiredCarrier, DesiredOsd } from "./desired-disks.ts";
 
 export interface CarrierDeps extends PartitionDeps {
   /** Reads the facts of a device. Throws if there is no such block device. */
   readonly inspect: (path: string) => Promise<DiskInfo>;
+  readonly reader: DiskReader;
   readonly guard: WriteGuard;
   readonly wipe: (device: WritableDevice) => Promise<void>;
 }
@@ -26,9 +28,15 @@ export interface CarrierDeps extends PartitionDeps {
  * Prepares a disk for WAL and database partitions. Idempotent: a table that an earlier run wrote is recognised by its
  * UUID.
  */
-export async function prepareCarrier(carrier: DesiredCarrier, deps: CarrierDeps): Promise<void> {
+export async function prepareCarrier(
+  carrier: DesiredCarrier,
+  bound: BoundDisks,
+  deps: CarrierDeps,
+): Promise<void> {
   const present = await readTable(carrier.path, deps);
-  if (present?.id === carrier.table) return;
+  if (present?.id !== carrier.table)
+    await confirmDisk(bound, { path: carrier.path, erases: false }, deps.reader);
+  else if (carrier.action !== "append") return;
   switch (carrier.action) {
     case "append":
       if (present !== undefined && allOurs(present)) return;
@@ -36,9 +44,12 @@ export async function prepareCarrier(carrier: DesiredCarrier, deps: CarrierDeps)
         "DISK_IN_USE",
         `${carrier.path} now has partitions that MicroCeph Mesh did not create`,
       );
-    case "reset":
-      await deps.wipe(await deps.guard.toWipe(carrier.path));
+    case "reset": {
+      const device = await deps.guard.toWipe(carrier.path);
+      await confirmDisk(bound, { path: carrier.path, erases: true }, deps.reader);
+      await deps.wipe(device);
       break;
+    }
     case "new":
       break;
   }

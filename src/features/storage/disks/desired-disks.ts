@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { diskIdentity } from "../../../ceph/disks/disk-identity.ts";
 
 /** The number of disks that one request may name. */
 const maxDisks = 1000;
@@ -46,7 +47,8 @@ const desiredCarrier = z.object({
   path,
   action: z.enum(["new", "append", "reset"]),
   /**
-   * The UUID of the partition table that is written to the disk. A run after a crash recognises its own table by it.
+   * The UUID of the partition table that is written to the disk or appended to. A run after a crash recognises the
+   * disk by it.
    */
   table: z.uuid(),
 });
@@ -64,6 +66,8 @@ export const desiredDisks = z.object({
   wanted: z.array(desiredOsd).max(maxDisks),
   refused: z.array(refusedDisk).max(maxDisks),
   carriers: z.array(desiredCarrier).max(maxDisks).default([]),
+  /** The identities of all these disks. The jobs of earlier versions did not store them. */
+  disks: z.array(diskIdentity).optional(),
   /** Deviations from the request. */
   warnings: z.array(z.string()).optional(),
 });

@@ -21,6 +21,7 @@ import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
 import { permitRestart } from "../../cluster/permits/single-restart.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
+import { systemReader } from "./bound-disks.ts";
 import { createHostBucket, type HostPlan } from "./host-place.ts";
 import { prepareForDisks } from "./joining-disks.ts";
 
@@ -50,6 +51,7 @@ export const addDisksJob = defineJob({
         ceph: () => commandsOf(cluster),
         newUuid: randomUUID,
         inspect: (path) => statDisk(path),
+        reader: systemReader,
         survey: async () => surveyDisks(await daemon.diskOwners(), systemDeps, spinUpMs),
         readTable: (path) => readTable(path, { run: runProgram }),
         patternTest: patternTest(),

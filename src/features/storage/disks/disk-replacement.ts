@@ -3,6 +3,7 @@ import type { Job } from "../../../api/contract/jobs.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
 import { isCompleteWithout } from "../../../ceph/command/served-without.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { type DiskIdentity, diskIdentity } from "../../../ceph/disks/disk-identity.ts";
 import { statDisk } from "../../../ceph/disks/disks.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
@@ -19,6 +20,7 @@ import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
 import { bytesAboveWeight } from "../capacity/unused-space.ts";
 import type { AddRequestDraft } from "./add-request.ts";
+import { bindDisks } from "./bound-disks.ts";
 import type { DiskReport } from "./contract.ts";
 import { addDisksJob } from "./disk-jobs.ts";
 import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
@@ -31,9 +33,12 @@ import {
   predictReplacement,
   replacementRequest,
 } from "./replacement-check.ts";
+import { bindReplacement, confirmReplacement } from "./replacement-disks.ts";
 
 /** Long enough for the monitors to find each other again after a host died. */
 const callMs = 60_000;
+/** How often a waiting replacement checks that its disks are still there. */
+const confirmIntervalMs = 5_000;
 
 const memorySchema = z.object({
   /** Of the OSD that goes; null when it was destroyed before. */
@@ -41,6 +46,8 @@ const memorySchema = z.object({
   /** Whether the request that it goes has been said. */
   wished: z.boolean(),
   mode: z.enum(["replace", "replace-now"]),
+  /** The result of `bindReplacement`. */
+  disks: z.array(diskIdentity).optional(),
   /** What `disk add` remembers, once the old one is out. */
   add: z.custom<Json>(),
 });
@@ -49,33 +56,57 @@ type Memory = Readonly<z.infer<typeof memorySchema>>;
 /** What a replacement is made of; each part may be done again. */
 export interface ReplacementParts {
   check(): Promise<Memory>;
+  /** Identifies the disks of the new OSD. */
+  bind(uuid: string | null): Promise<DiskIdentity[]>;
+  /** Throws if these disks can no longer be used. */
+  confirm(disks: readonly DiskIdentity[]): Promise<void>;
+  /** Withdraws the request for the OSD's removal. */
+  withdraw(uuid: string): void;
   /** Request the OSD's removal. */
   requestRemoval(uuid: string, mode: Memory["mode"]): void;
-  /** Wait until it is out of Ceph and its disk, where it is this node's, emptied. */
-  gone(uuid: string): Promise<void>;
+  /** Wait until it is out of Ceph and its disk, where it is this node's, emptied. Calls `confirm` meanwhile. */
+  gone(uuid: string, confirm: () => Promise<void>): Promise<void>;
   /** Make the new one, as `disk add` does. */
-  add(tools: Pick<JobTools, "signal" | "memory" | "remember" | "report">): Promise<Json>;
+  add(
+    tools: Pick<JobTools, "signal" | "memory" | "remember" | "report">,
+    disks: Memory["disks"],
+  ): Promise<Json>;
 }
 
 /** One part after the other, each remembered before the next: taken up again after a crash it goes on where it was. */
 export async function replaceInTurn(parts: ReplacementParts, tools: JobTools): Promise<Json> {
-  let memory = memorySchema.safeParse(tools.memory).data;
-  if (memory === undefined) {
-    memory = await parts.check();
-    tools.remember({ ...memory });
-  }
+  let memory: Memory = memorySchema.safeParse(tools.memory).data ?? (await parts.check());
+  const remember = (change: Partial<Memory>): void => {
+    memory = { ...memory, ...change };
+    tools.remember(memory as Json);
+  };
   const { uuid, mode } = memory;
-  if (uuid !== null && !memory.wished) {
-    parts.requestRemoval(uuid, mode);
-    tools.remember({ ...memory, wished: true });
+  // Without its new disks the job cannot finish, so the old OSD must be kept.
+  const withdraw = (error: unknown): never => {
+    if (uuid !== null && !tools.signal.aborted) parts.withdraw(uuid);
+    throw error;
+  };
+  if (memory.add === null) {
+    const disks = memory.disks ?? (await parts.bind(uuid).catch(withdraw));
+    if (memory.disks === undefined) remember({ disks });
+    const confirm = (): Promise<void> => parts.confirm(disks).catch(withdraw);
+    if (uuid !== null && !memory.wished) {
+      await confirm();
+      parts.requestRemoval(uuid, mode);
+      remember({ wished: true });
+    }
+    if (uuid !== null) await parts.gone(uuid, confirm);
+    await confirm();
   }
-  if (uuid !== null) await parts.gone(uuid);
-  return parts.add({
-    signal: tools.signal,
-    memory: memory.add,
-    remember: (add) => tools.remember({ uuid, mode, wished: true, add }),
-    report: (progress, step) => tools.report(50 + Math.floor(progress / 2), step),
-  });
+  return parts.add(
+    {
+      signal: tools.signal,
+      memory: memory.add,
+      remember: (add) => remember({ add }),
+      report: (progress, step) => tools.report(50 + Math.floor(progress / 2), step),
+    },
+    memory.disks,
+  );
 }
 
 /**
@@ -92,18 +123,22 @@ export const replaceDiskJob = defineJob({
     const replaced = { osd: asked.osd, path: asked.disk };
     if (tools.memory === null && (await isAlreadyReplaced(daemon, asked, call)))
       return { ...replaced, unchanged: true };
+    const inherited = async (): ReturnType<typeof inheritedFields> => {
+      const cluster = runtimeOf(daemon);
+      await untilCephAnswers(cluster, tools);
+      return inheritedFields(await storedTraits(commandsOf(cluster), asked.osd, call), cluster.handle, asked);
+    };
     const parts: ReplacementParts = {
       check: () => check(runtimeOf(daemon), asked, tools.signal),
+      bind: async (uuid) => bindReplacement(asked, uuid, await inherited()),
       ...leavingParts(asked.osd, tools),
-      add: async (addTools) => {
-        const cluster = runtimeOf(daemon);
-        await untilCephAnswers(cluster, tools);
-        const traits = await storedTraits(commandsOf(cluster), asked.osd, call);
+      add: async (addTools, disks) => {
         const add: AddRequestDraft = {
-          specs: [{ kind: "device", spec: asked.disk, path: asked.disk }],
+          specs: [{ kind: "device", spec: asked.disk, path: disks?.[0]?.path ?? asked.disk }],
+          disks,
           wipe: asked.wipe,
           replaces: asked.osd,
-          ...(await inheritedFields(traits, cluster.handle, asked)),
+          ...(await inherited()),
         };
         return addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id });
       },
@@ -122,12 +157,16 @@ export const replaceDiskJob = defineJob({
       );
     }
     await forgetTraits(commandsOf(runtimeOf(daemon)), asked.osd, call);
-    // `status` makes the same offer, so a failure to compute it must not fail the finished replacement.
-    const offer = await growthOffer(commandsOf(runtimeOf(daemon)), asked, call).catch(() => []);
-    const notes = [...(warnings ?? []), ...offer];
     const osds = await listLocalOsds(runtimeOf(daemon).deps.cephNode.deps);
-    const uuid = osds.find(({ osd }) => osd === asked.osd)?.uuid ?? null;
-    return { ...replaced, uuid, ...(notes.length > 0 && { warnings: notes }) };
+    const local = osds.find(({ osd }) => osd === asked.osd);
+    // `status` makes the same offer, so a failure to compute it must not fail the finished replacement.
+    const offer = await growthOffer(
+      commandsOf(runtimeOf(daemon)),
+      { ...asked, disk: local?.path ?? asked.disk },
+      call,
+    ).catch(() => []);
+    const notes = [...(warnings ?? []), ...offer];
+    return { ...replaced, uuid: local?.uuid ?? null, ...(notes.length > 0 && { warnings: notes }) };
   },
 });
 
@@ -146,7 +185,8 @@ async function growthOffer(
 }
 
 /** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
-export function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Job {
+export async function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Promise<Job> {
+  const disks = await bindDisks([asked.disk]);
   for (const job of daemon.jobs.list()) {
     if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
     const { osd, disk } = replacementRequest.parse(job.request);
@@ -157,7 +197,7 @@ export function startReplacement({ daemon, start }: Call, asked: DiskReplacement
       `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
     );
   }
-  return start(replaceDiskJob, asked);
+  return start(replaceDiskJob, { ...asked, disks });
 }
 
 /** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
@@ -182,18 +222,28 @@ export const vacateDiskJob = defineJob({
       if (traits !== null) await storeTraits(tools.ceph, osd, traits, call);
       return memory;
     };
-    return replaceInTurn({ check, ...leavingParts(osd, tools), add: async () => ({ osd }) }, tools);
+    return replaceInTurn(
+      { check, bind: async () => [], ...leavingParts(osd, tools), add: async () => ({ osd }) },
+      tools,
+    );
   },
 });
 
-function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "requestRemoval" | "gone"> {
+function leavingParts(osd: number, tools: MemberWork): Omit<ReplacementParts, "check" | "bind" | "add"> {
   return {
+    confirm: confirmReplacement,
+    withdraw: (uuid) => {
+      const cluster = runtimeOf(tools.daemon);
+      if (!cluster.document.view().removals[uuid]?.mode.startsWith("replace")) return;
+      cluster.document.setRemoval(uuid, null);
+      cluster.wake("disk replacement withdrawn");
+    },
     requestRemoval: (uuid, mode) => {
       const cluster = runtimeOf(tools.daemon);
       cluster.document.setRemoval(uuid, { osd, mode });
       cluster.wake("disk replacement");
     },
-    gone: (uuid) => gone(tools.daemon, osd, uuid, tools),
+    gone: (uuid, confirm) => gone(tools.daemon, { osd, uuid, confirm }, tools),
   };
 }
 
@@ -242,9 +292,14 @@ export async function checkLeaving(
 }
 
 /** Wait until the old OSD is out of Ceph and its disk, where it is this node's, emptied. */
-async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTools): Promise<void> {
+async function gone(
+  daemon: NodeContext,
+  { osd, uuid, confirm }: { osd: number; uuid: string; confirm: () => Promise<void> },
+  tools: JobTools,
+): Promise<void> {
   const wait = new DecisionWait(daemon, tools, `the replacement of osd.${osd}`);
   const progress = new DrainProgress();
+  let confirmedAt = Number.NEGATIVE_INFINITY;
   for (;;) {
     const cluster = runtimeOf(daemon);
     const { removals } = cluster.document.view();
@@ -257,6 +312,10 @@ async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTo
     } else if (tools.isCancelled?.() && isAsked) {
       await cancelDiskRemoval(cluster, osd);
     } else {
+      if (cluster.deps.steadyNow() - confirmedAt >= confirmIntervalMs) {
+        await confirm();
+        confirmedAt = cluster.deps.steadyNow();
+      }
       const { text, isStalled } = await progress.poll(
         cluster.deps.cephNode.placement,
         [osd],

@@ -1,5 +1,6 @@
 import type { Job } from "../../../api/contract/jobs.ts";
 import { encryptedOsd } from "../../../ceph/daemons/osd-control.ts";
+import { listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { parseMatch } from "../../../ceph/disks/match/parse.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { decimalSize } from "../../../ids/byte-size.ts";
@@ -8,6 +9,7 @@ import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { configuredDisks, inventories, unknownHealthOf } from "../../../node/member/cluster-report.ts";
 import type { AddRequestDraft, AuxRequest } from "./add-request.ts";
+import { bindDisks } from "./bound-disks.ts";
 import { osdJobs } from "./disk-jobs.ts";
 import { type DiskRequest, pathsOf } from "./disk-request.ts";
 import { parseDiskSpecs } from "./disk-spec.ts";
@@ -32,6 +34,17 @@ export function addRequestOf(request: DiskRequest): AddRequestDraft {
     dryRun: request.dry_run ?? false,
     ...(request.class && { deviceClass: request.class }),
   };
+}
+
+/** Binds the disks that a request names. An expression may erase only disks that are connected now. */
+export async function disksOf(request: DiskRequest): Promise<Pick<AddRequestDraft, "disks">> {
+  const named = [...pathsOf(request), request.waldev ?? "", request.dbdev ?? ""].filter((path) =>
+    path.startsWith("/"),
+  );
+  if (named.length > 0) return { disks: await bindDisks(named) };
+  if (request.dry_run || !(request.wipe || request.walwipe || request.dbwipe)) return {};
+  const whole = (await listBlockDevices()).filter(({ partOf }) => partOf === null);
+  return { disks: await bindDisks(whole.map(({ path }) => path)) };
 }
 
 function auxOf(kind: "wal" | "db", request: DiskRequest): AuxRequest | null {

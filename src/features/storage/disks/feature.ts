@@ -16,7 +16,7 @@ import { addDisksJob, osdJobs } from "./disk-jobs.ts";
 import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
 import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacement.ts";
 import { pathsOf } from "./disk-request.ts";
-import { addRequestOf, diskInventory, startOsdJob } from "./disk-requests.ts";
+import { addRequestOf, diskInventory, disksOf, startOsdJob } from "./disk-requests.ts";
 import { planDiskRemoval, planDiskReplacement } from "./dry-runs.ts";
 import { replacementOf } from "./replacement-check.ts";
 import { spareConsent } from "./spare-consent.ts";
@@ -46,14 +46,14 @@ export const feature: Feature<typeof diskEndpoints> = {
       const support = await encryptionSupport({ run: runProgram });
       return { supported: support.supported, reason_unsupported: support.supported ? "" : support.reason };
     },
-    addDisks: (request, { cluster, daemon, start, join }) => {
+    addDisks: async (request, { cluster, daemon, start, join }) => {
       if (!request.dry_run && leavingNow(cluster)(cluster.self) !== null) {
         throw new MicrocephError(
           "MEMBER_LEAVING",
           `${daemon.settings.name} is being removed from the cluster`,
         );
       }
-      const wanted = addRequestOf(request);
+      const wanted = { ...addRequestOf(request), ...(await disksOf(request)) };
       // Asked for again after Ctrl-C, a disk may be being added. Loop specs and expressions may be meant twice.
       const isNamed = pathsOf(request).some((path) => path.startsWith("/"));
       return isNamed ? join(addDisksJob, wanted) : start(addDisksJob, wanted);

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { checkOsdSize } from "../../../ceph/daemons/osd-size.ts";
+import { diskIdentity } from "../../../ceph/disks/disk-identity.ts";
 import { statDisk } from "../../../ceph/disks/disks.ts";
 import { encryptionSupport, notSupported } from "../../../ceph/disks/luks.ts";
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
@@ -28,6 +29,8 @@ import {
 export const replacementRequest = z.object({
   osd: z.int().min(0),
   disk: z.string(),
+  /** The new disk as it was when the request was accepted; empty if it did not exist. */
+  disks: z.array(diskIdentity).optional(),
   wipe: z.boolean(),
   encrypt: z.boolean(),
   withoutEncryption: z.boolean().default(false),

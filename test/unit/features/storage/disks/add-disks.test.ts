@@ -20,9 +20,10 @@ import type {
   AddRequestDraft,
   DiskSpecInput,
 } from "../../../../../src/features/storage/disks/add-request.ts";
+import { prepareCarrier } from "../../../../../src/features/storage/disks/carriers.ts";
 import { type OsdId, osdId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
-import { fakeGuard, writable } from "../../../../support/fake-guard.ts";
+import { fakeGuard, steadyDisks, writable } from "../../../../support/fake-guard.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 
 const gib = 1024 ** 3;
@@ -94,6 +95,7 @@ function deps(change: Partial<AddDisksDeps> = {}): AddDisksDeps {
         backingFile: null,
       };
     },
+    reader: steadyDisks,
     survey: async () => [],
     readTable: async () => undefined,
     patternTest: () => false,
@@ -231,6 +233,66 @@ describe("an OSD that could not be made", () => {
   it("leaves the number that it was to take over", async () => {
     await ask({ specs: [device("/dev/a")], replaces: 0 });
     expect(asked.filter((what) => what.startsWith("osd"))).toEqual([]);
+  });
+});
+
+describe("a job whose path refers to another disk by now", () => {
+  const reader = (swapped?: string, contents = "photos"): AddDisksDeps["reader"] => ({
+    identify: async (path) => ({ path, connection: path === swapped ? "other" : path, serial: null }),
+    fingerprint: async () => contents,
+  });
+  const aux = (path: string) => ({ from: { kind: "device", path }, wipe: true, encrypt: false }) as const;
+  const paths = ["/stable/a", "/stable/w", "/stable/d"];
+  const disks = paths.map((path) => ({ path, connection: path, serial: null }));
+  const request = { specs: [device("/dev/a")], wipe: true, wal: aux("/dev/w"), db: aux("/dev/d"), disks };
+  const refused = { report: [{ cause: { code: "DISK_CHANGED" } }] };
+  const wiped = (): string[] => asked.filter((what) => what.startsWith("wipe"));
+  const crash = (): never => {
+    stop.abort();
+    throw new Error("killed");
+  };
+  const interrupt = async (change: Partial<AddDisksDeps>): Promise<void> => {
+    await expect(ask(request, { reader: reader(), ...change })).rejects.toThrow("killed");
+    stop = new AbortController();
+  };
+
+  it.each(paths)("erases nothing if %s changed before the job's first step", async (path) => {
+    expect(await ask(request, { reader: reader(path) })).toMatchObject(refused);
+    expect(wiped()).toEqual([]);
+  });
+
+  it.each(paths)("erases nothing if %s changed during a crash", async (path) => {
+    await interrupt({ wipe: crash });
+    expect(await ask(request, { reader: reader(path) })).toMatchObject(refused);
+    expect(wiped()).toEqual([]);
+  });
+
+  it("erases nothing if an earlier version has accepted it", async () => {
+    expect(await ask({ ...request, disks: undefined }, { reader: reader() })).toMatchObject(refused);
+    expect(wiped()).toEqual([]);
+  });
+
+  it("does not format an empty disk in place of the one that it has erased", async () => {
+    await interrupt({ ceph: crash });
+    expect(await ask(request, { reader: reader("/stable/a", "empty") })).toMatchObject(refused);
+    expect(await listLocalOsds(node.deps)).toEqual([]);
+  });
+
+  it("continues on a disk that already has the new OSD's label", async () => {
+    await interrupt({ ceph: crash });
+    const [plan] = await listOsdPlans(node.deps);
+    expect(await ask(request, { reader: reader("/stable/a", plan?.uuid) })).toEqual({
+      report: [success("/dev/a")],
+    });
+  });
+
+  it.each(["new", "reset", "append"] as const)("does not partition it (%s)", async (action) => {
+    const run = async () => ({ ...nothing, exitCode: 1 });
+    const carrier = { path: "/stable/d", action, table: "" };
+    await expect(
+      prepareCarrier(carrier, disks, deps({ reader: reader("/stable/d"), run })),
+    ).rejects.toMatchObject({ code: "DISK_CHANGED" });
+    expect(asked).toEqual([]);
   });
 });
 
