@@ -51,8 +51,9 @@ labSuite("daemons that ran as root", () => {
     return findings.filter(({ code }) => code === "DAEMONS_RUN_AS_ROOT").map((finding) => finding.text);
   }
   async function expectServing(): Promise<void> {
-    await expect.poll(() => s3("photos/one"), poll).toBe(text);
-    await expect.poll(() => sh(`timeout 20 nfs-cat ${nfs("/shared/note")}`), poll).toBe(text);
+    const wait = { deadlineMs: poll.timeout, everyMs: poll.interval };
+    expect(await lab.waitFor("S3", () => s3("photos/one"), wait)).toBe(text);
+    expect(await lab.waitFor("NFS", () => sh(`timeout 20 nfs-cat ${nfs("/shared/note")}`), wait)).toBe(text);
   }
 
   beforeAll(async () => {

@@ -286,15 +286,11 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
     await Promise.all(trio.map((node) => lab.start(node)));
     await cluster.healthy("n3", minutes(3));
     // Monitors call the cluster healthy before its gateway has read its realm.
-    await lab.waitFor(
-      "the gateway to answer again",
-      async (note) => {
-        const answer = await s3("photos/one").catch((error: unknown) => String(error));
-        note(answer);
-        return answer === text;
-      },
-      { ...minutes(2), everyMs: 1000 },
-    );
+    const answer = await lab.waitFor("the gateway to answer again", () => s3("photos/one"), {
+      ...minutes(2),
+      everyMs: 1000,
+    });
+    expect(answer).toBe(text);
     await isKept();
   }
 

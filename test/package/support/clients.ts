@@ -54,8 +54,11 @@ export class Clients {
   }
 
   async check(): Promise<void> {
-    await this.#machine.until(`${this.readCommand("s3", "sample")} | cmp - sample`);
-    await this.#machine.until(`${this.readCommand("nfs", "sample")} | cmp - sample`);
+    // Only a read that fails is tried again. The first data that arrives must be right.
+    for (const protocol of ["s3", "nfs"] as const) {
+      await this.#machine.until(`${this.readCommand(protocol, "sample")} >sample.${protocol}`);
+      await this.#machine.ok(`cmp sample.${protocol} sample`);
+    }
     expect(await this.#machine.ok("rbd export --no-progress images/sample - | cmp - sample")).toBe("");
   }
 }

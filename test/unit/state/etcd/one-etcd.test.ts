@@ -360,8 +360,7 @@ describe("EtcdProcess", () => {
     await other.stop();
   });
 
-  // On a busy machine etcd may miss the half second in which it is told to elect itself.
-  test("the only member leads at once, at its first start and later", { retry: 3 }, async () => {
+  test("the only member leads at once, at its first start and later", async () => {
     const other = new EtcdCluster();
     const dir = join(other.root, "slow");
     // By itself it would wait for between 10 and 50 s.
