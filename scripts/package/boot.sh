@@ -1,6 +1,7 @@
 #!/bin/sh
 # boot.sh TREE [HOSTNAME]: run systemd in a Debian tree, as a container. The caller provides new namespaces.
 # With HOSTNAME, the caller has also set up the network. Otherwise the machine gets a link to nobody.
+# MICROCEPH_TRIAL_DISKS lists the block devices that the machine gets.
 set -eu
 tree=$1
 mount --make-rprivate /
@@ -22,6 +23,7 @@ if [ -e /dev/fuse ]; then
   touch "$tree/dev/fuse"
   mount --bind /dev/fuse "$tree/dev/fuse"
 fi
+for disk in ${MICROCEPH_TRIAL_DISKS:-}; do cp -a "$disk" "$tree$disk"; done
 mkdir "$tree/dev/pts" "$tree/dev/shm"
 mount -t devpts -o newinstance,ptmxmode=0666 devpts "$tree/dev/pts"
 ln -s pts/ptmx "$tree/dev/ptmx"

@@ -20,7 +20,7 @@ export const bench: Bench = {
   runs: 3,
   warmUps: 0,
   async open(say) {
-    const [ours, theirs] = [builtPackage(), await releasedPackage()];
+    const [ours, theirs] = [builtPackage(), await releasedPackage("d72783f")];
     const tree = await stockTree("trixie", [ours, theirs]);
     say(`the package has ${(statSync(ours).size / 1e6).toFixed(0)} MB`);
 

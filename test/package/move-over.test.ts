@@ -31,7 +31,7 @@ async function install(machine: StockMachine): Promise<void> {
 }
 
 beforeAll(async () => {
-  const released = await releasedPackage();
+  const released = await releasedPackage("d72783f");
   const tree = await stockTree("trixie", [
     released,
     builtPackage(),

@@ -1,10 +1,11 @@
 // Stock Debian machines on one network: containers with systemd, which share only the kernel with this machine.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { checkout } from "../../../scripts/lab/layout.ts";
+import { attachLoop } from "../../../scripts/lab/node-disks.ts";
 import { capture, type RunResult, run } from "../../../scripts/lab/run.ts";
 import {
   controlGroups,
@@ -36,6 +37,7 @@ export class StockMachine {
   /** The image of the machine's own system disk; null if its root is a directory on this machine's disk. */
   readonly #image: string | null;
   #init = "";
+  readonly #disks: string[] = [];
 
   constructor(name: string, address: string, root: string, namespace: string, image: string | null) {
     this.#image = image;
@@ -55,7 +57,8 @@ export class StockMachine {
     const script = `echo $$ >"$0/cgroup.procs"; net=$1; shift; exec nsenter --net="$net" ${unshare} sh -c '${start}' "$@"`;
     const boot = [join(checkout, "scripts/package/boot.sh"), this.#root, this.name, this.#image ?? ""];
     const args = [this.#cgroup, `/run/netns/${this.#namespace}`, ...boot];
-    this.#unshare = spawn("sh", ["-c", script, ...args], { stdio: "ignore" });
+    const env = { ...process.env, MICROCEPH_TRIAL_DISKS: this.#disks.join(" ") };
+    this.#unshare = spawn("sh", ["-c", script, ...args], { env, stdio: "ignore" });
     // A machine may power itself off at any time.
     this.#off = once(this.#unshare, "exit").then(async ([, signal]) => {
       this.#unshare = null;
@@ -117,6 +120,13 @@ export class StockMachine {
     cpSync(file, join(root, path));
   }
 
+  /** Connect a disk of `StockNetwork.createDisk`, also for later boots. Returns the disk's path. */
+  async plug(disk: string): Promise<string> {
+    this.#disks.push(disk);
+    await run("cp", ["-a", disk, `/proc/${this.#init}/root${disk}`]);
+    return disk;
+  }
+
   /** Type a command line as root. */
   async type(line: string): Promise<RunResult> {
     if (this.#init === "") return { exitCode: 255, stdout: "", stderr: `${this.name} is not running` };
@@ -157,6 +167,7 @@ export class StockNetwork {
   readonly namespace = networkName(process.pid);
   readonly directory = mkdtempSync(join(trialDirectory, `${this.namespace}-`));
   readonly #machines: StockMachine[] = [];
+  readonly #openDisks: number[] = [];
 
   static async create(): Promise<StockNetwork> {
     await removeAbandonedNetworks();
@@ -191,11 +202,23 @@ export class StockNetwork {
     return machine;
   }
 
+  /** Create an empty block device of a size such as `4G`, and return its path. */
+  async createDisk(size: string): Promise<string> {
+    const file = join(mkdtempSync(join(this.directory, "disk-")), "disk.img");
+    await run("truncate", ["--size", size, file]);
+    const disk = `/dev/loop${await attachLoop(file)}`;
+    // The kernel detaches an open device only when its last user closes it, so a killed test leaves no device behind.
+    this.#openDisks.push(openSync(disk, "r"));
+    await run("losetup", ["--detach", disk]);
+    return disk;
+  }
+
   async remove(): Promise<void> {
     for (const machine of this.#machines) {
       await machine.halt("power cut");
       await capture("ip", ["netns", "delete", `${this.namespace}-${machine.name}`]);
     }
+    for (const disk of this.#openDisks.splice(0)) closeSync(disk);
     await capture("ip", ["netns", "delete", this.namespace]);
     await run("rm", ["-rf", "--one-file-system", this.directory], slow);
   }

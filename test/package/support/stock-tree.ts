@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { run } from "../../../scripts/lab/run.ts";
 import { mirrorOf } from "../../../scripts/package/debian-mirror.ts";
+import type { ReleasedCommit } from "../../lab/support/released.ts";
 
 const slow = { deadlineMs: 15 * 60_000 };
 const cache = process.env.MICROCEPH_LAB_TREES ?? "/var/cache/microceph-lab";
@@ -26,14 +27,14 @@ export function builtPackage(): string {
   return newest;
 }
 
-/** The Debian package of the released commit, which uses the distribution's Ceph. */
-export async function releasedPackage(): Promise<string> {
-  const clone = join(checkout, "dist/released-package");
+/** The Debian package of a released commit. That of d72783f uses the distribution's Ceph. */
+export async function releasedPackage(commit: ReleasedCommit): Promise<string> {
+  const clone = join(checkout, "dist/released-package", commit);
   const find = () => globSync(join(clone, "dist/packages/*.deb"))[0];
-  if (find() === undefined) {
+  if (!existsSync(join(clone, "dist/packages/SHA256SUMS"))) {
     rmSync(clone, { recursive: true, force: true });
     await run("git", ["clone", "--quiet", "--no-checkout", checkout, clone], slow);
-    await run("git", ["-C", clone, "checkout", "--quiet", "d72783f7"], slow);
+    await run("git", ["-C", clone, "checkout", "--quiet", commit], slow);
     await run("sh", [join(clone, "scripts/package.sh")], slow);
   }
   return find() ?? "";
