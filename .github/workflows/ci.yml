@@ -20,7 +20,7 @@ concurrency:
 # version from it. The lab needs root, and sudo would otherwise reset PATH and drop CI.
 jobs:
   test:
-    if: github.event_name != 'schedule'
+    if: github.event_name != 'schedule' && !startsWith(github.ref, 'refs/tags/v')
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -31,16 +31,17 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: sudo env "PATH=$PATH" CI=true npm test
+      - run: sudo env "PATH=$PATH" .ci/run
 
-  long:
+  # This job and the release pass their results on in an artifact, so they must not overlap.
+  rotation:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
+    concurrency: results
+    timeout-minutes: 360
+    permissions:
+      actions: read
+      contents: read
     steps:
       - uses: actions/checkout@v4
         with:
@@ -49,13 +50,28 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: sudo env "PATH=$PATH" CI=true npm run test:long -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
+      - name: Download the earlier results
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          run=$(gh api "repos/$GITHUB_REPOSITORY/actions/artifacts?name=results" --jq '[.artifacts[]
+            | select(.expired | not) | .workflow_run | select(.head_repository_id == .repository_id)][0].id // empty')
+          [ -z "$run" ] || gh run download "$run" --name results --dir "$RUNNER_TEMP/results"
+      - run: sudo env "PATH=$PATH" CI=true "MICROCEPH_VERIFY_DIR=$RUNNER_TEMP/results" npm run verify -- --minutes 240
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: results
+          path: |
+            ${{ runner.temp }}/results/*.jsonl
+            ${{ runner.temp }}/results/logs
+          overwrite: true
 
   release:
     if: startsWith(github.ref, 'refs/tags/v')
-    needs: test
+    concurrency: results
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 300
     permissions:
       actions: read
       contents: read
@@ -73,11 +89,29 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh run download --name repository --dir dist/repository
-      - name: Build and sign
+      - name: Download the earlier results
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          run=$(gh api "repos/$GITHUB_REPOSITORY/actions/artifacts?name=results" --jq '[.artifacts[]
+            | select(.expired | not) | .workflow_run | select(.head_repository_id == .repository_id)][0].id // empty')
+          [ -z "$run" ] || gh run download "$run" --name results --dir "$RUNNER_TEMP/results"
+      # The packages of a release must be built together. The release check then tests this amd64 file.
+      - run: sudo env "PATH=$PATH" npm run package -- --all
+      - run: sudo env "PATH=$PATH" CI=true "MICROCEPH_VERIFY_DIR=$RUNNER_TEMP/results" npm run verify -- --release
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: results
+          path: |
+            ${{ runner.temp }}/results/*.jsonl
+            ${{ runner.temp }}/results/logs
+          overwrite: true
+      - name: Sign and publish
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
         run: |
-          sudo env "PATH=$PATH" npm run package -- --all
+          (cd dist/packages && sha256sum --check VERIFIED SHA256SUMS)
           (umask 077 && printenv RELEASE_KEY >"$RUNNER_TEMP/release-key.asc")
           sudo env "PATH=$PATH" npm run release -- --key "$RUNNER_TEMP/release-key.asc" dist/packages/*.deb
           rm "$RUNNER_TEMP/release-key.asc"

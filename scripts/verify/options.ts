@@ -4,11 +4,14 @@ import { LabError } from "../lab/lab-error.ts";
 
 export const usage = `Usage: npm run verify -- [OPTION…] [FILE…]
 
-Runs the long, virtual-machine, package and snap tests that have not passed on the current code.
+Runs the long, virtual-machine, package and snap tests that have no result on the current code,
+oldest first and with fresh seeds.
 
-  FILE          run this test file even if it has passed, such as test/long/alerts.test.ts or alerts;
+  --release     run or resume the release check: .ci/run and selected files, on one commit and one package
+  FILE          run this test file even if it has a result, such as test/long/alerts.test.ts or alerts;
                 a directory, such as test/long, only limits the choice of files
-  --minutes N   start only files that are expected to end within N minutes
+  --minutes N   start only files that are expected to end within N minutes; if time is left, files
+                that have passed run again, except in the release check
   --labs N      run at most N files at once (default: the number of processors)
   --status      print what has passed on the current code, and run nothing
   --export      print the results in a short form, and run nothing
@@ -16,7 +19,7 @@ Runs the long, virtual-machine, package and snap tests that have not passed on t
 `;
 
 export interface VerifyOptions {
-  readonly action: "run" | "status" | "export" | "help";
+  readonly action: "run" | "release" | "status" | "export" | "help";
   readonly names: readonly string[];
   /** Infinity if there is no limit. */
   readonly minutes: number;
@@ -28,7 +31,9 @@ export interface VerifyOptions {
 export function verifyOptions(args: readonly string[]): VerifyOptions {
   const { values, positionals } = parse(args);
   if (values.status && values.export) throw new LabError("USAGE", "use either --status or --export");
-  const actions = (["help", "status", "export"] as const).filter((action) => values[action]);
+  if (values.release && (values.status || values.export || positionals.length > 0))
+    throw new LabError("USAGE", "--release cannot be combined with files, --status or --export");
+  const actions = (["help", "status", "export", "release"] as const).filter((action) => values[action]);
   return {
     action: actions[0] ?? "run",
     names: positionals,
@@ -40,7 +45,15 @@ export function verifyOptions(args: readonly string[]): VerifyOptions {
 
 function parse(args: readonly string[]) {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
-  const options = { minutes: text, labs: text, from: text, status: flag, export: flag, help: flag };
+  const options = {
+    release: flag,
+    minutes: text,
+    labs: text,
+    from: text,
+    status: flag,
+    export: flag,
+    help: flag,
+  };
   try {
     return parseArgs({ args: [...args], options, allowPositionals: true });
   } catch (error) {

@@ -1,7 +1,10 @@
 import { z } from "zod";
-import type { TestFile } from "./suite.ts";
+import { ciName, type TestFile } from "./suite.ts";
 
-/** A `flaky` file passed after it had failed on the same code. In a `skipped` file, some tests could not run. */
+/**
+ * A `flaky` file passed after it had failed on the same code, and still counts as failed. In a `skipped` file, some
+ * tests could not run.
+ */
 export const outcomes = ["passed", "flaky", "skipped", "failed"] as const;
 export type Outcome = (typeof outcomes)[number];
 
@@ -15,6 +18,8 @@ export const resultSchema = z.object({
   seconds: z.int().min(0),
   /** Null if the machine could not measure the processor time. */
   cpuSeconds: z.int().min(0).nullable(),
+  /** Absent if the file ran with its own default seeds. */
+  seed: z.int().min(0).optional(),
   /** The path of the output of a run that did not pass. */
   log: z.string().optional(),
 });
@@ -23,11 +28,11 @@ export type Result = z.infer<typeof resultSchema>;
 /** Replaces the fingerprint if an input changed during the run, so that the result counts for no version of the code. */
 export const noFingerprint = "00000000";
 
-/** Parses one result from each line. A line that a crash has cut off is ignored. */
-export function parseResults(text: string): Result[] {
+/** Parses one record from each line. A line that a crash has cut off is ignored. */
+export function parseLines<T>(text: string, schema: z.ZodType<T>): T[] {
   return text.split("\n").flatMap((line) => {
     try {
-      return [resultSchema.parse(JSON.parse(line))];
+      return [schema.parse(JSON.parse(line))];
     } catch {
       return [];
     }
@@ -40,6 +45,8 @@ export interface Standing {
   /** The latest result on the current code, or else the latest result on any code. */
   readonly result: Result | undefined;
   readonly isCurrent: boolean;
+  /** The latest failure that no pass with the same seed on changed code has followed. */
+  readonly openFailure: Result | undefined;
 }
 
 export function standingOf(file: TestFile, results: readonly Result[]): Standing {
@@ -47,18 +54,37 @@ export function standingOf(file: TestFile, results: readonly Result[]): Standing
     .filter(({ name }) => name === file.name)
     .sort((a, b) => Date.parse(a.endedAt) - Date.parse(b.endedAt));
   const current = own.findLast(({ fingerprint }) => fingerprint === file.fingerprint);
-  return { file, result: current ?? own.at(-1), isCurrent: current !== undefined };
+  const openFailure = own.findLast(
+    (one, index) =>
+      isFailure(one) &&
+      !own.slice(index).some(({ outcome, seed }) => outcome === "passed" && seed === one.seed),
+  );
+  return { file, result: current ?? own.at(-1), isCurrent: current !== undefined, openFailure };
 }
 
 export const hasPassed = ({ result, isCurrent }: Standing): boolean =>
-  isCurrent && (result?.outcome === "passed" || result?.outcome === "flaky");
+  isCurrent && result?.outcome === "passed";
+
+export const isFailure = (result: Result | undefined): boolean =>
+  result?.outcome === "failed" || result?.outcome === "flaky";
+
+export const hasFailed = ({ result, isCurrent }: Standing): boolean => isCurrent && isFailure(result);
 
 /** Judges a run by its exit code, and by the totals that vitest and our own runners print. */
-export function outcomeOf(exitCode: number | null, output: string, before: Standing): Outcome {
+export function outcomeOf(
+  exitCode: number | null,
+  output: string,
+  before: Standing,
+  commit: string,
+): Outcome {
   const totals = output.match(/^(?: +Tests +\d.*|\d+ passed, \d+ failed, \d+ skipped)$/gm)?.join("\n") ?? "";
   if (exitCode !== 0) return "failed";
-  if (/\b[1-9]\d* skipped/.test(totals)) return "skipped";
+  if (before.file.name !== ciName && /\b[1-9]\d* skipped/.test(totals)) return "skipped";
   // A run that found no test proves nothing.
   if (!/\b[1-9]\d* passed/.test(totals)) return "failed";
-  return before.isCurrent && before.result?.outcome === "failed" ? "flaky" : "passed";
+  const { openFailure, file } = before;
+  const isSameCommit = openFailure?.commit === commit && !commit.endsWith("+");
+  return hasFailed(before) || isSameCommit || openFailure?.fingerprint === file.fingerprint
+    ? "flaky"
+    : "passed";
 }

@@ -43,10 +43,22 @@ export class FileRun {
   }
 
   /** Runs a shell script until it ends. Rejects when `signal` aborts. */
-  async run(command: readonly string[], cwd: string, signal: AbortSignal): Promise<Ended> {
+  async run(
+    command: readonly string[],
+    cwd: string,
+    signal: AbortSignal,
+    environment: Readonly<Record<string, string>> = {},
+  ): Promise<Ended> {
     const files = runFiles(this.#directory);
-    const inherited = Object.entries(process.env).filter(([name]) => !overrides.includes(name));
-    const env = { ...Object.fromEntries(inherited), NO_COLOR: "1", MICROCEPH_LAB_LIST: files.labs };
+    const inherited = Object.entries(process.env).filter(
+      ([name]) => !overrides.includes(name) && !name.endsWith("_SEED"),
+    );
+    const env = {
+      ...Object.fromEntries(inherited),
+      ...environment,
+      NO_COLOR: "1",
+      MICROCEPH_LAB_LIST: files.labs,
+    };
     const log = openSync(files.output, "w");
     // The script waits for a line, so that it starts nothing before the clean-up can find it.
     const child = spawn("sh", ["-c", 'read -r _ && exec sh "$@" </dev/null', "sh", ...command], {

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { LabError } from "../lab/lab-error.ts";
 import { type HeldLock, takeLock } from "../lab/lab-lock.ts";
-import { readSources } from "./checkout.ts";
 import { cleanUp } from "./clean-up.ts";
+import { failedTests } from "./failures.ts";
 import { noFingerprint, outcomeOf, type Result, type Standing, standingOf } from "./results.ts";
 import { FileRun } from "./run-file.ts";
 import { type Machine, nextFile } from "./schedule.ts";
 import { resultText } from "./status.ts";
 import type { ResultStore } from "./store.ts";
-import { suiteOf, type TestFile } from "./suite.ts";
+import { ciName, type TestFile } from "./suite.ts";
 
 export interface RunnerOptions {
   readonly checkout: string;
@@ -24,6 +24,10 @@ export interface RunnerDeps {
   readonly store: ResultStore;
   readonly machine: () => Machine;
   readonly commit: () => string;
+  /** Lists the test files as they are now. */
+  readonly files: () => readonly TestFile[];
+  /** Returns undefined to leave a test its default seeds. */
+  readonly newSeed: () => number | undefined;
   readonly print: (line: string) => void;
   /** Stops the running files, which then get no result. */
   readonly signal: AbortSignal;
@@ -31,14 +35,12 @@ export interface RunnerDeps {
 
 const pollIntervalMs = 5000;
 
-/** Runs a queue of test files, and stores each result as soon as it is known. */
+/** Runs a queue of test files, and stores each result as soon as it is known. No file is retried. */
 export class Runner {
   readonly #options: RunnerOptions;
   readonly #deps: RunnerDeps;
   readonly #runs: string;
   readonly #running = new Map<Standing, Promise<void>>();
-  /** The files that have run at the same time as another file. */
-  readonly #accompanied = new Set<Standing>();
   readonly #latest = new Map<string, Result>();
   readonly #errors: unknown[] = [];
   #queue: Standing[] = [];
@@ -104,36 +106,52 @@ export class Runner {
       })
       .finally(() => this.#running.delete(next));
     this.#running.set(next, ended);
-    if (this.#running.size > 1) for (const one of this.#running.keys()) this.#accompanied.add(one);
   }
 
   /** Reads the checkout again, because it may be edited during a run of several hours. */
   #current(path: string): TestFile | undefined {
-    return suiteOf(readSources(this.#options.checkout)).find((file) => file.path === path);
+    return this.#deps.files().find((file) => file.path === path);
+  }
+
+  /** A file keeps the seed with which it has failed, because a pass with another seed would prove nothing. */
+  #seedFor({ file, openFailure }: Standing): number | undefined {
+    if (openFailure !== undefined) return openFailure.seed;
+    return file.seedVariables.length > 0 ? this.#deps.newSeed() : undefined;
   }
 
   async #runFile(queued: Standing): Promise<void> {
-    const { checkout } = this.#options;
     const { store, print, signal } = this.#deps;
     const file = this.#current(queued.file.path);
     if (file === undefined) return;
     const commit = this.#deps.commit();
     await using run = new FileRun(this.#runs);
-    print(`  started ${file.name.padEnd(26)} ${run.output}`);
-    const { exitCode, ...times } = await run.run(file.command, checkout, signal);
-    const outcome = outcomeOf(exitCode, readFileSync(run.output, "utf8"), standingOf(file, store.read()));
+    const before = standingOf(file, store.read());
+    const seed = this.#seedFor(before);
+    const seeds = seed === undefined ? [] : file.seedVariables.map((name) => [name, String(seed)] as const);
+    print([`  started ${file.name.padEnd(26)}`, ...seeds.map((one) => one.join("=")), run.output].join(" "));
+    const environment = { ...file.environment, ...Object.fromEntries(seeds) };
+    const { exitCode, ...times } = await run.run(file.command, this.#options.checkout, signal, environment);
+    const output = readFileSync(run.output, "utf8");
+    const outcome = outcomeOf(exitCode, output, before, commit);
     const isUnchanged = this.#current(file.path)?.fingerprint === file.fingerprint;
     const fingerprint = isUnchanged ? file.fingerprint : noFingerprint;
     const endedAt = new Date().toISOString();
-    const result: Result = { name: file.name, outcome, fingerprint, commit, endedAt, ...times };
+    const result: Result = {
+      name: file.name,
+      outcome,
+      fingerprint,
+      commit,
+      endedAt,
+      ...times,
+      ...(seed !== undefined && { seed }),
+    };
     if (outcome === "failed" || outcome === "skipped") result.log = store.keepLog(run.output, result);
     store.add([result]);
+    if (outcome === "failed" && file.name !== ciName)
+      store.addFailures(failedTests(output, file.path).map((test) => ({ test, commit, at: endedAt })));
     this.#latest.set(file.name, result);
     print(resultText(result, Date.now()));
-    if (!isUnchanged) print("          The code changed during the run, so this result does not count.");
-    if (outcome === "failed" && this.#accompanied.has(queued)) {
-      print("          Another file ran at the same time, so this file will run again alone.");
-      this.#queue.unshift({ file, result, isCurrent: isUnchanged });
-    }
+    if (!isUnchanged)
+      print("          The code changed during the run, so this result does not count for the current code.");
   }
 }

@@ -1,5 +1,5 @@
-// Decides which test file starts next. An overloaded machine makes Ceph miss heartbeats, which causes false failures.
-import { hasPassed, type Standing } from "./results.ts";
+// Decides which test file starts next.
+import { hasFailed, hasPassed, type Standing } from "./results.ts";
 import { isNamed } from "./suite.ts";
 
 /** The assumptions for a file that has never run. */
@@ -13,12 +13,23 @@ const processorShare = 1.2;
 const highestLoad = 3;
 const memoryPerFile = 4 * 2 ** 30;
 
-/** Returns the files to run: failed files first, and then those that have not run for longest. */
-export function queueOf(standings: readonly Standing[], names: readonly string[]): Standing[] {
-  const failed = ({ result }: Standing): number => Number(result?.outcome === "failed");
+/**
+ * Returns the files to run: those that have failed on other code first, and then those that have not run for longest.
+ * A file that has failed on the current code runs again only if it is named.
+ * @param rotates whether the files that have passed on the current code run again
+ */
+export function queueOf(
+  standings: readonly Standing[],
+  names: readonly string[],
+  rotates = false,
+): Standing[] {
+  const failed = ({ openFailure }: Standing): number => Number(openFailure !== undefined);
   const ended = ({ result }: Standing): number => (result === undefined ? 0 : Date.parse(result.endedAt));
   return standings
-    .filter((one) => !hasPassed(one) || names.some((name) => isNamed(one.file, name)))
+    .filter(
+      (one) =>
+        (!hasFailed(one) && (rotates || !hasPassed(one))) || names.some((name) => isNamed(one.file, name)),
+    )
     .sort(
       (a, b) =>
         failed(b) - failed(a) || ended(a) - ended(b) || Number(a.file.exclusive) - Number(b.file.exclusive),
@@ -52,7 +63,7 @@ export function nextFile(facts: ScheduleFacts): Standing | undefined {
   const demand = together.reduce((sum, one) => sum + expectedProcessors(one), 0);
   const fits =
     together.length <= facts.labs &&
-    !together.some(runsAlone) &&
+    !together.some(({ file }) => file.exclusive) &&
     !facts.isStarting &&
     demand <= processorShare * machine.processors &&
     machine.load <= highestLoad * machine.processors &&
@@ -66,9 +77,4 @@ function expectedSeconds({ result }: Standing): number {
 
 function expectedProcessors({ result }: Standing): number {
   return result?.cpuSeconds == null ? assumed.processors : result.cpuSeconds / Math.max(1, result.seconds);
-}
-
-/** A file that has failed runs alone, so that another file's load cannot be the cause of its next failure. */
-function runsAlone({ file, result }: Standing): boolean {
-  return file.exclusive || result?.outcome === "failed" || result?.outcome === "flaky";
 }

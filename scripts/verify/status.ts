@@ -1,4 +1,4 @@
-import { hasPassed, type Result, type Standing } from "./results.ts";
+import { hasFailed, hasPassed, type Result, type Standing } from "./results.ts";
 
 /** Formats seconds as `m:ss`. */
 function clock(seconds: number): string {
@@ -13,9 +13,9 @@ function age(milliseconds: number): string {
 
 /** Describes one result in a line, and names its log in a second line. */
 export function resultText(result: Result, now: number): string {
-  const { outcome, name, seconds, cpuSeconds, commit, endedAt, log } = result;
+  const { outcome, name, seconds, cpuSeconds, commit, endedAt, seed, log } = result;
   const times = `${clock(seconds).padStart(6)}  cpu ${(cpuSeconds === null ? "?" : clock(cpuSeconds)).padStart(6)}`;
-  const line = `  ${outcome.padEnd(7)} ${name.padEnd(26)} ${times}  ${commit.padEnd(8)}  ${age(now - Date.parse(endedAt))}`;
+  const line = `  ${outcome.padEnd(7)} ${name.padEnd(26)} ${times}  ${commit.padEnd(8)}  ${age(now - Date.parse(endedAt))}${seed === undefined ? "" : `  seed ${seed}`}`;
   return log === undefined ? line : `${line}\n          ${log}`;
 }
 
@@ -38,8 +38,8 @@ export function statusText(standings: readonly Standing[], now: number): string 
 
 export function summaryText(standings: readonly Standing[]): string {
   const passed = standings.filter(hasPassed).length;
-  const failed = standings.filter(
-    ({ isCurrent, result }) => isCurrent && result?.outcome === "failed",
-  ).length;
-  return `On the current code: ${passed} passed, ${failed} failed, ${standings.length - passed - failed} not verified`;
+  const failed = standings.filter(hasFailed).length;
+  const open = standings.flatMap(({ openFailure }) => openFailure?.name ?? []);
+  const blocking = open.length === 0 ? "" : `Failures that block a release: ${open.join(", ")}\n`;
+  return `${blocking}On the current code: ${passed} passed, ${failed} failed, ${standings.length - passed - failed} not verified`;
 }

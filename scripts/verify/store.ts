@@ -1,7 +1,9 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
-import { parseResults, type Result } from "./results.ts";
+import type { z } from "zod";
+import { type Failure, failureSchema } from "./failures.ts";
+import { parseLines, type Result, resultSchema } from "./results.ts";
 
 export function storeDirectory(environment: NodeJS.ProcessEnv = process.env): string {
   const state = environment.XDG_STATE_HOME ?? join(homedir(), ".local/state");
@@ -11,21 +13,39 @@ export function storeDirectory(environment: NodeJS.ProcessEnv = process.env): st
 /** The results of all checkouts on this machine. Results are only appended, so a crash cannot damage earlier ones. */
 export class ResultStore {
   readonly directory: string;
-  readonly #file: string;
 
   constructor(directory: string) {
     this.directory = directory;
-    this.#file = join(directory, "results.jsonl");
     mkdirSync(join(directory, "logs"), { recursive: true });
   }
 
   read(): Result[] {
-    return existsSync(this.#file) ? parseResults(readFileSync(this.#file, "utf8")) : [];
+    return this.#read("results.jsonl", resultSchema);
   }
 
   add(results: readonly Result[]): void {
+    this.#append("results.jsonl", results);
+  }
+
+  /** A failure that was imported more than once is returned once. */
+  failures(): Failure[] {
+    const all = this.#read("failures.jsonl", failureSchema);
+    return [...new Map(all.map((one) => [`${one.at} ${one.test}`, one])).values()];
+  }
+
+  addFailures(failures: readonly Failure[]): void {
+    this.#append("failures.jsonl", failures);
+  }
+
+  #read<T>(name: string, schema: z.ZodType<T>): T[] {
+    const path = join(this.directory, name);
+    return existsSync(path) ? parseLines(readFileSync(path, "utf8"), schema) : [];
+  }
+
+  #append(name: string, records: readonly object[]): void {
     // The line break comes first, because a crash may have cut off the previous line.
-    appendFileSync(this.#file, results.map((one) => `\n${JSON.stringify(one)}`).join(""), { flush: true });
+    const lines = records.map((one) => `\n${JSON.stringify(one)}`);
+    appendFileSync(join(this.directory, name), lines.join(""), { flush: true });
   }
 
   /** Moves a run's output into the store, and returns its new path. */

@@ -13,9 +13,16 @@ export interface TestFile {
   readonly fingerprint: string;
   /** No other file may run at the same time, for example because an emulated machine needs a whole processor. */
   readonly exclusive: boolean;
+  /** The variables, such as `LIFE_SEED`, from which the test takes a seed. */
+  readonly seedVariables: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
+/** The name of `.ci/run` in the release check. That script judges its skipped tests and stores its failures by itself. */
+export const ciName = "ci";
+
 const testFile = /^test\/(long|vm|package|snap)\/([\w-]+)\.test\.ts$/;
+const seedVariable = /(?<=process\.env\.|const \{ )[A-Z]+_SEED\b/g;
 const snapPages = "scripts/package/snap/pages.sh";
 const packagePages = "test/package/pages.test.ts";
 const packageTrial = "scripts/package/trial.sh";
@@ -39,6 +46,11 @@ const harnesses: Readonly<Record<string, RegExp>> = {
 export function suiteOf(sources: Sources): TestFile[] {
   const reader = new Inputs(sources);
   const paths = [...sources.keys()].sort();
+  const seedsIn = new Map(
+    paths
+      .filter((path) => path.startsWith("test/"))
+      .map((path) => [path, sources.get(path)?.match(seedVariable)]),
+  );
   return paths.flatMap((path) => {
     const [, kind, stem] = path === snapPages ? [path, "snap", "pages"] : (testFile.exec(path) ?? []);
     if (kind === undefined || stem === undefined) return [];
@@ -53,7 +65,10 @@ export function suiteOf(sources: Sources): TestFile[] {
     const name = kind === "long" ? stem : `${kind}/${stem}`;
     const startsEmulator = inputs.has(kernelLab) || sources.get(path)?.includes(".client(") === true;
     const exclusive = kind !== "long" || sensitive.includes(stem) || startsEmulator;
-    return [{ path, name, command, inputs, fingerprint: reader.fingerprint(inputs), exclusive }];
+    const seedVariables = [...new Set([...inputs].flatMap((input) => seedsIn.get(input) ?? []))].sort();
+    return [
+      { path, name, command, inputs, fingerprint: reader.fingerprint(inputs), exclusive, seedVariables },
+    ];
   });
 }
 

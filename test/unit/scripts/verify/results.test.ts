@@ -1,6 +1,12 @@
 import { expect, it } from "vitest";
-import { exportResults, importResults } from "../../../../scripts/verify/export.ts";
-import { outcomeOf, parseResults, standingOf } from "../../../../scripts/verify/results.ts";
+import {
+  exportFailures,
+  exportResults,
+  importFailures,
+  importResults,
+} from "../../../../scripts/verify/export.ts";
+import { failedTests } from "../../../../scripts/verify/failures.ts";
+import { outcomeOf, parseLines, resultSchema, standingOf } from "../../../../scripts/verify/results.ts";
 import { statusText } from "../../../../scripts/verify/status.ts";
 import { current, file, result, standing } from "./samples.ts";
 
@@ -15,13 +21,14 @@ it.each([
   [1, "3 passed, 0 failed, 0 skipped", "failed"],
   [null, "3 passed, 0 failed, 0 skipped", "failed"],
 ])("exit code %s and the output %j mean %s", (code, output, outcome) => {
-  expect(outcomeOf(code, output, standing("a"))).toBe(outcome);
+  expect(outcomeOf(code, output, standing("a"), "1234567")).toBe(outcome);
 });
 
 it("calls a pass flaky only if the file has failed on the same code", () => {
   const passing = "1 passed, 0 failed, 0 skipped";
-  expect(outcomeOf(0, passing, standing("a", { outcome: "failed", ...current }))).toBe("flaky");
-  expect(outcomeOf(0, passing, standing("a", { outcome: "failed" }))).toBe("passed");
+  expect(outcomeOf(0, passing, standing("a", { outcome: "failed", ...current }), "7654321")).toBe("flaky");
+  expect(outcomeOf(0, passing, standing("a", { outcome: "failed" }), "7654321")).toBe("passed");
+  expect(outcomeOf(0, passing, standing("a", { outcome: "failed" }), "1234567")).toBe("flaky");
 });
 
 it("prefers the latest result on the current code to a later one of another checkout", () => {
@@ -35,19 +42,19 @@ it("prefers the latest result on the current code to a later one of another chec
 
 it("ignores a stored line that was cut off", () => {
   const line = JSON.stringify(result("a"));
-  expect(parseResults(`\n${line.slice(0, 40)}\n${line}`)).toEqual([result("a")]);
+  expect(parseLines(`\n${line.slice(0, 40)}\n${line}`, resultSchema)).toEqual([result("a")]);
 });
 
 it("reads an export back from the middle of a note, to the hour", () => {
   const results = [
     result("a"),
     result("vm/b", { cpuSeconds: null }),
-    result("c", { outcome: "failed", commit: "1234567+" }),
+    result("c", { outcome: "failed", commit: "1234567+", seed: 7 }),
   ];
   const text = exportResults(results);
   expect(text).toBe(
     "verified passed 1234567 2026-03-01T14 a=aaaaaaaa,100,50 vm/b=aaaaaaaa,100,-\n" +
-      "verified failed 1234567+ 2026-03-01T14 c=aaaaaaaa,100,50\n",
+      "verified failed 1234567+ 2026-03-01T14 c=aaaaaaaa,100,50,7\n",
   );
   expect(importResults(`We verified most of it.\r\n${text.replace(/^v/gm, "> v")}That is all.`)).toEqual(
     results.map((one) => ({ ...one, endedAt: "2026-03-01T14:00:00.000Z" })),
@@ -81,7 +88,17 @@ it("shows what has passed on the current code, and how old the rest is", () => {
       " failed d 1:40 cpu 0:50 1234567 30 min ago",
       " /logs/d.log",
       " skipped e 1:40 cpu 0:50 1234567 30 min ago",
+      "Failures that block a release: d",
       "On the current code: 1 passed, 1 failed, 3 not verified",
     ].join("\n"),
   );
+});
+
+it("finds the failed tests in an output, and keeps them in an export", () => {
+  const output =
+    " FAIL  |long| a.ts > suite > reads\n FAIL  |long| a.ts [ a.ts ]\ntrial: FAILED: trixie: boots\n";
+  const tests = failedTests(output, "b.ts");
+  expect(tests).toEqual(["a.ts > suite > reads", "a.ts", "b.ts > trixie: boots"]);
+  const failures = tests.map((test) => ({ test, commit: "1234567", at: "2026-03-01T14:20:00.000Z" }));
+  expect(importFailures(exportFailures(failures).replace(/^f/gm, "> f"))).toEqual(failures);
 });

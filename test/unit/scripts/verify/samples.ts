@@ -1,4 +1,4 @@
-import type { Result, Standing } from "../../../../scripts/verify/results.ts";
+import { type Result, type Standing, standingOf } from "../../../../scripts/verify/results.ts";
 import type { TestFile } from "../../../../scripts/verify/suite.ts";
 
 export function file(name: string, changes: Partial<TestFile> = {}): TestFile {
@@ -10,6 +10,7 @@ export function file(name: string, changes: Partial<TestFile> = {}): TestFile {
     inputs: new Set(),
     fingerprint: "aaaaaaaa",
     exclusive: false,
+    seedVariables: [],
     ...changes,
   };
 }
@@ -21,8 +22,10 @@ export function result(name: string, changes: Partial<Result> = {}): Result {
 
 /** A file whose last result is from other code, unless `changes` has the file's fingerprint. */
 export function standing(name: string, changes: Partial<Result> | null = {}): Standing {
-  const last = changes === null ? undefined : result(name, { fingerprint: "bbbbbbbb", ...changes });
-  return { file: file(name), result: last, isCurrent: last?.fingerprint === "aaaaaaaa" };
+  return standingOf(
+    file(name),
+    changes === null ? [] : [result(name, { fingerprint: "bbbbbbbb", ...changes })],
+  );
 }
 
 export const current = { fingerprint: "aaaaaaaa" };

@@ -22,6 +22,11 @@ it("queues failed files first, and then those that have not run for longest", ()
   ]);
 });
 
+it("rotates through the files that have passed, but never retries a failure on the same code", () => {
+  const queued = queueOf(standings, [], true).map(({ file }) => file.name);
+  expect(queued).toEqual(["failed", "new", "old", "passed", "skipped", "recent"]);
+});
+
 it("queues a file that has passed only if it is named", () => {
   const queued = (name: string) => queueOf(standings, [name]).map(({ file }) => file.name);
   expect(queued("passed")).toContain("passed");
@@ -50,7 +55,7 @@ it.each<[string, Partial<ScheduleFacts>, string | undefined]>([
   ["the machine is busy but no file runs", { running: [], machine: { ...machine, load: 50 } }, "a"],
   ["an exclusive file runs", { running: [exclusive] }, undefined],
   ["an exclusive file is next", { queue: [exclusive, standing("a")] }, undefined],
-  ["a failed file is next", { queue: [standing("a", { outcome: "failed" })] }, undefined],
+  ["a failed file is next", { queue: [standing("a", { outcome: "failed" })] }, "a"],
   ["only a later file ends in time", { queue: [standing("a", { seconds: 1001 }), standing("b")] }, "b"],
   ["no file ends in time", { running: [], secondsLeft: 99 }, undefined],
 ])("chooses the next file when %s", (_, changes, expected) => {
