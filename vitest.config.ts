@@ -11,7 +11,7 @@ const slowest: Readonly<Record<string, readonly string[]>> = {
   sim: ["membership-crash", "crash", "life", "recovery-crash", "guards", "command", "door"],
   lab: [
     ...["shared-cluster", "cluster", "everyday", "releases", "shares", "orchestrator"],
-    ...["disasters", "recovery", "gateway-handover", "admission"],
+    ...["disasters", "recovery", "gateway-handover"],
   ],
 };
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# npm test [-- --project lint|types|unit|sim|lab|long|vm …] [-- vitest arguments]: see scripts/test.ts
+# npm test [-- --rest | --project lint|types|unit|sim|lab|long|vm …] [-- vitest arguments]: see scripts/test.ts
 # All run with the programs of a tree of Debian (scripts/lab/tree.sh), but what is for a virtual machine.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -8,6 +8,7 @@ stop() { # TEXT
   echo "0 passed, 1 failed, 0 skipped"
   exit 1
 }
+arguments=$*
 set -- sh "$here/run.sh" "$here/test.ts" "$@"
 case " $* " in
   *"--project vm "* | *"--project=vm "*)
@@ -18,19 +19,39 @@ case " $* " in
   *" --project"*) with= ;;
   *) with=--with-clients ;;
 esac
+# The lab's tree has no git.
+MICROCEPH_TEST_COMMIT=$(git -C "$here" rev-parse HEAD 2>/dev/null | cut -c 1-7)
+[ -z "$(git --no-optional-locks -C "$here" status --porcelain 2>/dev/null)" ] || MICROCEPH_TEST_COMMIT=$MICROCEPH_TEST_COMMIT+
+export MICROCEPH_TEST_COMMIT
+
+# Why this machine can have no lab. Most containers forbid namespaces, even to root.
+obstacle=
+if [ "$(id -u)" != 0 ]; then
+  said=$(sh "$here/lab/in-tree.sh" $with true 2>&1) ||
+    obstacle=$(echo "${said:-the lab cannot start}" | tail -n 1 | sed 's/^Error: //')
+elif ! said=$(unshare --mount --net --pid --fork --mount-proc true 2>&1); then
+  obstacle="this machine forbids the namespaces that the lab needs: $said"
+fi
 # On a new machine both take long: side by side.
-sh "$here/lab/tree.sh" $with >/dev/null &
+{ [ -n "$obstacle" ] || sh "$here/lab/tree.sh" $with >/dev/null; } &
 tree=$!
 sh "$here/setup.sh" --quiet --without-packages || stop "The setup failed"
 case " $* " in
   *"--project lint "* | *"--project=lint "*) lint=yes ;;
-  *" --project"*) lint= ;;
+  *" --project"* | *" --rest "*) lint= ;;
   *) lint=yes ;;
 esac
-# If the linters are missing, their step fails, and the tests still run.
-if [ -n "$lint" ]; then sh "$here/lint/tree.sh" >/dev/null || true; fi
+# Without the linters, their step is skipped, or fails with CI=true.
+if [ -n "$lint" ] && ! sh "$here/lint/tree.sh" >/dev/null && [ "${CI:-}" != true ]; then
+  export MICROCEPH_LINT_OBSTACLE="the linters could not be unpacked; as root, run: sh scripts/lint/tree.sh"
+fi
+if [ -n "$obstacle" ]; then
+  echo "The tests that need Ceph or the lab's other programs are skipped, because $obstacle"
+  export MICROCEPH_LAB_OBSTACLE="$obstacle"
+  exec "$@"
+fi
 wait $tree || stop "There are no programs of Ceph to test with"
-if [ -n "$with" ]; then
+if [ -n "$with" ] && [ -n "$arguments" ]; then
   # If these builds are missing, the upgrade tests fail, and the other tests still run.
   case " $* " in
     *"--project long "* | *"--project=long "*) sh "$here/lab/released.sh" || true ;;
@@ -41,12 +62,4 @@ fi
 case "$*" in
   *incus* | *"--project long" | *"--project=long") [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package/build-for-tests.sh" || true ;;
 esac
-if [ "$(id -u)" != 0 ]; then
-  # Without a machine of one's own the lab's tests are skipped and say why.
-  said=$(sh "$here/lab/in-tree.sh" true 2>&1) || {
-    MICROCEPH_LAB_OBSTACLE=$(echo "$said" | sed -n 's/^Error: //p' | head -n 1)
-    export MICROCEPH_LAB_OBSTACLE
-    exec "$@"
-  }
-fi
 exec sh "$here/lab/in-tree.sh" $with "$@"

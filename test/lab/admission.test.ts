@@ -1,7 +1,7 @@
 // Who gets in: approval, denial, two nodes, two clusters. Real daemons, no disks.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
-import { longTest } from "../support/exhaustive.ts";
+import { isExhaustive } from "../support/exhaustive.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
@@ -25,7 +25,10 @@ async function fingerprints(lab: Lab, node: string): Promise<{ cluster: string; 
   return report.fingerprints.map(({ cluster, words }) => ({ cluster: cluster.id, words }));
 }
 
-labSuite("a cluster that asks before it takes a node", () => {
+// journey.test.ts has the usual approval.
+if (isExhaustive) labSuite("a cluster that asks before it takes a node", approvalTests);
+
+function approvalTests(): void {
   let lab: Lab;
   let cluster: LabCluster;
   const members = [...trio];
@@ -89,7 +92,6 @@ labSuite("a cluster that asks before it takes a node", () => {
     await cluster.settled("n1");
   });
 
-  // Gate: mesh
   it("lists a stranger as pending, with the words that the stranger shows, until it is approved", async () => {
     const id = (await lab.mesh("n1")).cluster?.id ?? "";
     await lab.add("n4");
@@ -127,7 +129,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     await cluster.formed(members);
   });
 
-  longTest("tells nodes of one name apart by PeerId, and lets denial beat approval", async () => {
+  it("tells nodes of one name apart by PeerId, and lets denial beat approval", async () => {
     for (const node of ["n5", "n6"]) {
       await lab.add(node, { bare: true });
       await lab.run(node, ["hostname", "twin"]);
@@ -215,7 +217,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     );
   });
 
-  longTest("is joined by a token, without a word of an operator or a multicast, by one node", async () => {
+  it("is joined by a token, without a word of an operator or a multicast, by one node", async () => {
     const [token, revoked] = await Promise.all(
       ["shelf", "attic"].map(async (name) => (await cluster.run("n1", "cluster", "add", name)).trim()),
     );
@@ -247,7 +249,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     const list = JSON.parse(await cluster.run("n3", "cluster", "token", "list", "--format", "json"));
     expect(list).toMatchObject([{ name: "shelf", used_by: (await lab.mesh("n8")).self.id }]);
   });
-});
+}
 
 labSuite("two fresh hosts, and two clusters on one network", () => {
   let lab: Lab;

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { longTest } from "../support/exhaustive.ts";
+import { isExhaustive, longTest } from "../support/exhaustive.ts";
 import { BackupHost } from "./support/backup-data.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import {
@@ -121,33 +121,34 @@ labSuite("shares on one host", () => {
     expect(await readTree(photos, "copy")).toEqual(randomFiles);
   });
 
-  // Gate: backup
-  rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
-    const host = new BackupHost(lab, "n1");
-    const device = await host.attachDisk("600M");
-    await host.sh("umount /mnt/usb");
-    const shown = (heading: string): string[] =>
-      shownLines("backup.md", heading).map(({ text }) => text.replace("/dev/sdb", device));
-    const run = (lines: string[]): Promise<string> => host.sh(["cd /mnt", ...lines].join("\n"));
-    const type = (...headings: string[]): Promise<string> => run(headings.flatMap(shown));
-    await smb.run("alice", "photos", "mkdir holiday");
-    await smb.write("alice", "photos", "holiday/beach.jpg", "sand");
-    const [addTarget = "", ...backUp] = shown("Back up to a USB disk");
-    await run([addTarget]);
-    const url = (await host.target("usb"))?.url ?? "";
-    await host.useCheapKey(url);
-    await run(backUp);
-    await smb.run("alice", "photos", "del holiday/beach.jpg");
-    const directory = /restored-[\d-]+/.exec(await type("Change the plan", "Restore"))?.[0];
-    expect(await smb.read("bob", "photos", `${directory}/holiday/beach.jpg`)).toBe("sand");
-    const output = await host.sh("microceph backup restore photos --path random");
-    expect(await readTree(photos, `${/restored-[\d-]+/.exec(output)?.[0]}/random`)).toEqual(randomFiles);
-    await host.sh(`ln -s ${url} /mnt/usb`);
-    await type("Get files out with restic alone");
-    expect(await host.sh("cat /mnt/photos/holiday/beach.jpg; microceph backup target remove usb")).toMatch(
-      /^sand/,
-    );
-  });
+  // journey.test.ts has the usual restore.
+  if (isExhaustive)
+    rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
+      const host = new BackupHost(lab, "n1");
+      const device = await host.attachDisk("600M");
+      await host.sh("umount /mnt/usb");
+      const shown = (heading: string): string[] =>
+        shownLines("backup.md", heading).map(({ text }) => text.replace("/dev/sdb", device));
+      const run = (lines: string[]): Promise<string> => host.sh(["cd /mnt", ...lines].join("\n"));
+      const type = (...headings: string[]): Promise<string> => run(headings.flatMap(shown));
+      await smb.run("alice", "photos", "mkdir holiday");
+      await smb.write("alice", "photos", "holiday/beach.jpg", "sand");
+      const [addTarget = "", ...backUp] = shown("Back up to a USB disk");
+      await run([addTarget]);
+      const url = (await host.target("usb"))?.url ?? "";
+      await host.useCheapKey(url);
+      await run(backUp);
+      await smb.run("alice", "photos", "del holiday/beach.jpg");
+      const directory = /restored-[\d-]+/.exec(await type("Change the plan", "Restore"))?.[0];
+      expect(await smb.read("bob", "photos", `${directory}/holiday/beach.jpg`)).toBe("sand");
+      const output = await host.sh("microceph backup restore photos --path random");
+      expect(await readTree(photos, `${/restored-[\d-]+/.exec(output)?.[0]}/random`)).toEqual(randomFiles);
+      await host.sh(`ln -s ${url} /mnt/usb`);
+      await type("Get files out with restic alone");
+      expect(await host.sh("cat /mnt/photos/holiday/beach.jpg; microceph backup target remove usb")).toMatch(
+        /^sand/,
+      );
+    });
 
   it("changes and removes shares and users as the manual shows", async () => {
     const lines = ["Change or remove a share", "Users"].flatMap((heading) =>

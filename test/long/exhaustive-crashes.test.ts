@@ -1,4 +1,4 @@
-// The simulations that kill a daemon, at every step. `npm test` takes a sample of the steps.
+// The simulations that kill a daemon, at every step. `.ci/run` takes a sample of the steps.
 import { describe, vi } from "vitest";
 
 vi.setConfig({ testTimeout: 1_800_000 });

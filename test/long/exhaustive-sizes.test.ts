@@ -1,4 +1,4 @@
-// Files of `npm test`, with the cases that need very large documents.
+// Files of `.ci/run`, with the cases that need very large documents.
 import { describe } from "vitest";
 
 describe("epochs", async () => void (await import("../unit/state/document/epochs.test.ts")));

@@ -1,5 +1,7 @@
+import { existsSync } from "node:fs";
 import { describe, it } from "vitest";
 import { isRootless } from "../../../scripts/lab/machine.ts";
+import { hasLoopDevices } from "../../support/block-devices.ts";
 import { labObstacle } from "./lab-obstacle.ts";
 
 /**
@@ -17,14 +19,22 @@ export function labSuite(name: string, tests: () => void): void {
   );
 }
 
-/** A suite that needs something that only root of the whole machine has; rootless it is skipped and its name says why. */
-export function rootSuite(name: string, needed: string, tests: () => void): void {
-  if (isRootless()) describe.skip(`${name} (skipped: ${needed} need root)`, tests);
-  else labSuite(name, tests);
+function rootObstacle(needed: string): string | undefined {
+  if (isRootless()) return `${needed} need root`;
+  if (!hasLoopDevices) return "this machine forbids loop devices";
+  return existsSync("/dev/fuse") ? undefined : "this machine has no /dev/fuse";
 }
 
-/** A test of something that only root of the whole machine has; rootless it is skipped and its name says why. */
+/** A suite that needs root of the whole machine, with its devices. Otherwise it is skipped, and its name says why. */
+export function rootSuite(name: string, needed: string, tests: () => void): void {
+  const obstacle = rootObstacle(needed);
+  if (obstacle === undefined) labSuite(name, tests);
+  else describe.skip(`${name} (skipped: ${obstacle})`, tests);
+}
+
+/** Like `rootSuite`, for one test. */
 export function rootTest(name: string, needed: string, test: () => Promise<void>, timeoutMs?: number): void {
-  const rootless = isRootless();
-  it.skipIf(rootless)(rootless ? `${name} (skipped: ${needed} need root)` : name, test, timeoutMs);
+  const obstacle = rootObstacle(needed);
+  if (obstacle === undefined) it(name, test, timeoutMs);
+  else it.skip(`${name} (skipped: ${obstacle})`, test);
 }

@@ -125,7 +125,7 @@ async function trial(step: number): Promise<string | undefined> {
   }
 }
 
-/** Each trial takes seconds: `npm test` takes a fifth of the steps, and the long tests and CRASH_ALL=1 take all. */
+/** Each trial takes seconds: `.ci/run` takes a fifth of the steps, and the long tests and CRASH_ALL=1 take all. */
 const stride = isExhaustive || process.env.CRASH_ALL === "1" ? 1 : 5;
 const first = 1 + (Number(process.env.SIM_SEED ?? Date.now()) % stride);
 
