@@ -31,6 +31,20 @@ export function isHung(fault: string | null | undefined): boolean {
   return fault === "hung" || fault === "hung-needed";
 }
 
+/** What an OSD logs when its device fails or has lost its contents (BlueStore.cc, KernelDevice.cc, RocksDB). */
+const deviceFault =
+  /bdev.label|(?:read|decode) label|Input\/output error|Unexpected IO error|unexpected aio|Corruption|bad crc/i;
+/** After these errors, such a message says nothing about the disk. */
+const hostFault = /denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
+const diskFaults: readonly unknown[] = ["data-missing", "part-missing", "failing-stopped", "failing-needed"];
+
+/** Whether an OSD is down because a disk has failed, hangs or has disappeared. `reason` is the OSD's last error. */
+export function isDiskFailure(fault: string | null | undefined, reason: string): boolean {
+  if (isHung(fault) || diskFaults.includes(fault)) return true;
+  // A killed OSD usually lacked memory. It logs nothing, so the error in its log is an old one.
+  return fault !== "killed" && deviceFault.test(reason) && !hostFault.test(reason);
+}
+
 /** An OSD with a disk that completes no request. */
 export interface HungOsd {
   readonly uuid: string;

@@ -4,7 +4,7 @@ import type { Change } from "../../src/ceph/placement/changes.ts";
 import { applyChanges } from "../../src/ceph/placement/changes.ts";
 import { replicatedSteps } from "../../src/ceph/placement/crush-tree.ts";
 import { type Placement, PlacementModel } from "../../src/ceph/placement/placement-model.ts";
-import type { PlacementSnapshot, Rule } from "../../src/ceph/placement/snapshot.ts";
+import type { GroupFacts, PlacementSnapshot, PoolFacts, Rule } from "../../src/ceph/placement/snapshot.ts";
 import { ourRules } from "../../src/ceph/plan/failure-domain.ts";
 import { runProgram } from "../../src/process/run-program.ts";
 
@@ -142,4 +142,36 @@ export async function settled(
 /** The real model on a snapshot that the test provides. */
 export function placementOf(snapshot: () => PlacementSnapshot | Promise<PlacementSnapshot>): Placement {
   return { read: async () => snapshot(), predict: (...args) => model.predict(...args) };
+}
+
+/** Six OSDs, and the pool `data` with the single group 1.0. By default the group is clean, on osd.1 to osd.3. */
+export function oneGroup(
+  group: Partial<GroupFacts> = {},
+  { down = [], ...pool }: Partial<PoolFacts> & { readonly down?: readonly number[] } = {},
+): PlacementSnapshot {
+  const { acting = [1, 2, 3].filter((id) => !down.includes(id)) } = group;
+  const state = acting.length < (pool.size ?? 3) ? "active+undersized+degraded" : "active+clean";
+  const complete = acting.filter((id) => id !== null);
+  const usage = { reweight: 1, sizeBytes: gib, usedBytes: 0, dataBytes: 0 };
+  return {
+    ...empty,
+    osds: [1, 2, 3, 4, 5, 6].map((id) => ({ id, up: !down.includes(id), ...usage })),
+    pools: [
+      {
+        id: 1,
+        name: "data",
+        size: 3,
+        minSize: 2,
+        erasure: false,
+        dataShards: 1,
+        rule: ourRules.osd,
+        placements: 1,
+        applications: ["rbd"],
+        storedBytes: 0,
+        quotaBytes: 0,
+        groups: [{ state, acting, up: acting, complete, copyBytes: 0, ...group }],
+        ...pool,
+      },
+    ],
+  };
 }

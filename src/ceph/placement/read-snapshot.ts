@@ -11,6 +11,7 @@ import {
   osdOrNull,
   osdUsageSchema,
   poolBytesSchema,
+  unfoundSchema,
 } from "./snapshot-schemas.ts";
 
 type OsdMap = z.infer<typeof osdMapSchema>;
@@ -51,7 +52,11 @@ export async function readSnapshot(
     withoutUsage || groupCount === 0 ? { pg_stats: [] } : read(["pg", "dump", detail], groupReportsSchema),
   ]);
   const usageOf = new Map(osdUsage.nodes.map((node) => [node.id, node]));
-  const groupsOf = groupReader(osdMap, reports.pg_stats);
+  // The brief report lacks the unfound objects, which a group's state shows only once its recovery has stalled.
+  const mayHideUnfound =
+    !brief && detail === "pgs_brief" && reports.pg_stats.some(({ state }) => state.includes("degraded"));
+  const hidesUnfound = mayHideUnfound && (await read(["status"], unfoundSchema)).pgmap.unfound_objects > 0;
+  const groupsOf = groupReader(osdMap, reports.pg_stats, hidesUnfound);
   return {
     epoch: osdMap.epoch,
     flags: osdMap.flags_set,
@@ -97,6 +102,7 @@ export async function readSnapshot(
 function groupReader(
   osdMap: OsdMap,
   reports: readonly GroupReport[],
+  hidesUnfound: boolean,
 ): (pool: OsdMap["pools"][number], storedBytes: number, dataShards: number) => GroupFacts[] {
   const reportOf = new Map(reports.map((report) => [report.pgid, report]));
   const upmaps = new Map(osdMap.pg_upmap.map(({ pgid, osds }) => [pgid, osds]));
@@ -112,7 +118,7 @@ function groupReader(
         state: report?.state ?? "unknown",
         acting: report?.acting.map(osdOrNull) ?? [],
         up: report?.up.map(osdOrNull) ?? [],
-        complete: report === undefined ? [] : completeOsds(report),
+        complete: report === undefined ? [] : completeOsds(report, hidesUnfound),
         copyBytes: Math.max(0, bytes) / dataShards,
         ...(upmap && { upmap }),
         ...(items && { upmapItems: items }),
@@ -124,11 +130,15 @@ function groupReader(
  * The acting OSDs that have all objects of a placement group. In a degraded group, an acting OSD may still lack
  * objects. Ceph's `ok-to-stop` makes the same distinction.
  */
-function completeOsds({ state, acting, avail_no_missing: listed }: GroupReport): number[] {
+function completeOsds(
+  { state, acting, avail_no_missing: listed, stat_sum }: GroupReport,
+  hidesUnfound: boolean,
+): number[] {
   // A group in one of these states can have a full acting set, although no acting OSD has all objects.
   if (/\b(down|incomplete|\w*unfound)\b/.test(state)) return [];
   const osds = acting.filter((osd) => osdOrNull(osd) !== null);
   if (!/\bdegraded\b/.test(state)) return osds;
+  if (hidesUnfound || (stat_sum?.num_objects_unfound ?? 0) > 0) return [];
   if (listed !== undefined && listed.length > 0) {
     return osds.filter((osd) => listed.some((shard) => Number.parseInt(shard, 10) === osd));
   }

@@ -64,10 +64,13 @@ export const groupReportsSchema = z.object({
       acting: list(z.int()),
       /** Entries such as `3`, or `3(1)` for shard 1 on osd.3. */
       avail_no_missing: list(name).optional(),
-      stat_sum: z.object({ num_bytes: z.number() }).optional(),
+      stat_sum: z.object({ num_bytes: z.number(), num_objects_unfound: z.number().optional() }).optional(),
     }),
   ).default([]),
 });
+
+/** `status`. */
+export const unfoundSchema = z.object({ pgmap: z.object({ unfound_objects: z.number().default(0) }) });
 
 const tunableNames = [
   "choose_local_tries",

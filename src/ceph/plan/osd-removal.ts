@@ -1,4 +1,5 @@
 import type { DrainHold } from "../placement/drain.ts";
+import type { ErasureObstacle } from "../placement/erasure.ts";
 
 /** The removal request for one OSD, and the OSD's state in Ceph's maps. */
 export interface RemovalFacts {
@@ -14,11 +15,9 @@ export interface RemovalFacts {
   readonly isDecided: boolean;
   /** Whether Ceph reports the OSD as safe to destroy; null if Ceph was not asked or did not know. */
   readonly isSafe: boolean | null;
-  /** Whether all data stays available without the OSD; null if Ceph was not asked or did not know. */
-  readonly mayStop: boolean | null;
   readonly isUp: boolean;
-  /** Whether all other replicas of the OSD's data are complete; null if Ceph was not asked or did not know. */
-  readonly isSpare: boolean | null;
+  /** Why the OSD must not be erased with its data. Only the modes `replace` and `fewer-copies` use this. */
+  readonly obstacle: ErasureObstacle | null;
   /** The placement model's objection to draining the OSD now; null if it has none or was not asked. */
   readonly hold: DrainHold | null;
 }
@@ -37,7 +36,7 @@ export function planRemoval(facts: RemovalFacts): {
   readonly step: RemovalStep | null;
   readonly reason: string;
 } {
-  const { osd, mode, weight, drainedFrom, isDecided, isSafe, mayStop, isUp, isSpare, hold } = facts;
+  const { osd, mode, weight, drainedFrom, isDecided, isSafe, isUp, obstacle, hold } = facts;
   if (mode === null) {
     if (weight === 0 && drainedFrom !== null && drainedFrom > 0) {
       return { step: "refill", reason: `the removal of osd.${osd} was cancelled, so its data moves back` };
@@ -56,15 +55,9 @@ export function planRemoval(facts: RemovalFacts): {
     };
   }
   if (mode === "replace") {
-    return isSpare === true
-      ? {
-          step: "purge",
-          reason: `osd.${osd} is being replaced, and all other replicas of its data are complete`,
-        }
-      : {
-          step: null,
-          reason: `osd.${osd} will be replaced when all other replicas of its data are complete`,
-        };
+    return obstacle === null
+      ? { step: "purge", reason: `osd.${osd} is being replaced, and the other OSDs have all of its data` }
+      : { step: null, reason: `the replacement of osd.${osd} is waiting: ${obstacle.reason}` };
   }
   if (weight > 0 && hold !== null && hold.kind !== "moving")
     return { step: null, reason: `the drain of osd.${osd} is paused: ${hold.reason}` };
@@ -77,13 +70,13 @@ export function planRemoval(facts: RemovalFacts): {
   if (hold?.kind === "too-full" || hold?.kind === "unmappable") {
     return { step: null, reason: `the drain of osd.${osd} cannot finish: ${hold.reason}` };
   }
-  if (mode === "fewer-copies" && mayStop === true && hold === null) {
+  if (mode === "fewer-copies" && obstacle === null && hold === null) {
     return {
       step: "purge",
       reason: `all data stays available without osd.${osd}, and an operator accepted that some data will have fewer replicas`,
     };
   }
-  if (mayStop === false && !isUp) {
+  if (obstacle?.kind === "needed" && !isUp) {
     const help = `reconnect its disk, or accept the loss of that data: microceph disk remove ${osd} --force --yes-i-really-mean-it`;
     return { step: null, reason: `osd.${osd} is down, and some data is unavailable without it: ${help}` };
   }

@@ -14,7 +14,7 @@ import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { networksPlanner } from "../../../src/features/cluster/networks/planner.ts";
 import { departuresOf } from "../../../src/features/lifecycle/members/departures.ts";
 import { monitorRebuildPlanner } from "../../../src/features/lifecycle/recovery/monitor-rebuild.ts";
-import { removalPlanner } from "../../../src/features/storage/disks/osd-removal.ts";
+import { removalExecutors, removalPlanner } from "../../../src/features/storage/disks/osd-removal.ts";
 import { crushPlanner } from "../../../src/features/storage/failure-domain/planner.ts";
 import type { EntryId, PeerId } from "../../../src/ids/ids.ts";
 import { signWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
@@ -28,6 +28,7 @@ import type { Entry } from "../../../src/state/journal/types.ts";
 import type { CrashableProcess } from "../../support/crashable-process.ts";
 import { key } from "../../support/journal-records.ts";
 import { MemoryCopy } from "../../support/memory-copy.ts";
+import { oneGroup } from "../../support/placement.ts";
 import type { SimulatedCeph } from "../../support/simulated-ceph.ts";
 import {
   type SimulatedVoter,
@@ -37,6 +38,11 @@ import {
 } from "../../support/simulated-voter.ts";
 import { registeredExecutors, registeredKinds } from "../../unit/control/registered.ts";
 import type { SharedSpecs } from "./crash-runtime.ts";
+
+const withoutData = {
+  placement: { read: async () => oneGroup({}, { groups: [] }) },
+  erasureFacts: () => ({ hasFailed: false, alsoDown: [] }),
+};
 
 export const fsid = "00000000-1111-2222-3333-444444444444";
 export const firstNetwork = "10.0.0.0/24";
@@ -219,6 +225,8 @@ export function sitDown(parts: VoterParts): Seat {
           specs,
           entries: () => copy.entries(),
           ownerOf: (uuid) => parts.ownerOf(ceph.osds.find((osd) => osd?.uuid === uuid)?.host),
+          ...withoutData,
+          now: () => 0,
           guard: { holdOf: async () => null },
           forget: (uuid) => document.setRemoval(uuid, null),
           explain: () => undefined,
@@ -228,7 +236,10 @@ export function sitDown(parts: VoterParts): Seat {
         ...cephPlanners({ daemonLimit: 3 }, planning),
       },
       executors: {
-        ...cephExecutors(acting, registeredExecutors),
+        ...cephExecutors(acting, [
+          ...registeredExecutors,
+          (deps, tools) => removalExecutors({ ...deps, ...tools, ...withoutData, specs }),
+        ]),
         [removeKind]: departures.executor,
         [foundKind]: async ({ reason }) => done(reason),
       },

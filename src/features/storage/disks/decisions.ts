@@ -1,3 +1,4 @@
+import { erasureFacts } from "../../../node/member/erasure-facts.ts";
 import type { Decisions } from "../../../node/member/member-context.ts";
 import { ownerOf } from "../../../node/member/planned-members.ts";
 import { DrainGuard } from "./drain-guard.ts";
@@ -9,10 +10,19 @@ export const diskDecisions: Decisions = (member, leader) => ({
     removals: removalPlanner({
       ...leader,
       specs: leader.removals,
+      placement: member.deps.cephNode.placement,
+      erasureFacts: (osd) => erasureFacts(member, osd),
       ownerOf: (uuid) => ownerOf(member, uuid),
       guard: new DrainGuard(member.deps.cephNode.placement, leader.now),
       forget: (uuid) => member.document.setRemoval(uuid, null),
     }),
   },
-  executors: (deps, tools) => removalExecutors({ ...deps, ...tools, specs: deps.removals }),
+  executors: (deps, tools) =>
+    removalExecutors({
+      ...deps,
+      ...tools,
+      specs: deps.removals,
+      placement: member.deps.cephNode.placement,
+      erasureFacts: (osd) => erasureFacts(member, osd),
+    }),
 });

@@ -1,10 +1,11 @@
 import { z } from "zod";
 import type { Job } from "../../../api/contract/jobs.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
-import { isCompleteWithout } from "../../../ceph/command/served-without.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import { type DiskIdentity, diskIdentity } from "../../../ceph/disks/disk-identity.ts";
 import { statDisk } from "../../../ceph/disks/disks.ts";
+import { erasureObstacle } from "../../../ceph/placement/erasure.ts";
+import { readReported } from "../../../ceph/placement/read-reported.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
@@ -14,7 +15,9 @@ import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
+import { erasureFacts } from "../../../node/member/erasure-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers, PredictsPlacement } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
@@ -217,7 +220,7 @@ export const vacateDiskJob = defineJob({
           `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\``,
         );
       }
-      const memory = await checkLeaving(tools.ceph, entry, bypass, call);
+      const memory = await checkLeaving(tools.cluster, entry, bypass, call);
       const traits = await traitsOf(tools.cluster, entry, call);
       if (traits !== null) await storeTraits(tools.ceph, osd, traits, call);
       return memory;
@@ -266,14 +269,14 @@ async function check(
       request.bypass && isMicrocephError(error) && !["DISK_TOO_SMALL", "ZONE_NEEDED"].includes(error.code);
     if (!isBypassed || signal.aborted) throw error;
   }
-  const memory = await checkLeaving(commandsOf(cluster), entry, request.bypass, call);
+  const memory = await checkLeaving(cluster, entry, request.bypass, call);
   if (traits !== null) await storeTraits(commandsOf(cluster), request.osd, traits, call);
   return memory;
 }
 
 /** Throws OSD_NEEDED if the OSD is down and Ceph reports data that only this OSD has. */
 export async function checkLeaving(
-  ceph: CephCommands,
+  cluster: KnowsMembers & PredictsPlacement,
   entry: OsdDumpEntry,
   bypass: boolean,
   call: CallOptions,
@@ -281,7 +284,10 @@ export async function checkLeaving(
   if (entry.destroyed) return { uuid: null, wished: true, mode: "replace", add: null };
   const osd = entry.id;
   const mode: OsdRemoval["mode"] = bypass ? "replace-now" : "replace";
-  if (!bypass && !entry.up && (await isCompleteWithout(osd, ceph, call)) === false) {
+  const snapshot = bypass ? null : await readReported(cluster.deps.cephNode.placement, call, [osd]);
+  const obstacle =
+    snapshot && erasureObstacle(snapshot, { osd, mode: "replace", ...erasureFacts(cluster, osd) });
+  if (!entry.up && obstacle?.kind === "needed") {
     throw new MicrocephError(
       "OSD_NEEDED",
       `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --force --yes-i-really-mean-it to accept the loss of data that has no other replica`,
@@ -321,6 +327,7 @@ async function gone(
         [osd],
         removals,
         tools.signal,
+        erasureFacts(cluster, osd),
       );
       wait.report(
         10,

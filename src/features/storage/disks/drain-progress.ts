@@ -1,5 +1,6 @@
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
 import { drainHold, isOn, recoveryBlocker } from "../../../ceph/placement/drain.ts";
+import { type ErasureFacts, erasureObstacle } from "../../../ceph/placement/erasure.ts";
 import type { Placement } from "../../../ceph/placement/placement-model.ts";
 import { isReported } from "../../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
@@ -44,12 +45,13 @@ export class DrainProgress {
     osds: readonly number[],
     removals: Readonly<Record<string, OsdRemoval>>,
     signal: AbortSignal,
+    facts: ErasureFacts = { hasFailed: false, alsoDown: [] },
   ): Promise<Progress> {
     const start = this.#now();
     if (start < this.#nextPollAt) return this.#progress;
     try {
       const snapshot = await placement.read({ deadlineMs: callMs, signal });
-      this.#progress = await this.#assess(placement, snapshot, osds, removals, signal);
+      this.#progress = await this.#assess(placement, snapshot, osds, removals, signal, facts);
     } catch (error) {
       if (!isMicrocephError(error) || signal.aborted) throw error;
       const text = `waiting for Ceph: ${messageOf(error)}; \`microceph doctor\` shows what is wrong`;
@@ -65,6 +67,7 @@ export class DrainProgress {
     osds: readonly number[],
     removals: Readonly<Record<string, OsdRemoval>>,
     signal: AbortSignal,
+    facts: ErasureFacts,
   ): Promise<Progress> {
     const after = await placement.predict(
       snapshot,
@@ -101,8 +104,13 @@ export class DrainProgress {
       if (hold !== null && hold.kind !== "moving" && isDrained) {
         return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}`);
       }
-      const blocker = recoveryBlocker(snapshot, osds);
-      if (blocker !== null) return stalled(`waiting: ${blocker}`);
+      const obstacles = Object.values(removals).flatMap(({ osd, mode }) =>
+        osds.includes(osd) && mode === "replace"
+          ? (erasureObstacle(snapshot, { osd, mode, ...facts }) ?? [])
+          : [],
+      );
+      const causes = [recoveryBlocker(snapshot, osds), obstacles[0]?.reason].flatMap((cause) => cause ?? []);
+      if (causes.length > 0) return stalled(`waiting: ${causes.join("; ")}`);
     }
     if (now - this.#lastChange.at >= patienceMs) {
       const minutes = counted(Math.floor((now - this.#lastChange.at) / 60_000), "minute");

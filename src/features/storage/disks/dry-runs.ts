@@ -74,8 +74,7 @@ export const planDiskReplacement: Handler<"planDiskReplacement"> = async (
     ),
   ];
   const refused =
-    shownRefusal(verdict.refusal) ??
-    (await refusalOf(() => checkLeaving(commandsOf(cluster), entry, bypass, call)));
+    shownRefusal(verdict.refusal) ?? (await refusalOf(() => checkLeaving(cluster, entry, bypass, call)));
   return { osd, outlook, warnings, refused };
 };
 

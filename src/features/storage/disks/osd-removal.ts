@@ -1,7 +1,14 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { CallOptions, CephCommands, OsdDump } from "../../../ceph/command/commands.ts";
-import { isCompleteWithout } from "../../../ceph/command/served-without.ts";
+import type { CallOptions, OsdDump } from "../../../ceph/command/commands.ts";
 import { rotationKeyPaths } from "../../../ceph/daemons/osd-encryption.ts";
+import {
+  type Erasure,
+  type ErasureFacts,
+  type ErasureObstacle,
+  erasureObstacle,
+} from "../../../ceph/placement/erasure.ts";
+import type { Placement } from "../../../ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { planRemoval, type RemovalMode, type RemovalStep } from "../../../ceph/plan/osd-removal.ts";
 import { leavingOsds } from "../../../control/crush/crush-facts.ts";
 import { kinds, osdDrainBody, osdPurgeBody } from "../../../control/decisions.ts";
@@ -10,13 +17,20 @@ import { done } from "../../../control/engine/done.ts";
 import { type ExecutorDeps, type ExecutorTools, withinLease } from "../../../control/engine/executor-deps.ts";
 import type { PlannerDeps } from "../../../control/engine/planner-deps.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { osdId, type PeerId } from "../../../ids/ids.ts";
 import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { DrainGuard } from "./drain-guard.ts";
 
-export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries" | "explain" | "later"> {
+interface ErasureDeps {
+  readonly placement: Pick<Placement, "read">;
+  readonly erasureFacts: (osd: number) => ErasureFacts;
+}
+
+export interface RemovalPlannerDeps
+  extends ErasureDeps,
+    Pick<PlannerDeps, "now" | "ceph" | "entries" | "explain" | "later"> {
   /** The requested removals, by the OSD's uuid. */
   readonly specs: () => Readonly<Record<string, OsdRemoval>>;
   /** The member that has an OSD, with its handle; null if no member has it, or if that member is offline. */
@@ -28,6 +42,8 @@ export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries"
 
 type MappedOsd = OsdDump["osds"][number];
 
+type ErasureJudge = (mode: Erasure["mode"]) => Promise<ErasureObstacle | null>;
+
 const namedOsd = osdPurgeBody.pick({ uuid: true });
 const callTimeoutMs = 10_000;
 /** How long the OSDs and the manager may take to report a change, and how often that is checked. */
@@ -35,6 +51,8 @@ const reportTimeoutMs = 20_000;
 const reportPollMs = 500;
 /** The time between two checks of how much data has moved. */
 const pollIntervalMs = 2_000;
+/** A disk counts as dead this long after its first failure, because a disk can also be missing while it spins up. */
+const deadAfterMs = 60_000;
 
 /**
  * Plans each requested OSD removal independently: drain, purge, and delete the request. If a removal is cancelled or
@@ -43,8 +61,20 @@ const pollIntervalMs = 2_000;
 export function removalPlanner(deps: RemovalPlannerDeps): Planner {
   /** The paused drains, by uuid. A new leader forgets a pause, which at worst resumes the drain a little earlier. */
   const paused = new Set<string>();
+  /** When the disk of each OSD was first reported as failed since the OSD went down, by uuid. */
+  const failedAt = new Map<string, number>();
+  const lastingFacts = ({ id, uuid, up }: MappedOsd): ErasureFacts => {
+    const facts = deps.erasureFacts(id);
+    if (up) failedAt.delete(uuid);
+    else if (facts.hasFailed && !failedAt.has(uuid)) failedAt.set(uuid, deps.now());
+    return {
+      ...facts,
+      hasFailed: facts.hasFailed && deps.now() - (failedAt.get(uuid) ?? Infinity) >= deadAfterMs,
+    };
+  };
   return async (signal) => {
     const specs = deps.specs();
+    for (const uuid of failedAt.keys()) if (specs[uuid] === undefined) failedAt.delete(uuid);
     for (const uuid of paused) if (specs[uuid] === undefined) paused.delete(uuid);
     const drained = drainedOsds(deps.entries());
     const uuids = new Set([...Object.keys(specs), ...drained.keys()]);
@@ -54,6 +84,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
     const [dump, tree] = await Promise.all([ceph.osdDump(call), ceph.osdTree(call)]);
     const proposals: Proposal[] = [];
     const reasons: string[] = [];
+    let reading: Reading | undefined;
     for (const uuid of uuids) {
       const entry = dump.osds.find((one) => one.uuid === uuid);
       const spec = specs[uuid];
@@ -66,6 +97,11 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       const isGuarded = entry?.up === true && (acceptsFewerCopies || (mode === "drain" && entry.in));
       const drain = { osds: [osd], isPaused: paused.has(uuid), acceptsFewerCopies };
       const hold = isGuarded ? await deps.guard.holdOf(drain, leavingOsds(specs), call) : null;
+      let obstacle: ErasureObstacle | null = null;
+      if (entry && (mode === "replace" || (acceptsFewerCopies && needsSafetyCheck))) {
+        reading ??= await readPlacement(deps, call);
+        obstacle = obstacleIn(reading, { osd, mode, ...lastingFacts(entry) });
+      }
       const plan = planRemoval({
         osd,
         uuid,
@@ -75,10 +111,8 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
         drainedFrom: drained.get(uuid)?.weight ?? null,
         isDecided: purgedOsds(deps.entries(), "open").has(uuid),
         isSafe: needsSafetyCheck ? await ceph.safeToDestroy(osdId(osd), call) : null,
-        mayStop:
-          needsSafetyCheck && entry && mode === "fewer-copies" ? await othersServe(ceph, entry, call) : null,
         isUp: entry?.up ?? false,
-        isSpare: entry && mode === "replace" ? await isSpare(ceph, entry, call) : null,
+        obstacle,
       });
       if (plan.step === "pause") paused.add(uuid);
       if (plan.step === "drain") paused.delete(uuid);
@@ -162,39 +196,34 @@ export function pausedDrains(
   return paused;
 }
 
-/**
- * Whether all data of an OSD has complete replicas elsewhere. If the OSD is down, the others must serve all data
- * without it. Null while they are still peering, or if Ceph cannot tell.
- */
-async function isSpare(
-  ceph: CephCommands,
-  { id, up }: MappedOsd,
-  call: CallOptions,
-): Promise<boolean | null> {
+type Reading =
+  | { readonly snapshot: PlacementSnapshot }
+  | { readonly snapshot?: undefined; readonly failure: string };
+
+/** A failure is returned, because forced removals must go on without a manager. */
+async function readPlacement({ placement }: ErasureDeps, call: CallOptions): Promise<Reading> {
   try {
-    if (!up) return await isCompleteWithout(id, ceph, call);
-    const groups = await ceph.placementGroupsOf(id, call);
-    if (groups.some(({ state }) => !/^active\+clean(\+|$)/.test(state))) return false;
-    return await ceph.okToStop([id], call);
+    return { snapshot: await placement.read(call) };
   } catch (error) {
-    if (isMicrocephError(error, "CEPH_REFUSED")) return null;
-    throw error;
+    if (!isMicrocephError(error) || call.signal?.aborted) throw error;
+    return { failure: messageOf(error) };
   }
 }
 
-/**
- * Whether the other OSDs serve all data without this one. Ceph's `ok-to-stop` ignores placement groups that wait for an
- * OSD that is down.
- */
-function othersServe(ceph: CephCommands, { id, up }: MappedOsd, call: CallOptions): Promise<boolean | null> {
-  return up ? ceph.okToStop([id], call) : isCompleteWithout(id, ceph, call);
+function obstacleIn(reading: Reading, erasure: Erasure): ErasureObstacle | null {
+  return reading.snapshot === undefined
+    ? { kind: "unknown", reason: reading.failure }
+    : erasureObstacle(reading.snapshot, erasure);
 }
 
 function keepsId(mode: RemovalMode | null): boolean {
   return mode === "replace" || mode === "replace-now";
 }
 
-export interface RemovalExecutorDeps extends ExecutorTools, Pick<ExecutorDeps, "callMs" | "isUnreachable"> {
+export interface RemovalExecutorDeps
+  extends ErasureDeps,
+    ExecutorTools,
+    Pick<ExecutorDeps, "callMs" | "isUnreachable"> {
   readonly specs: ExecutorDeps["removals"];
 }
 
@@ -251,13 +280,10 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     };
     const mapped = inMap(await ceph().osdDump(call), osd, uuid);
     if (mapped === undefined) return finish();
-    const obstacle = await purgeObstacle(mapped, keepId, call);
-    if (obstacle === "later")
-      throw new MicrocephError(
-        "NOT_READY",
-        `Ceph cannot determine yet whether any data depends on osd.${osd}`,
-      );
-    if (obstacle !== null) return deps.withdraw(entry, obstacle, signal);
+    const judge = erasureJudge(osd, call);
+    const obstacle = await purgeObstacle(mapped, keepId, judge, call);
+    if (obstacle?.kind === "unknown") throw new MicrocephError("NOT_READY", obstacle.reason);
+    if (obstacle !== null) return deps.withdraw(entry, obstacle.reason, signal);
     // An OSD that is just starting is also down, and would add itself to the map again, so it is stopped too unless its
     // host is offline.
     const { agent } = entry;
@@ -265,17 +291,16 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
       await deps.sendToAgent(entry, null, signal);
     await ceph().run(["osd", "down", String(osd)], call);
     // The cluster may have changed since the first check, so the check is repeated right before the purge.
-    const stopped = { ...mapped, up: false };
-    let finalObstacle = await purgeObstacle(stopped, keepId, call, true);
+    let finalObstacle = await purgeObstacle(mapped, keepId, judge, call, true);
     // The other OSDs need a moment to report their state without this one.
     for (
       const end = performance.now() + reportTimeoutMs;
-      finalObstacle === "later" && performance.now() < end;
+      finalObstacle?.kind === "unknown" && performance.now() < end;
     ) {
       await pause(reportPollMs, undefined, { signal, ref: false });
-      finalObstacle = await purgeObstacle(stopped, keepId, call, true);
+      finalObstacle = await purgeObstacle(mapped, keepId, judge, call, true);
     }
-    if (finalObstacle !== null) throw new MicrocephError("NOT_READY", `osd.${osd}: ${finalObstacle}`);
+    if (finalObstacle !== null) throw new MicrocephError("NOT_READY", `osd.${osd}: ${finalObstacle.reason}`);
     const end = keepId ? "destroy" : "purge";
     await ceph().run(["osd", end, String(osd), "--yes-i-really-mean-it"], call);
     if (inMap(await ceph().osdDump(call), osd, uuid) !== undefined) {
@@ -284,35 +309,44 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     return finish();
   };
 
+  /** Judges one attempt to erase an OSD, and retains the evidence that stopping the OSD destroys. */
+  function erasureJudge(osd: number, call: CallOptions): ErasureJudge {
+    const { hasFailed } = deps.erasureFacts(osd);
+    return async (mode) => {
+      const reading = await readPlacement(deps, call);
+      return obstacleIn(reading, { ...deps.erasureFacts(osd), osd, mode, hasFailed });
+    };
+  }
+
   /**
-   * Why an OSD must not be purged now; null if it may be, and "later" if Ceph cannot tell yet. `stopped` is true if the
-   * OSD passed this check a moment ago and has been stopped since.
+   * Why an OSD must not be purged now; null if it may be. `stopped` is true if the OSD passed this check a moment ago
+   * and has been stopped since.
    */
   async function purgeObstacle(
     entry: MappedOsd,
     keepId: boolean,
+    judge: ErasureJudge,
     call: CallOptions,
     stopped = false,
-  ): Promise<string | null> {
+  ): Promise<ErasureObstacle | { readonly kind: "cancelled"; readonly reason: string } | null> {
     const { id: osd, uuid } = entry;
     const mode = deps.specs()[uuid]?.mode;
-    if (mode === undefined) return `the removal of osd.${osd} was cancelled`;
+    if (mode === undefined) return { kind: "cancelled", reason: `the removal of osd.${osd} was cancelled` };
     // A decision executes only the kind of removal that it was made for.
     if (keepsId(mode) !== keepId)
-      return `the request for osd.${osd} was changed from a removal to a replacement, or the other way round`;
+      return {
+        kind: "cancelled",
+        reason: `the request for osd.${osd} was changed from a removal to a replacement, or the other way round`,
+      };
     if (mode === "now" || mode === "replace-now") return null;
-    if (mode === "replace") {
-      const spare = await isSpare(ceph(), entry, call);
-      if (spare === null) return "later";
-      return spare ? null : `other replicas of the data of osd.${osd} are incomplete`;
-    }
+    if (mode === "replace") return judge(mode);
     const safe = await ceph().safeToDestroy(osd, call);
     if (safe === true) return null;
+    if (mode === "fewer-copies") return judge(mode);
     // Ceph has no statistics for an OSD that is down until all placement groups are clean. With a weight of zero, the
     // OSD has received no data since the first check.
     if (safe === null && stopped && (await weightOf(osd, call)) === 0) return null;
-    if (mode === "fewer-copies" && (await othersServe(ceph(), entry, call)) === true) return null;
-    return `some data still depends on osd.${osd}`;
+    return { kind: "needed", reason: `some data still depends on osd.${osd}` };
   }
 
   return { [kinds.osdDrain]: drain, [kinds.osdRefill]: refill, [kinds.osdPurge]: purge };

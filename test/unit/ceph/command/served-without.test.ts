@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { CephStatus, OsdDump, PlacementGroup, Pool } from "../../../../src/ceph/command/commands.ts";
+import type { OsdDump, PlacementGroup, Pool } from "../../../../src/ceph/command/commands.ts";
 import { placementGroupsSchema } from "../../../../src/ceph/command/osd-schemas.ts";
-import { isCompleteWithout, servedWithout } from "../../../../src/ceph/command/served-without.ts";
+import { servedWithout } from "../../../../src/ceph/command/served-without.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
 
@@ -10,10 +10,6 @@ const pools = [
   { id: 1, minSize: 2 },
   { id: 2, minSize: 1 },
 ];
-const namedPools = [
-  { id: 1, name: "data", applications: ["rbd"] },
-  { id: 2, name: ".mgr", applications: ["mgr"] },
-] as unknown as Pool[];
 
 it.each([
   [
@@ -68,60 +64,6 @@ it("asks for nothing of OSDs that are down, and believes no yes of Ceph's while 
   expect(one.asked).toEqual([2]);
   const none = cluster([], [{ pool: 1, acting: [1, 2, 3] }]);
   expect(await servedWithout([1, 2].map(osdId), none.ceph)).toBe(false);
-});
-
-it.each<[string, readonly [string, readonly number[]][], number, boolean | null]>([
-  [
-    "is given up where the others have all",
-    [
-      ["active+undersized+degraded", [0, 2]],
-      ["active+clean", [2]],
-    ],
-    0,
-    true,
-  ],
-  [
-    "is kept while a group waits for it",
-    [
-      ["active+clean", [0]],
-      ["down", [0]],
-    ],
-    0,
-    false,
-  ],
-  [
-    "is kept while objects are missing that only it may have",
-    [["active+recovering+degraded", [0]]],
-    3,
-    false,
-  ],
-  ["is kept while data is not served", [["undersized+degraded+peered", [0]]], 0, false],
-  ["is waited for while the others have told nothing since", [["active+clean", [0, 1]]], 0, null],
-  ["is waited for while the others look for each other", [["peering", [0]]], 0, null],
-])("an OSD that is down %s", async (_what, groups, unfound, expected) => {
-  const ceph = {
-    placementGroups: async () => groups.map(([state, acting]) => ({ pool: 1, state, acting })),
-    status: async () => ({ pgs: { unfound } }) as CephStatus,
-    pools: async () => namedPools,
-  };
-  expect(await isCompleteWithout(osdId(1), ceph)).toBe(expected);
-});
-
-it.each([
-  ["undersized+degraded+peered", true],
-  ["recovery_unfound+undersized+degraded+peered", false],
-  ["stale+undersized+degraded+peered", null],
-  ["down", false],
-])("if Ceph's own pool is %s, the verdict on an OSD that is down is %s", async (state, expected) => {
-  const ceph = {
-    placementGroups: async () => [
-      { pool: 1, state: "active+undersized+degraded", acting: [0] },
-      { pool: 2, state, acting: [0] },
-    ],
-    status: async () => ({ pgs: { unfound: 0 } }) as CephStatus,
-    pools: async () => namedPools,
-  };
-  expect(await isCompleteWithout(osdId(1), ceph)).toBe(expected);
 });
 
 it("does not know what Ceph does not tell, and hides no other error", async () => {

@@ -1,6 +1,6 @@
 import { cephReports, slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
 import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { isHung, noticeWording } from "../../../../health/osd-faults.ts";
+import { isDiskFailure, isHung, noticeWording } from "../../../../health/osd-faults.ts";
 import {
   clause,
   mayRun,
@@ -21,11 +21,6 @@ import { healingOf } from "../healing.ts";
 import { checksOfOsd } from "../service-effect.ts";
 import { type Cause, hostOfDisk, isFormerCrash, type Rule, type Situation, wordingOf } from "../situation.ts";
 
-/** What an OSD logs when its device fails or has lost its contents (BlueStore.cc, KernelDevice.cc, RocksDB). */
-const deviceFault =
-  /bdev.label|(?:read|decode) label|Input\/output error|Unexpected IO error|unexpected aio|Corruption|bad crc/i;
-/** After these errors, such a message says nothing about the disk. */
-const hostFault = /denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
 /** Ceph's checks that accuse the device of one OSD. */
 const deviceChecks = [
   "DEVICE_HEALTH",
@@ -136,10 +131,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
       advice: replacement(situation, disk, device, first),
     };
   }
-  const keepsFailing = fault === "failing-stopped" || fault === "failing-needed";
-  // A killed OSD usually lacked memory. It logs nothing, so the error in its log is an old one.
-  const blamesDevice = fault !== "killed" && deviceFault.test(reason) && !hostFault.test(reason);
-  if (keepsFailing || blamesDevice) {
+  if (isDiskFailure(fault, reason)) {
     const device = suspectOf(disk);
     return {
       code: "DISK_FAILED",

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { CephCommands, OsdDumpEntry } from "../../../../../src/ceph/command/commands.ts";
 import type { DrainHold } from "../../../../../src/ceph/placement/drain.ts";
+import type { GroupFacts } from "../../../../../src/ceph/placement/snapshot.ts";
 import { kinds } from "../../../../../src/control/decisions.ts";
 import { purgedOsds } from "../../../../../src/control/purged-osds.ts";
 import {
@@ -12,6 +13,7 @@ import { osdId, type PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
+import { oneGroup } from "../../../../support/placement.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const owner = "peer-n2" as PeerId;
@@ -21,8 +23,10 @@ let entry: OsdDumpEntry | null;
 let weight: number;
 /** Ceph's answers; what is absent it refuses with EBUSY, what is null it cannot tell. */
 let answers: Record<string, boolean | null>;
-let placementGroups: string[];
-let states: Record<string, number>;
+let group: Partial<GroupFacts>;
+let hasFailed: boolean;
+let nowMs: number;
+let planner: ReturnType<typeof removalPlanner> | undefined;
 let commands: string[];
 let removedKeys: string[];
 let given: number;
@@ -37,11 +41,7 @@ let hold: DrainHold | null;
 const ceph = {
   osdDump: async () => ({ osds: entry === null ? [] : [entry] }),
   osdTree: async () => ({ osds: [{ id: 1, crushWeight: weight }] }),
-  placementGroupsOf: async () => placementGroups.map((state) => ({ pool: 1, state, acting: [] })),
-  placementGroups: async () => Object.keys(states).map((state) => ({ pool: 1, state, acting: [2] })),
-  status: async () => ({ pgs: { states, unfound: 0 } }),
   safeToDestroy: async () => answer("safe-to-destroy"),
-  okToStop: async () => answer("ok-to-stop"),
   removeSecret: async (path: string) => void removedKeys.push(path),
   run: async (words: readonly string[]) => {
     const said = words.join(" ");
@@ -52,6 +52,12 @@ const ceph = {
     return null;
   },
 } as unknown as CephCommands;
+
+const erasureDeps = {
+  placement: { read: async () => oneGroup(group, { down: entry?.up ? [] : [1] }) },
+  erasureFacts: () => ({ hasFailed, alsoDown: [] }),
+};
+const recovering = { state: "active+recovering+degraded", complete: [2] };
 
 function answer(question: string): boolean | null {
   return answers[question] === undefined ? false : answers[question];
@@ -66,7 +72,9 @@ function journaled(kind: string, more: Record<string, Json>, state: Entry["state
 }
 
 async function plan() {
-  const planner = removalPlanner({
+  planner ??= removalPlanner({
+    ...erasureDeps,
+    now: () => nowMs,
     ceph: () => ceph,
     specs: () => specs,
     entries: () => entries,
@@ -81,6 +89,7 @@ async function plan() {
 
 async function carryOut(kind: string, more: Record<string, Json> = {}, agent: PeerId | null = owner) {
   const executors = removalExecutors({
+    ...erasureDeps,
     ceph: () => ceph,
     callMs: () => 1000,
     specs: () => specs,
@@ -100,8 +109,10 @@ beforeEach(() => {
   entry = { id: osdId(1), uuid, up: true, in: true, destroyed: false };
   weight = 0;
   answers = {};
-  placementGroups = ["active+clean", "active+clean+scrubbing"];
-  states = { "active+clean": 8 };
+  group = {};
+  hasFailed = false;
+  nowMs = 0;
+  planner = undefined;
   commands = [];
   removedKeys = [];
   given = 0;
@@ -142,24 +153,28 @@ describe("plans for OSDs that go", () => {
   it("keep the number of what is replaced", async () => {
     spec("replace");
     weight = 0.5;
-    expect(await plan()).toEqual([]);
-    answers = { "ok-to-stop": true };
     expect(await plan()).toMatchObject([{ kind: kinds.osdPurge, body: { keepId: true } }]);
-    placementGroups = ["active+clean", "active+undersized+degraded"];
+    group = recovering;
     expect(await plan()).toEqual([]);
   });
 
-  it.each([
-    [{ "active+clean": 5, "active+undersized+degraded": 3 }, 1],
-    [{ "active+clean": 5, peering: 3 }, 0],
-    [{ "stale+active+clean": 8 }, 0],
-    [{ "active+clean": 7, down: 1 }, 0],
-    [{ "active+recovery_unfound+degraded": 1 }, 0],
-  ])("replace one that is down only where the others serve all: %j", async (found, proposals) => {
+  it("keep a replacement waiting while its OSD is down, until its disk has failed for a minute", async () => {
     spec("replace");
+    group = recovering;
     if (entry) entry = { ...entry, up: false };
-    states = found;
-    expect(await plan()).toHaveLength(proposals);
+    expect(await plan()).toEqual([]);
+    nowMs += 3_600_000;
+    expect(await plan()).toEqual([]);
+    expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state: "abandoned" });
+    hasFailed = true;
+    expect(await plan()).toEqual([]);
+    nowMs += 60_000;
+    expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
+    // From now on, the host reports the OSD only as stopped.
+    onDown = () => {
+      hasFailed = false;
+    };
+    expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state: "done" });
   });
 
   it("forget the wish when it is gone, and refill what is to stay", async () => {
@@ -212,7 +227,6 @@ describe("a drain that would fill another OSD", () => {
 
 it("purges a running OSD with fewer copies only after the data that can move has moved", async () => {
   spec("fewer-copies");
-  answers = { "ok-to-stop": true };
   hold = { kind: "moving", reason: "" };
   weight = 0.5;
   expect(await plan()).toMatchObject([{ kind: kinds.osdDrain }]);
@@ -300,6 +314,21 @@ describe("decisions about OSDs that go", () => {
     expect(await carryOut(kinds.osdPurge)).toMatchObject({ state: "done" });
   });
 
+  it.each(["replace", "fewer-copies"] as const)(
+    "keep an OSD that is needed only since it stopped (%s)",
+    async (mode) => {
+      spec(mode);
+      onDown = () => {
+        answers = { "safe-to-destroy": null };
+        group = mode === "replace" ? recovering : { state: "down" };
+      };
+      await expect(carryOut(kinds.osdPurge, { keepId: mode === "replace" })).rejects.toMatchObject({
+        code: "NOT_READY",
+      });
+      expect(commands).toEqual(["osd down 1"]);
+    },
+  );
+
   it("need nobody of a dead host", async () => {
     spec("now");
     if (entry) entry = { ...entry, up: false };
@@ -309,24 +338,22 @@ describe("decisions about OSDs that go", () => {
 
   it("destroy what is replaced, and keep its number", async () => {
     spec("replace");
-    answers = { "ok-to-stop": true };
     expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state: "done" });
     expect(commands).toEqual(["osd down 1", "osd destroy 1 --yes-i-really-mean-it"]);
   });
 
   it("wait with a replacement while the others find each other, and bring it back when they cannot serve", async () => {
     spec("replace");
-    answers = { "ok-to-stop": true };
     // The purge polls for 20 seconds. With this clock it polls once.
     let now = 0;
     const clock = vi.spyOn(performance, "now").mockImplementation(() => (now += 15_000));
     onTestFinished(() => clock.mockRestore());
     onDown = () => {
-      states = { peering: 8 };
+      group = { state: "peering" };
     };
     await expect(carryOut(kinds.osdPurge, { keepId: true })).rejects.toMatchObject({ code: "NOT_READY" });
     await expect(carryOut(kinds.osdPurge, { keepId: true })).rejects.toMatchObject({ code: "NOT_READY" });
-    states = { "active+clean": 7, down: 1 };
+    group = { state: "down" };
     expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state: "abandoned" });
     expect(entry).not.toBeNull();
   });

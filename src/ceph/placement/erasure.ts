@@ -1,0 +1,109 @@
+import { isCephsOwn } from "../plan/pool-profile.ts";
+import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
+
+/** What the members know about the OSDs, and Ceph's maps do not show. */
+export interface ErasureFacts {
+  /** True if the OSD's host reports that the disk has failed. An OSD that is merely down may come back with its data. */
+  readonly hasFailed: boolean;
+  /** The OSDs that cannot be relied on although they may be up, because they hang or may stop at any moment. */
+  readonly alsoDown: readonly number[];
+}
+
+export interface Erasure extends ErasureFacts {
+  readonly osd: number;
+  /** `replace` needs all other copies, unless the disk has failed. `fewer-copies` needs the data to stay available. */
+  readonly mode: "replace" | "fewer-copies";
+}
+
+export interface ErasureObstacle {
+  /**
+   * - `unknown`: Ceph has no current report, which usually takes seconds.
+   * - `incomplete`: other copies are missing, or cannot be relied on.
+   * - `needed`: some data is unavailable without the OSD.
+   */
+  readonly kind: "unknown" | "incomplete" | "needed";
+  /** The cause and the remedy, without a final full stop. */
+  readonly reason: string;
+}
+
+/** A placement group of which the OSD may have a copy. */
+interface AffectedGroup {
+  readonly pool: PoolFacts;
+  readonly group: GroupFacts;
+  /** The other OSDs that are up and have every object of the group. */
+  readonly others: readonly number[];
+}
+
+const unreported = /\b(stale|unknown|creating|peering|activating)\b/;
+
+/** Why an OSD that still has data must not be erased now; null if it may be erased. */
+export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): ErasureObstacle | null {
+  const { osd, mode, hasFailed, alsoDown } = erasure;
+  const up = new Set(snapshot.osds.flatMap(({ id, up }) => (up ? id : [])));
+  const isUp = up.has(osd);
+  const isDead = !isUp && hasFailed;
+  const affected = affectedGroups(snapshot, osd, up);
+  const needed = ({ pool }: AffectedGroup): ErasureObstacle => ({
+    kind: "needed",
+    reason: `some data in pool ${pool.name} would be unavailable without osd.${osd}`,
+  });
+
+  const lost = affected.find(({ group }) => /\b(down|incomplete|\w*unfound)\b/.test(group.state));
+  if (lost !== undefined) return needed(lost);
+  // A group that lists an OSD that is down has not reported since that OSD went down.
+  const isOutdated = ({ group }: AffectedGroup): boolean =>
+    unreported.test(group.state) || group.acting.some((id) => id !== null && !up.has(id));
+  if (affected.some(isOutdated))
+    return { kind: "unknown", reason: `Ceph has not reported yet whether any data depends on osd.${osd}` };
+
+  // The manager's pool can stay below `min_size` permanently, and no client waits for that pool.
+  const needsOnlyData = ({ pool, group }: AffectedGroup): boolean =>
+    (isDead && mode === "replace") ||
+    (isCephsOwn(pool.name, pool.applications) && !group.acting.includes(osd));
+  const unavailable = affected.find(
+    (one) =>
+      one.others.length < one.pool.dataShards || !(needsOnlyData(one) || /\bactive\b/.test(one.group.state)),
+  );
+  if (unavailable !== undefined) return needed(unavailable);
+
+  for (const one of affected) {
+    const { pool, group, others } = one;
+    const isServing = group.acting.includes(osd);
+    const required = Math.max(
+      isServing ? pool.minSize : pool.dataShards,
+      mode === "replace" && !needsOnlyData(one) ? pool.size - 1 : 0,
+    );
+    if (others.length < required || (mode === "replace" && isServing && !/\bclean\b/.test(group.state))) {
+      const advice = isUp
+        ? ""
+        : `. osd.${osd} is down, but its disk is not known to have failed, so its copies are kept. Start its host, or run \`microceph disk start ${osd}\``;
+      return {
+        kind: "incomplete",
+        reason: `other copies of the data in pool ${pool.name} are incomplete${advice}`,
+      };
+    }
+    const unreliable = others.filter((id) => alsoDown.includes(id));
+    if (others.length - unreliable.length < required) {
+      return {
+        kind: "incomplete",
+        reason: `pool ${pool.name} would depend on osd.${unreliable[0]}, which hangs, is in maintenance or is about to stop. \`microceph status\` shows the cause`,
+      };
+    }
+  }
+  return null;
+}
+
+/**
+ * Ceph's reports do not show the copies on an OSD that is down, or that only serves as a source for recovery. Every
+ * group that lacks a copy therefore counts.
+ */
+function affectedGroups({ pools }: PlacementSnapshot, osd: number, up: ReadonlySet<number>): AffectedGroup[] {
+  return pools.flatMap((pool) =>
+    pool.groups.flatMap((group) => {
+      const others = group.complete.filter((id) => id !== osd && up.has(id));
+      const isAffected =
+        group.acting.includes(osd) || others.length < pool.size || unreported.test(group.state);
+      return isAffected ? { pool, group, others } : [];
+    }),
+  );
+}

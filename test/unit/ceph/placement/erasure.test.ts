@@ -1,0 +1,60 @@
+import { expect, it } from "vitest";
+import { type Erasure, erasureObstacle } from "../../../../src/ceph/placement/erasure.ts";
+import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
+import { oneGroup } from "../../../support/placement.ts";
+
+type Case = [string, PlacementSnapshot, Partial<Erasure>, string | undefined];
+
+const replacement: Erasure = { osd: 1, mode: "replace", hasFailed: false, alsoDown: [] };
+const down = { down: [1] };
+const dead = { hasFailed: true };
+const fewer = { mode: "fewer-copies" } as const;
+const recovering = { state: "active+recovering+degraded", complete: [2] };
+const peered = { state: "undersized+degraded+peered", acting: [2] };
+const coded = { erasure: true, size: 4, dataShards: 2, minSize: 3 };
+const shards = { ...recovering, acting: [null, 2, 3, 4], complete: [2, 3] };
+
+it.each<Case>([
+  ["all copies are complete", oneGroup(), {}, undefined],
+  ["another copy is recovering", oneGroup(recovering), {}, "incomplete"],
+  ["another copy hangs or may stop", oneGroup(), { alsoDown: [2] }, "incomplete"],
+  ["only unrelated OSDs may stop", oneGroup(), { alsoDown: [1, 4] }, undefined],
+  ["the pool needs all copies to serve", oneGroup({}, { minSize: 3 }), {}, "incomplete"],
+  ["it has the only copy", oneGroup({ acting: [1] }, { size: 1, minSize: 1 }), {}, "needed"],
+  ["it may be a source for recovery", oneGroup({ ...recovering, acting: [2, 3, 4] }), {}, "incomplete"],
+  ["it is failing, but still serves", oneGroup(recovering), dead, "incomplete"],
+  ["it is down, and the others are complete", oneGroup({}, down), {}, undefined],
+  ["it is down during a recovery", oneGroup(recovering, down), {}, "incomplete"],
+  ["it is dead during a recovery", oneGroup(recovering, down), dead, undefined],
+  [
+    "it is dead, and the last copy hangs",
+    oneGroup(recovering, down),
+    { ...dead, alsoDown: [2] },
+    "incomplete",
+  ],
+  ["it is given up during a recovery", oneGroup(recovering, down), fewer, undefined],
+  ["it is down, and I/O is blocked", oneGroup(peered, down), {}, "needed"],
+  ["it is given up, and I/O is blocked", oneGroup(peered, down), fewer, "needed"],
+  ["it is dead, and I/O waits for its replacement", oneGroup(peered, down), dead, undefined],
+  [
+    "only the manager's pool is blocked",
+    oneGroup(peered, { ...down, name: ".mgr", applications: ["mgr"] }),
+    {},
+    undefined,
+  ],
+  ["a group waits for it", oneGroup({ state: "down" }, down), dead, "needed"],
+  ["objects are unfound", oneGroup({ ...recovering, complete: [] }, down), dead, "needed"],
+  ["a group is peering", oneGroup({ state: "peering" }, down), dead, "unknown"],
+  ["the report predates its stop", oneGroup({ acting: [1, 2, 3] }, down), {}, "unknown"],
+  ["the report predates another stop", oneGroup({ acting: [1, 2, 3] }, { down: [2] }), {}, "unknown"],
+  ["it is down, and k shards are left", oneGroup(shards, { ...coded, ...down }), {}, "incomplete"],
+  ["it is dead, and k shards are left", oneGroup(shards, { ...coded, ...down }), dead, undefined],
+  [
+    "it is dead, and fewer shards are left",
+    oneGroup({ ...shards, complete: [2] }, { ...coded, ...down }),
+    dead,
+    "needed",
+  ],
+])("judges the erasure of an OSD when %s", (_case, snapshot, facts, kind) => {
+  expect(erasureObstacle(snapshot, { ...replacement, ...facts })?.kind).toBe(kind);
+});
