@@ -21,6 +21,7 @@ import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
 import { type OsdReport, type ProcessReport, reportOsds } from "../ceph/daemons/osd-control.ts";
 import { SpareCopies } from "../ceph/daemons/spare-copies.ts";
+import { inconsistentLister } from "../ceph/placement/locate-damage.ts";
 import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";
 import { hostOf } from "../ceph/plan/moves.ts";
 import { unitNames } from "../ceph/runner/unit-directory.ts";
@@ -98,7 +99,11 @@ export class CephNode {
       commands: () => this.commands,
       publicAddress: () => (this.#access === null ? null : deps.addressIn(this.#access.publicNetwork)),
     });
-    this.placement = connectPlacement(() => this.commands, { run: deps.run, directory: deps.paths.run });
+    this.placement = connectPlacement(
+      () => this.commands,
+      { run: deps.run, directory: deps.paths.run },
+      inconsistentLister(deps),
+    );
     const { paths, log } = deps;
     const list = (): string[] => copiedFiles(paths, handle);
     const cluster = (): string => this.#access?.fsid ?? "";

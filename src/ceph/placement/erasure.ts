@@ -1,4 +1,6 @@
 import { isCephsOwn } from "../plan/pool-profile.ts";
+import { countIntact, groupId, isDamaged, isDamagedOutside, repairAdvice } from "./damage.ts";
+import { isOn } from "./drain.ts";
 import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
 
 /** What the members know about the OSDs, and Ceph's maps do not show. */
@@ -13,21 +15,25 @@ export interface Erasure extends ErasureFacts {
   readonly osd: number;
   /** `replace` needs all other copies, unless the disk has failed. `fewer-copies` needs the data to stay available. */
   readonly mode: "replace" | "fewer-copies";
+  /** The cluster just before the OSD was stopped for this erasure. The stop makes Ceph forget which copy is damaged. */
+  readonly before?: PlacementSnapshot | undefined;
 }
 
 export interface ErasureObstacle {
   /**
    * - `unknown`: Ceph has no current report, which usually takes seconds.
    * - `incomplete`: other copies are missing, or cannot be relied on.
+   * - `damaged`: the OSD may hold the only intact copy of some data. Waiting does not help.
    * - `needed`: some data is unavailable without the OSD.
    */
-  readonly kind: "unknown" | "incomplete" | "needed";
+  readonly kind: "unknown" | "incomplete" | "damaged" | "needed";
   /** The cause and the remedy, without a final full stop. */
   readonly reason: string;
 }
 
 /** A placement group of which the OSD may have a copy. */
 interface AffectedGroup {
+  readonly id: string;
   readonly pool: PoolFacts;
   readonly group: GroupFacts;
   /** The other OSDs that are up and have every object of the group. */
@@ -42,7 +48,7 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
   const up = new Set(snapshot.osds.flatMap(({ id, up }) => (up ? id : [])));
   const isUp = up.has(osd);
   const isDead = !isUp && hasFailed;
-  const affected = affectedGroups(snapshot, osd, up);
+  const affected = affectedGroups(snapshot, erasure, up);
   const needed = ({ pool }: AffectedGroup): ErasureObstacle => ({
     kind: "needed",
     reason: `some data in pool ${pool.name} would be unavailable without osd.${osd}`,
@@ -65,6 +71,26 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
       one.others.length < one.pool.dataShards || !(needsOnlyData(one) || /\bactive\b/.test(one.group.state)),
   );
   if (unavailable !== undefined) return needed(unavailable);
+
+  // Ceph repairs only groups that have all their copies, so a disk that is gone cannot wait for a repair.
+  const wasUp = isUp || erasure.before?.osds.some(({ id, up }) => id === osd && up) === true;
+  const isGone = !wasUp && (hasFailed || mode === "fewer-copies");
+  const damaged = affected.filter(({ pool, group, others }) =>
+    isGone ? countIntact(group, others) < pool.dataShards : isDamagedOutside(group, [osd]),
+  );
+  if (damaged.length > 0) {
+    const first = wasUp
+      ? ""
+      : `. The repair needs osd.${osd}, so first reconnect its disk and run \`microceph disk start ${osd}\`. If the disk is lost, --force --yes-i-really-mean-it gives up its copies`;
+    return {
+      kind: "damaged",
+      reason:
+        damageText(
+          `osd.${osd}`,
+          damaged.map(({ id }) => id),
+        ) + first,
+    };
+  }
 
   for (const one of affected) {
     const { pool, group, others } = one;
@@ -94,16 +120,51 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
 }
 
 /**
+ * Why these running OSDs must not be drained; null if no damage forbids it. Ceph may copy from a damaged replica, and
+ * deletes the drained one afterwards.
+ */
+export function drainDamage(
+  { pools }: PlacementSnapshot,
+  osds: readonly number[],
+  name: string,
+): string | null {
+  const groups = pools.flatMap((pool) =>
+    pool.groups.flatMap((group, index) => {
+      const losesIntact =
+        isDamaged(group) &&
+        isOn(
+          group,
+          osds.filter((osd) => !group.damaged?.includes(osd)),
+        );
+      return losesIntact || (isOn(group, osds) && isDamagedOutside(group, osds)) ? groupId(pool, index) : [];
+    }),
+  );
+  return groups.length === 0 ? null : damageText(name, groups);
+}
+
+function damageText(name: string, groups: readonly string[]): string {
+  return `a scrub has found damaged data, and ${name} may hold an intact copy that is needed to repair it. ${repairAdvice(groups)}`;
+}
+
+/**
  * Ceph's reports do not show the copies on an OSD that is down, or that only serves as a source for recovery. Every
  * group that lacks a copy therefore counts.
  */
-function affectedGroups({ pools }: PlacementSnapshot, osd: number, up: ReadonlySet<number>): AffectedGroup[] {
+function affectedGroups(
+  { pools }: PlacementSnapshot,
+  { osd, before }: Erasure,
+  up: ReadonlySet<number>,
+): AffectedGroup[] {
   return pools.flatMap((pool) =>
-    pool.groups.flatMap((group) => {
+    pool.groups.flatMap((reported, index) => {
+      const damaged = isDamaged(reported)
+        ? (reported.damaged ?? before?.pools.find(({ id }) => id === pool.id)?.groups[index]?.damaged)
+        : undefined;
+      const group = damaged === undefined ? reported : { ...reported, damaged };
       const others = group.complete.filter((id) => id !== osd && up.has(id));
       const isAffected =
         group.acting.includes(osd) || others.length < pool.size || unreported.test(group.state);
-      return isAffected ? { pool, group, others } : [];
+      return isAffected ? { id: groupId(pool, index), pool, group, others } : [];
     }),
   );
 }

@@ -1,15 +1,17 @@
 import { CrushTree, classOfRule, domainsOf } from "./crush-tree.ts";
+import { countIntact, groupId, isDamaged, isDamageUnlocated } from "./damage.ts";
 import type { Forecast, OsdForecast, PoolForecast } from "./forecast.ts";
 import { hashShare } from "./group-hash.ts";
 import type { GroupFacts, PlacementSnapshot, PoolFacts, PoolMapping } from "./snapshot.ts";
-import { type Location, toleranceOf } from "./tolerance.ts";
+import { type Copies, type Location, toleranceOf } from "./tolerance.ts";
 
 type OsdSet = readonly (number | null)[];
 type HostRacks = ReadonlyMap<string, string>;
 
 /**
  * Evaluates the cluster as it is now. For each placement group, only the acting OSDs that have all of its objects
- * count. The OSDs in `stopped` count as down, and no data moves. This answers "what if these OSDs fail or restart now?"
+ * undamaged count. The OSDs in `stopped` count as down, and no data moves.
+ * This answers "what if these OSDs fail or restart now?"
  * without running any program. `racks` gives each host's physical rack, and overrides the CRUSH map.
  */
 export function evaluateNow(
@@ -53,11 +55,14 @@ function evaluate(
   const pools = snapshot.pools.map((pool): PoolForecast => {
     const { id, name, size, minSize, erasure, dataShards, rule } = pool;
     const mapping = mappingOf(pool);
-    const usable = pool.groups.map((group, index) => {
+    const usable = pool.groups.map((group, index): Copies & { readonly count: number } => {
       const holders = mappings === null ? group.complete : present(mapping[index]);
-      return holders.filter((osd) => osds.get(osd)?.up);
+      const serving = holders.filter((osd) => osds.get(osd)?.up);
+      if (mappings !== null) return { serving, intact: serving, count: serving.length };
+      const intact = isDamageUnlocated(group) ? null : serving.filter((osd) => !group.damaged?.includes(osd));
+      return { serving, intact, count: countIntact(group, serving) };
     });
-    const fewerThan = (count: number): number => usable.filter(({ length }) => length < count).length;
+    const fewerThan = (needed: number): number => usable.filter(({ count }) => count < needed).length;
     const moves = pool.groups.map((group, index) => ({
       copies: arrivals(pool, holdersOf(group, mappings !== null), mapping[index]).filter(
         (osd) => osds.get(osd)?.up,
@@ -79,6 +84,9 @@ function evaluate(
       belowMinSize: fewerThan(minSize),
       unreadable: fewerThan(dataShards),
       unknown: pool.groups.filter(({ state }) => /\b(unknown|stale|peering)\b/.test(state)).length,
+      damaged: pool.groups.flatMap((group, index) =>
+        mappings === null && isDamaged(group) ? groupId(pool, index) : [],
+      ),
       tolerates: toleranceOf(usable, minSize, locate),
       keepsData: toleranceOf(usable, dataShards, locate),
       ...spaceOf(pool, mapping, osds, snapshot.ratios.full),

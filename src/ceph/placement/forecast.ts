@@ -54,7 +54,7 @@ export interface PoolForecast {
   readonly unmappable: number;
   /** Number of groups that have fewer than `size` usable replicas or shards. */
   readonly degraded: number;
-  /** Number of groups that have fewer than `min_size` usable replicas or shards. Their I/O blocks. */
+  /** Number of groups that have fewer than `min_size` usable replicas or shards. A damaged copy is not usable. */
   readonly belowMinSize: number;
   /** Number of groups that have too few usable replicas or shards to read their data at all. */
   readonly unreadable: number;
@@ -62,6 +62,8 @@ export interface PoolForecast {
    * Number of groups on which Ceph has no current report. If this is not 0, the other figures may be too optimistic.
    */
   readonly unknown: number;
+  /** The IDs of the groups that have a damaged copy. Empty in a prediction, which describes only the layout. */
+  readonly damaged: readonly string[];
   /** How many further failures, in the worst combination, leave all I/O running. */
   readonly tolerates: Tolerance;
   /** How many further failures, in the worst combination, lose no data. */
@@ -78,7 +80,7 @@ export interface PoolForecast {
   readonly movedBytes: number;
 }
 
-/** The numbers of OSDs, hosts or racks that can fail. A count is -1 if too many have failed already. */
+/** The numbers of OSDs, hosts or racks that can fail. A count is -1 if too many are down or incomplete already. */
 export interface Tolerance {
   readonly osds: number;
   readonly hosts: number;

@@ -1,5 +1,6 @@
 import { formatBytes } from "../../ids/byte-size.ts";
 import { counted } from "../../ids/counted.ts";
+import { repairAdvice } from "./damage.ts";
 import type { Forecast, OsdForecast, PoolForecast } from "./forecast.ts";
 
 /** At most this many pools or OSDs are described in one message. */
@@ -78,7 +79,17 @@ export function unmappableText(pool: PoolForecast): string {
   return `${head}, but its CRUSH rule ${pool.rule} would find too few OSDs for ${pool.unmappable} of its ${counted(pool.mapping.length, "placement group")}`;
 }
 
-export function blockedText({ name, belowMinSize, mapping, minSize, erasure }: PoolForecast): string {
+export function blockedText({
+  name,
+  belowMinSize,
+  mapping,
+  minSize,
+  erasure,
+  damaged,
+  tolerates,
+}: PoolForecast): string {
+  if (damaged.length > 0 && tolerates.osds >= 0)
+    return `pool ${name} would have too few intact copies, because a scrub has found damage. ${repairAdvice(damaged)}`;
   const copies = counted(minSize, erasure ? "shard" : "replica");
   return `pool ${name} would stop serving I/O, because ${belowMinSize} of its ${counted(mapping.length, "placement group")} would have fewer than ${copies}`;
 }

@@ -4,12 +4,13 @@ import { applyChanges, type Change } from "./changes.ts";
 import { Crushtool, type CrushtoolDeps } from "./crushtool.ts";
 import { evaluateSettled } from "./evaluate.ts";
 import type { Forecast } from "./forecast.ts";
+import { DamageLocator, type ListInconsistent } from "./locate-damage.ts";
 import { readSnapshot, type SnapshotOptions } from "./read-snapshot.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
 
 /** The placement model, together with a way to read its input from a running cluster. */
 export interface Placement extends Pick<PlacementModel, "predict"> {
-  /** Reads a snapshot of Ceph's maps and usage (see `readSnapshot`). */
+  /** Reads a snapshot of Ceph's maps and usage (see `readSnapshot`). Unless it is brief, damaged copies are located. */
   read(options?: SnapshotOptions): Promise<PlacementSnapshot>;
 }
 
@@ -17,14 +18,20 @@ export interface Placement extends Pick<PlacementModel, "predict"> {
  * Connects the placement model to this node's cluster. The function `ceph` returns null while the node belongs to no
  * cluster, and the result's `read` then throws NOT_INITIALIZED.
  */
-export function connectPlacement(ceph: () => CephCommands | null, deps: CrushtoolDeps): Placement {
+export function connectPlacement(
+  ceph: () => CephCommands | null,
+  deps: CrushtoolDeps,
+  listInconsistent: ListInconsistent,
+): Placement {
+  const locator = new DamageLocator(listInconsistent);
   const model = new PlacementModel(deps);
   return {
     predict: (snapshot, changes, signal) => model.predict(snapshot, changes, signal),
     read: async (options) => {
       const commands = ceph();
       if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
-      return readSnapshot(commands, options);
+      const snapshot = await readSnapshot(commands, options);
+      return options?.brief ? snapshot : locator.locate(snapshot, options);
     },
   };
 }

@@ -120,6 +120,7 @@ function groupReader(
         up: report?.up.map(osdOrNull) ?? [],
         complete: report === undefined ? [] : completeOsds(report, hidesUnfound),
         copyBytes: Math.max(0, bytes) / dataShards,
+        ...(report?.last_scrub_stamp !== undefined && { scrubbedAt: report.last_scrub_stamp }),
         ...(upmap && { upmap }),
         ...(items && { upmapItems: items }),
       };

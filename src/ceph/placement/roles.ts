@@ -45,7 +45,8 @@ export function roleTolerances({ monitors, metadataServers, voters, racks }: Rol
   return roles
     .filter(({ needed }) => needed > 0)
     .map(({ hosts, needed, effect }) => {
-      const tolerance = toleranceOf([[...hosts.keys()]], needed, (index) => {
+      const serving = [...hosts.keys()];
+      const tolerance = toleranceOf([{ serving, intact: serving }], needed, (index) => {
         const host = hosts[index] ?? "";
         return { host, rack: racks.get(host) ?? unknownRack };
       });

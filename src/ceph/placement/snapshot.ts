@@ -57,6 +57,10 @@ export interface GroupFacts {
   readonly up: readonly (number | null)[];
   /** The acting OSDs that have every object of the group. */
   readonly complete: readonly number[];
+  /** In an `inconsistent` group, the OSDs with a damaged copy; absent if they are unknown. `complete` includes them. */
+  readonly damaged?: readonly number[];
+  /** When the last scrub ended; absent in a brief snapshot. */
+  readonly scrubbedAt?: string;
   /** Bytes that one replica or shard occupies on an OSD. */
   readonly copyBytes: number;
   /** Exceptions to CRUSH, usually set by Ceph's balancer: `pg_upmap` and `pg_upmap_items` (from, to). */

@@ -6,12 +6,16 @@ export interface Location {
   readonly rack: string;
 }
 
-/**
- * How many OSDs, hosts or racks can fail while every placement group keeps at least `needed` usable OSDs. `groups`
- * lists the usable OSDs of each group.
- */
+/** The OSDs that are up and have all objects of a placement group. */
+export interface Copies {
+  readonly serving: readonly number[];
+  /** The serving OSDs without damage; null if any of them may hold the only intact copy of an object. */
+  readonly intact: readonly number[] | null;
+}
+
+/** How many OSDs, hosts or racks can fail while every placement group keeps at least `needed` intact copies. */
 export function toleranceOf(
-  groups: readonly (readonly number[])[],
+  groups: readonly Copies[],
   needed: number,
   locate: (osd: number) => Location,
 ): Tolerance {
@@ -19,8 +23,11 @@ export function toleranceOf(
   const criticalOsds = new Set<number>();
   const criticalHosts = new Set<string>();
   const criticalRacks = new Set<string>();
-  for (const osds of groups) {
-    const spare = osds.length - needed;
+  for (const { serving, intact } of groups) {
+    // Damage uses up the spare copies, but does not stop a group from serving.
+    const isEnough = intact !== null && intact.length >= needed;
+    const osds = isEnough ? intact : serving;
+    const spare = isEnough ? intact.length - needed : Math.min(0, serving.length - needed);
     const hosts = countBy(osds.map((osd) => locate(osd).host));
     const racks = countBy(osds.map((osd) => locate(osd).rack));
     worst.osds = Math.min(worst.osds, Math.max(-1, spare));

@@ -76,6 +76,8 @@ export function planRemoval(facts: RemovalFacts): {
       reason: `all data stays available without osd.${osd}, and an operator accepted that some data will have fewer replicas`,
     };
   }
+  if (obstacle?.kind === "damaged")
+    return { step: null, reason: `the removal of osd.${osd} is waiting: ${obstacle.reason}` };
   if (obstacle?.kind === "needed" && !isUp) {
     const help = `reconnect its disk, or accept the loss of that data: microceph disk remove ${osd} --force --yes-i-really-mean-it`;
     return { step: null, reason: `osd.${osd} is down, and some data is unavailable without it: ${help}` };

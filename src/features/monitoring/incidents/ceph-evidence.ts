@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { CephHealth } from "../../../api/contract/health.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { inconsistentSchema, type ListInconsistent } from "../../../ceph/placement/locate-damage.ts";
 import { overfullOsds } from "../../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
@@ -13,8 +14,7 @@ export interface EvidenceDeps {
   readonly model: Pick<PlacementModel, "predict">;
   /** The value of mon_osd_down_out_interval. */
   readonly markOutInterval: (call: CallOptions) => Promise<string | null>;
-  /** The output of `rados list-inconsistent-obj`; null if the result of the scrub is no longer available. */
-  readonly listInconsistent: (group: string, call: CallOptions) => Promise<string | null>;
+  readonly listInconsistent: ListInconsistent;
 }
 
 /** What the member knows already. Ceph is only asked for more when some of this has changed. */
@@ -40,11 +40,6 @@ const detailSchema = z.object({
       summary: z.object({ message: z.string() }),
       detail: z.array(z.object({ message: z.string().transform((text) => text.slice(0, 500)) })).default([]),
     }),
-  ),
-});
-const inconsistentSchema = z.object({
-  inconsistents: z.array(
-    z.object({ shards: z.array(z.object({ osd: z.int(), errors: z.array(z.string()) })) }),
   ),
 });
 /** The summaries of these checks change with every report, and no rule needs their details. */

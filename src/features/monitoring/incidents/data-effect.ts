@@ -1,3 +1,4 @@
+import { ignoringDamage } from "../../../ceph/placement/damage.ts";
 import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
 import type { PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
@@ -133,7 +134,8 @@ function reportedPools({ snapshot }: IncidentFacts, stopped: readonly DiskFacts[
   const pools = forClients.length > 0 ? forClients : snapshot.pools;
   if (pools.some(({ groups }) => groups.some(({ state }) => state === "unknown"))) return null;
   const osds = stopped.map(({ osd }) => osd);
-  return [...evaluateNow({ ...snapshot, pools }, osds).pools];
+  // Damage blocks no I/O, and has its own sentences.
+  return [...evaluateNow(ignoringDamage({ ...snapshot, pools }), osds).pools];
 }
 
 function modelledBlockage(pools: readonly PoolForecast[], hasDamage: boolean): DataEffect | null {

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { adminConnection } from "../../../ceph/command/rbd.ts";
+import { inconsistentLister } from "../../../ceph/placement/locate-damage.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { memberFacts, namedMembers } from "../../../node/member/cluster-report.ts";
@@ -97,15 +97,7 @@ export class MemberEvidence {
     const { commands, placement, deps } = cluster.deps.cephNode;
     this.#timeStart();
     if (commands === null || health === null || health.answers === false) return;
-    const listInconsistent: EvidenceDeps["listInconsistent"] = async (group, call) => {
-      const args = [...adminConnection(deps.paths), "list-inconsistent-obj", group];
-      const { exitCode, stdout } = await deps.run("rados", args, {
-        deadlineMs: callTimeoutMs,
-        ...call,
-        okCodes: [0, 1],
-      });
-      return exitCode === 0 ? stdout : null;
-    };
+    const listInconsistent = inconsistentLister(deps);
     // A value in ceph.conf overrides the monitors' database, and only a running monitor knows the result.
     const markOutInterval: EvidenceDeps["markOutInterval"] = (call) =>
       askAdminSocket(

@@ -65,7 +65,7 @@ export class SpaceView {
     if (full !== undefined) return space(0, `${this.label(full)} is full`);
     if (this.snapshot.flags.includes("pausewr")) return space(0, "Ceph's pause flag is set");
     if (pool.unknown > 0) return space(null, "Ceph has no current report on parts of the pool");
-    if (pool.belowMinSize > 0) return space(0, "some of its data is unavailable");
+    if (pool.tolerates.osds < 0) return space(0, "some of its data is unavailable");
     const silent = this.forecast.osds.find(
       ({ id, up, sizeBytes }) => up && sizeBytes === 0 && pool.shares.has(id),
     );

@@ -81,7 +81,7 @@ function toleratedFailures(
   const unreported = pools.filter(({ unknown }) => unknown > 0);
   if (unreported.length > 0)
     return unknownSurvival(`Ceph has no current report on parts of ${poolList(unreported)}`);
-  const waiting = pools.filter(({ belowMinSize }) => belowMinSize > 0);
+  const waiting = pools.filter(({ tolerates }) => tolerates.osds < 0);
   if (waiting.length > 0) {
     return { ...blocked, reasons: [`too few copies of some data in ${poolList(waiting)} are available`] };
   }
@@ -146,7 +146,7 @@ function tolerancesOf({ total, inQuorum, metadataServers, voters, racks }: Daemo
   });
 }
 
-/** One sentence for the failures that lose data, and one for the failures that only block I/O. */
+/** Separate sentences for the failures that can lose data, and for the failures that only block I/O. */
 function consequences(
   pools: readonly PoolForecast[],
   criticalOf: (tolerance: Tolerance) => string[],
@@ -161,10 +161,18 @@ function consequences(
       : [`if ${either(affected.flatMap(namesOf))} fails, ${effect(poolList(affected))}`];
   };
   const losing = (pool: PoolForecast): string[] => criticalOf(pool.keepsData);
+  const isDamaged = ({ damaged }: PoolForecast): boolean => damaged.length > 0;
   const blocking = (pool: PoolForecast): string[] =>
     criticalOf(pool.tolerates).filter((name) => !losing(pool).includes(name));
   return [
-    ...sentence(losing, (names) => `some data in ${names} has no usable copy left`),
+    ...sentence(
+      (pool) => (isDamaged(pool) ? losing(pool) : []),
+      (names) => `data in ${names} can be lost, because a damaged copy has not been repaired`,
+    ),
+    ...sentence(
+      (pool) => (isDamaged(pool) ? [] : losing(pool)),
+      (names) => `some data in ${names} has no usable copy left`,
+    ),
     ...sentence(blocking, (names) => `I/O to parts of ${names} stops, but no data is lost`),
   ];
 }

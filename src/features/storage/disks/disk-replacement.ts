@@ -274,7 +274,7 @@ async function check(
   return memory;
 }
 
-/** Throws OSD_NEEDED if the OSD is down and Ceph reports data that only this OSD has. */
+/** Throws OSD_NEEDED if a repair needs the OSD, or if the OSD is down and some data is unavailable without it. */
 export async function checkLeaving(
   cluster: KnowsMembers & PredictsPlacement,
   entry: OsdDumpEntry,
@@ -287,6 +287,8 @@ export async function checkLeaving(
   const snapshot = bypass ? null : await readReported(cluster.deps.cephNode.placement, call, [osd]);
   const obstacle =
     snapshot && erasureObstacle(snapshot, { osd, mode: "replace", ...erasureFacts(cluster, osd) });
+  if (obstacle?.kind === "damaged")
+    throw new MicrocephError("OSD_NEEDED", `osd.${osd} is needed: ${obstacle.reason}`, { data: { osd } });
   if (!entry.up && obstacle?.kind === "needed") {
     throw new MicrocephError(
       "OSD_NEEDED",

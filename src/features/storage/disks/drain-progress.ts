@@ -1,4 +1,5 @@
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
+import { isDamaged } from "../../../ceph/placement/damage.ts";
 import { drainHold, isOn, recoveryBlocker } from "../../../ceph/placement/drain.ts";
 import { type ErasureFacts, erasureObstacle } from "../../../ceph/placement/erasure.ts";
 import type { Placement } from "../../../ceph/placement/placement-model.ts";
@@ -105,7 +106,7 @@ export class DrainProgress {
         return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}`);
       }
       const obstacles = Object.values(removals).flatMap(({ osd, mode }) =>
-        osds.includes(osd) && mode === "replace"
+        osds.includes(osd) && (mode === "replace" || (mode === "fewer-copies" && groups.some(isDamaged)))
           ? (erasureObstacle(snapshot, { osd, mode, ...facts }) ?? [])
           : [],
       );

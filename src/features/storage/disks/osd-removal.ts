@@ -312,9 +312,11 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
   /** Judges one attempt to erase an OSD, and retains the evidence that stopping the OSD destroys. */
   function erasureJudge(osd: number, call: CallOptions): ErasureJudge {
     const { hasFailed } = deps.erasureFacts(osd);
+    let before: PlacementSnapshot | undefined;
     return async (mode) => {
       const reading = await readPlacement(deps, call);
-      return obstacleIn(reading, { ...deps.erasureFacts(osd), osd, mode, hasFailed });
+      before ??= reading.snapshot;
+      return obstacleIn(reading, { ...deps.erasureFacts(osd), osd, mode, hasFailed, before });
     };
   }
 

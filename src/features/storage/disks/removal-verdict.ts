@@ -1,6 +1,7 @@
 import type { Change } from "../../../ceph/placement/changes.ts";
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
 import { stuckPools } from "../../../ceph/placement/drain.ts";
+import { drainDamage } from "../../../ceph/placement/erasure.ts";
 import type { Forecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { judgeChange, type Predict, type ProposedChange } from "../../../ceph/placement/gate.ts";
 import { defaultClassIn } from "../../../ceph/placement/managed-rules.ts";
@@ -97,7 +98,12 @@ export async function judgeRemoval(
         hint: "Add a replacement first. To accept the lower protection, run the command again with --yes.",
       });
   const offline = leavers.loss === "ignored" ? null : offlineFileSystem(name, roles);
-  return { ...drain, losses, refusal: offline ?? drain.refusal ?? unconfirmedLoss };
+  const damage = drainDamage(snapshot, osds, name);
+  const unrepaired =
+    damage === null
+      ? null
+      : new MicrocephError("OSD_NEEDED", `${name} is needed: ${damage}`, { data: { osds: [...osds] } });
+  return { ...drain, losses, refusal: offline ?? unrepaired ?? drain.refusal ?? unconfirmedLoss };
 }
 
 /** No flag accepts this, because the flags that a removal often needs speak only of replicas. */

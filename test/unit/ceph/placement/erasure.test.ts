@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type Erasure, erasureObstacle } from "../../../../src/ceph/placement/erasure.ts";
+import { drainDamage, type Erasure, erasureObstacle } from "../../../../src/ceph/placement/erasure.ts";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import { oneGroup } from "../../../support/placement.ts";
 
@@ -13,6 +13,9 @@ const recovering = { state: "active+recovering+degraded", complete: [2] };
 const peered = { state: "undersized+degraded+peered", acting: [2] };
 const coded = { erasure: true, size: 4, dataShards: 2, minSize: 3 };
 const shards = { ...recovering, acting: [null, 2, 3, 4], complete: [2, 3] };
+const unlocated = { state: "active+clean+inconsistent" };
+const damagedOn = (...damaged: number[]): PlacementSnapshot => oneGroup({ ...unlocated, damaged });
+const forgotten = { state: "active+undersized+degraded+inconsistent" };
 
 it.each<Case>([
   ["all copies are complete", oneGroup(), {}, undefined],
@@ -55,6 +58,35 @@ it.each<Case>([
     dead,
     "needed",
   ],
+  ["its own copy is damaged", damagedOn(1), {}, undefined],
+  ["another copy is damaged", damagedOn(2), {}, "damaged"],
+  ["another copy is damaged, and fewer copies are accepted", damagedOn(2), fewer, "damaged"],
+  ["its own and another copy are damaged", damagedOn(1, 2), {}, "damaged"],
+  ["any copy may be damaged", oneGroup(unlocated), {}, "damaged"],
+  ["unrelated data is damaged", oneGroup(unlocated), { osd: 4 }, undefined],
+  ["it is down, and any copy may be damaged", oneGroup(forgotten, down), {}, "damaged"],
+  ["it was stopped with the damaged copy", oneGroup(forgotten, down), { before: damagedOn(1) }, undefined],
+  ["damage was found as it stopped", oneGroup(forgotten, down), { ...fewer, before: oneGroup() }, "damaged"],
+  ["it is dead, and one of two other copies may be damaged", oneGroup(forgotten, down), dead, undefined],
+  [
+    "it is dead, and the last copy may be damaged",
+    oneGroup({ ...forgotten, acting: [2] }, down),
+    dead,
+    "damaged",
+  ],
+  [
+    "it is given up, and one of k shards may be damaged",
+    oneGroup({ ...shards, ...forgotten }, { ...coded, ...down }),
+    fewer,
+    "damaged",
+  ],
 ])("judges the erasure of an OSD when %s", (_case, snapshot, facts, kind) => {
   expect(erasureObstacle(snapshot, { ...replacement, ...facts })?.kind).toBe(kind);
+});
+
+it("drains only damaged copies, and otherwise names the repair", () => {
+  expect(drainDamage(damagedOn(1), [1, 4], "n1")).toBeNull();
+  expect(drainDamage(damagedOn(1), [1, 2], "n1")).toContain("`ceph pg repair 1.0`");
+  expect(drainDamage(damagedOn(1, 2), [1], "n1")).not.toBeNull();
+  expect(drainDamage(oneGroup(unlocated), [1], "n1")).not.toBeNull();
 });

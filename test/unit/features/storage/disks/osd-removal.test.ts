@@ -329,6 +329,18 @@ describe("decisions about OSDs that go", () => {
     },
   );
 
+  it.each([
+    [1, "done"],
+    [2, "abandoned"],
+  ])("replace osd.1 only if it has the damaged copy (osd.%i)", async (osd, state) => {
+    spec("replace");
+    group = { state: "active+clean+inconsistent", damaged: [osd] };
+    onDown = () => {
+      group = { state: "active+undersized+degraded+inconsistent" };
+    };
+    expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state });
+  });
+
   it("need nobody of a dead host", async () => {
     spec("now");
     if (entry) entry = { ...entry, up: false };
