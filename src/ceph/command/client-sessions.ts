@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Json } from "../../ids/json.ts";
 import type { MonitorSession } from "../plan/key-users.ts";
+import { isUnanswered } from "./arguments.ts";
 import { parseAnswer } from "./schemas.ts";
 
 /** Sends a command to one daemon, such as `osd.3`, through its admin socket or with `ceph tell`. */
@@ -31,12 +32,13 @@ export async function monitorSessions(ask: AskDaemon, monitor: string): Promise<
 
 /**
  * The global ids of the clients that hold an RBD image open on these OSDs, or have a session with these metadata
- * servers. A daemon that is down or on standby has no clients, so its failure to answer is ignored.
+ * servers. A daemon that is down or on standby has no clients, so its refusal is ignored. `silent` names the daemons
+ * that timed out, whose clients are unknown.
  */
 export async function storageClients(
   ask: AskDaemon,
   daemons: { readonly osds: readonly number[]; readonly metadataServers: readonly string[] },
-): Promise<number[]> {
+): Promise<{ clients: number[]; silent: string[] }> {
   const watchers = daemons.osds.map(async (osd) =>
     watchersSchema
       .parse(await ask("osd", String(osd), "dump_watchers"))
@@ -46,5 +48,12 @@ export async function storageClients(
     mountsSchema.parse(await ask("mds", name, "session ls")).map(({ id }) => id),
   );
   const answers = await Promise.allSettled([...watchers, ...mounts]);
-  return [...new Set(answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : [])))];
+  const names = [
+    ...daemons.osds.map((osd) => `osd.${osd}`),
+    ...daemons.metadataServers.map((name) => `mds.${name}`),
+  ];
+  return {
+    clients: [...new Set(answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : [])))],
+    silent: names.filter((_, at) => answers[at]?.status === "rejected" && isUnanswered(answers[at].reason)),
+  };
 }

@@ -4,7 +4,8 @@ import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { type AskDaemon, monitorSessions, storageClients } from "../../../ceph/command/client-sessions.ts";
 import { type KeyUser, keyUsers, shortList } from "../../../ceph/plan/key-users.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import { askMembers } from "../../../node/member/ask-members.ts";
+import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
@@ -32,12 +33,18 @@ export async function listLocalClients(
     kernelClients({ fsid: accessOf(cluster).fsid, addresses }),
   ]);
   const own = Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address));
-  return { sessions, storage_clients: storage, kernel, addresses: own };
+  return {
+    sessions,
+    storage_clients: storage.clients,
+    silent_daemons: storage.silent,
+    kernel,
+    addresses: own,
+  };
 }
 
 export interface ConnectedClients {
   readonly users: readonly KeyUser[];
-  /** Why the list may be incomplete: one sentence for each monitor in quorum that could not be asked. */
+  /** Why the list may be incomplete: one sentence for each running daemon that could not be asked. */
   readonly problems: readonly string[];
 }
 
@@ -61,15 +68,17 @@ export async function connectedClients(
         return [];
       },
     );
-  const [quorum, reports] = await Promise.all([
-    readQuorum(),
-    Promise.all(
-      namedMembers(cluster).map(async (member) => ({
-        member,
-        local: member.handle === revoked ? null : await askMember(cluster, member, signal),
-      })),
-    ),
-  ]);
+  const members = namedMembers(cluster);
+  const trusted = members.filter(({ handle }) => handle !== revoked);
+  const ask = async ({ id }: NamedMember): Promise<LocalClients> =>
+    localClients.parse(
+      await readFrom(cluster, id, "/1.0/client/sessions", { deadlineMs: memberTimeoutMs, signal }),
+    );
+  const [quorum, { answered }] = await Promise.all([readQuorum(), askMembers(trusted, ask, signal)]);
+  const reports = members.map((member) => ({
+    member,
+    local: answered.find((one) => one.member === member)?.answer ?? null,
+  }));
   // Ceph's daemons may run where microcephd is stopped, is of an earlier version, or is not installed.
   const problems: string[] = [];
   const otherSessions = quorum
@@ -83,10 +92,12 @@ export async function connectedClients(
       }),
     );
   const silent = reports.flatMap(({ member, local }) => (local === null ? [member] : []));
+  const upOsds = (id: NamedMember["id"]): number[] =>
+    osdsOf(cluster, id)
+      .map(({ osd }) => osd)
+      .filter((osd) => cluster.cephView.osds?.get(osd)?.up === true);
   const otherStorage = storageClients(tell, {
-    osds: silent
-      .flatMap(({ id }) => osdsOf(cluster, id).map(({ osd }) => osd))
-      .filter((osd) => cluster.cephView.osds?.get(osd)?.up === true),
+    osds: silent.flatMap(({ id }) => upOsds(id)),
     metadataServers: silent.flatMap(({ handle, alive }) =>
       alive || quorum.includes(handle) ? [handle] : [],
     ),
@@ -98,7 +109,7 @@ export async function connectedClients(
     ].flat(),
     storageClients: [
       ...reports.flatMap(({ local }) => local?.storage_clients ?? []),
-      ...(await otherStorage),
+      ...(await otherStorage).clients,
     ],
     members: reports.map(({ member, local }) => ({
       name: member.name,
@@ -107,19 +118,18 @@ export async function connectedClients(
     })),
   });
   signal.throwIfAborted();
+  const timedOut = [
+    ...answered.flatMap(({ answer }) => answer.silent_daemons ?? []),
+    ...(await otherStorage).silent,
+  ];
+  // A hung OSD that is marked down has no clients, and neither have the daemons of a host that has just failed.
+  const serving = trusted
+    .filter(({ id }) => quorum.length > 0 && isAlive(cluster, id))
+    .flatMap(({ id, handle }) => [`mds.${handle}`, ...upOsds(id).map((osd) => `osd.${osd}`)]);
+  for (const name of timedOut.filter((one) => serving.includes(one)))
+    problems.push(`The clients of ${name} could not be listed, because it did not answer in time.`);
   const revokedName = reports.find(({ member }) => member.handle === revoked)?.member.name;
   return { users: users.filter(({ member }) => member !== revokedName), problems };
-}
-
-async function askMember(
-  cluster: CallsMembers,
-  { id, alive }: NamedMember,
-  signal: AbortSignal,
-): Promise<LocalClients | null> {
-  if (!alive) return null;
-  return readFrom(cluster, id, "/1.0/client/sessions", { deadlineMs: memberTimeoutMs, signal })
-    .then((reply) => localClients.parse(reply))
-    .catch(() => null);
 }
 
 /** Says who would be disconnected if the key of `entity` were replaced; null if nobody would be. */

@@ -124,6 +124,10 @@ export const localClients = z.object({
   storage_clients: z
     .array(z.number())
     .describe("global ids of the clients that have an image open or a file system mounted"),
+  silent_daemons: z
+    .array(text)
+    .optional()
+    .describe("the OSDs and metadata servers that did not list their clients in time"),
   kernel: z
     .array(z.object({ entity: text, what: text }))
     .describe("the RBD images and CephFS file systems that this member's kernel has mapped or mounted"),
