@@ -33,6 +33,12 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
       members.some((member) => member.handle === handle && member.admitted < since.revision);
     const deployed = deployedDaemons(kind, entries).filter(({ handle, number }) => isHost(handle, number));
     if (spec === null && deployed.length === 0) return [];
+    if (spec === null && deps.services()[type] != null) {
+      deps.explain(type, [
+        "the leader cannot read the service's settings, so it leaves the daemons unchanged",
+      ]);
+      return [];
+    }
 
     const placed = deployed.map(({ handle, open, config }) => ({
       handle,

@@ -48,3 +48,7 @@ it("a virtual IP in another network is placed at once", async () => {
 it("replaces a daemon whose deployment is unconfirmed, even if its host has returned", async () => {
   expect(await ingress("192.0.2.10", { unconfirmed: true })(0, "192.0.2.1")).toEqual(["ingress.n2"]);
 });
+
+it("keeps the daemons of a service whose settings cannot be read", async () => {
+  expect(await ingress("not an address".repeat(100))(0, "192.0.2.1")).toEqual([]);
+});
