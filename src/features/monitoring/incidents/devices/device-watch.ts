@@ -45,7 +45,10 @@ export interface DeviceWatchDeps {
 export class DeviceWatch {
   readonly #deps: DeviceWatchDeps;
   /** By the uuid of each OSD. */
-  readonly #checked = new Map<string, { readonly logBytes: number; readonly smartAt: number }>();
+  readonly #checked = new Map<
+    string,
+    { readonly logBytes: number; readonly smartAt: number; readonly records: DeviceRecord[] }
+  >();
 
   constructor(deps: DeviceWatchDeps) {
     this.#deps = deps;
@@ -61,7 +64,9 @@ export class DeviceWatch {
     let hasChanged = false;
     for (const osd of await listLocalOsds({ paths })) {
       if (isSkipped(osd.uuid)) continue;
-      const before = await readDeviceRecords(paths, osd.osd);
+      const stored = await readDeviceRecords(paths, osd.osd);
+      // An unreadable file is written again, and must not lose the signs of a failing disk.
+      const before = stored.length > 0 ? stored : (this.#checked.get(osd.uuid)?.records ?? []);
       let { logBytes = 0, smartAt = -Infinity } = this.#checked.get(osd.uuid) ?? {};
       const logged = await this.#newErrors(osd, logBytes);
       let records = before;
@@ -76,8 +81,8 @@ export class DeviceWatch {
         if (isSmartDue) smartAt = now();
       }
       records = records.map((record) => withSigns(withIoErrors(record, logged.errors), now()));
-      this.#checked.set(osd.uuid, { logBytes: logged.bytes, smartAt });
-      if (isDeepStrictEqual(records, before)) continue;
+      this.#checked.set(osd.uuid, { logBytes: logged.bytes, smartAt, records });
+      if (isDeepStrictEqual(records, stored)) continue;
       await writeDeviceRecords(paths, osd.osd, records);
       hasChanged = true;
     }

@@ -96,3 +96,12 @@ it("watches a disk in a dock that gives it the serial number of an OSD's disk", 
   await osdDisksAfter(0);
   expect(await otherDisks()).toMatchObject([{ name: "sdc" }]);
 });
+
+it("keeps the signs of a failed disk if its record cannot be read", async () => {
+  const { state, write, osdDisksAfter } = host();
+  state.passed = false;
+  await osdDisksAfter(0);
+  state.osdDevice = null;
+  write("data/osd/ceph-0/devices.json", "");
+  expect(await osdDisksAfter(1)).toMatchObject([{ name: "sdb", signs: [failing] }]);
+});
