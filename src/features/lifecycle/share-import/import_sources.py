@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 import subprocess
@@ -96,7 +97,9 @@ class LocalSource:
         with self.open(path) as file:
             try:
                 names = os.listxattr(file.fileno())
-            except OSError:
+            except OSError as error:
+                if error.errno not in (errno.ENOTSUP, errno.ENOSYS, errno.ENODATA):
+                    raise
                 return {}
             return {
                 name[len(STREAM_PREFIX) :].removesuffix(STREAM_SUFFIX): os.getxattr(file.fileno(), name)[:-1]

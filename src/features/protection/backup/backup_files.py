@@ -19,6 +19,7 @@ from backup_stored import report_loss, stored_bytes
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, report, sample_of
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
 from snapshot_names import Naming
+from snapshot_paths import is_present
 from snapshot_space import pool_of, quota_shortage
 
 SAMPLE_COUNT = 3
@@ -82,7 +83,7 @@ def save(request: Request) -> None:
 
 def open_staging(name: str) -> tuple[int, int]:
     """Opens the staging directory and its lock. Clients can rename it, so only its descriptor may be used."""
-    if not os.path.lexists(name):
+    if not is_present(name):
         os.mkdir(name, 0o700)
     descriptor = os.open(name, DIRECTORY)
     status = os.fstat(descriptor)
@@ -114,7 +115,7 @@ def unfinished_restore(shares: str | None) -> str | None:
         return names[0]
     for name in filter(IN_PLACE_STAGING.fullmatch, names):
         # A client may have written files meanwhile, or the restore may have moved some of its files already.
-        has_files = any(os.path.lexists(f"{name}/{tree}") for tree in ("partial", "ready"))
+        has_files = any(is_present(f"{name}/{tree}") for tree in ("partial", "ready"))
         if is_vacant(shares) or (has_files and os.lstat(name).st_uid == os.geteuid()):
             return name
     return None
@@ -165,7 +166,7 @@ def is_out_of_space(directory: int) -> bool:
 def belongs_in_place(request: Request, contents: Contents) -> bool:
     if request["path"] is not None:
         return False
-    if is_empty() or os.path.lexists(staging_name(request, True)):
+    if is_empty() or is_present(staging_name(request, True)):
         return True
     return is_vacant(request["shares"]) and lacks_anything(contents, request["shares"])
 
@@ -188,7 +189,7 @@ def set_subvolume_layouts(tree: str, pool: str) -> None:
     """ceph-csi needs `ceph fs subvolume info`, which fails if a subvolume only inherits its layout."""
     for group in subdirectories(f"{tree}/{VOLUMES}"):
         for subvolume in subdirectories(group):
-            if os.path.lexists(f"{subvolume}/.meta"):
+            if is_present(f"{subvolume}/.meta"):
                 for files in subdirectories(subvolume):
                     os.setxattr(files, "ceph.dir.layout.pool", pool.encode())
 
@@ -208,7 +209,7 @@ def fill(request: Request) -> None:
     name = request["name"]
     if is_damaged and expected is None:
         # Any file could have displaced contents, so none may appear under its original path.
-        if in_place and os.path.lexists(staging_name(request, True)):
+        if in_place and is_present(staging_name(request, True)):
             discard_staging(staging_name(request, True), *open_staging(staging_name(request, True)))
         in_place, name = False, f"{name}-unverified"
         report_loss(request, [], is_exact=False)
@@ -218,7 +219,7 @@ def fill(request: Request) -> None:
     paths = [] if request["path"] is None else contents.find(naming, request["path"])
     here = os.open(".", DIRECTORY)
     pool = pool_of([here])
-    if not os.path.lexists(staging):
+    if not is_present(staging):
         shortage = contents.shortage(paths or [request["root"]], here, pool)
         if shortage is not None:
             report("result", directory=None, shortage=shortage)
@@ -228,7 +229,7 @@ def fill(request: Request) -> None:
     restore = [*request["restic"], "restore", "--sparse", request["snapshot"], *includes]
     descriptor, lock = open_staging(staging)
     base = f"/proc/self/fd/{descriptor}"
-    is_ready = os.path.lexists(f"{base}/ready")
+    is_ready = is_present(f"{base}/ready")
     tree = f"{base}/{'ready' if is_ready else 'partial'}{request['root']}"
     if not is_ready:
         os.makedirs(f"{base}/partial", exist_ok=True)
@@ -236,7 +237,7 @@ def fill(request: Request) -> None:
             prepare_namespaces(tree, request["namespaces"], contents)
         try:
             restore_with_owners(request, restore, f"{base}/partial", descriptor)
-            if not all(os.path.lexists(f"{base}/partial{path}") for path in paths):
+            if not all(is_present(f"{base}/partial{path}") for path in paths):
                 raise FileNotFoundError(f"restic has not restored {request['path']}")
         except (ProgramFailed, FileNotFoundError) as error:
             # The share's users could not delete a copy that has used up their space.
@@ -247,7 +248,7 @@ def fill(request: Request) -> None:
             report_loss(request, mark_damaged(f"{base}/partial", paths or [request["root"]], request["root"], expected))
         if in_place and request["shares"] is not None and pool is not None:
             set_subvolume_layouts(tree, pool)
-    changed = changed_permissions(tree, request["shares"]) if in_place and os.path.lexists(tree) else []
+    changed = changed_permissions(tree, request["shares"]) if in_place and is_present(tree) else []
     report("result", directory="" if in_place else free_name(name, naming), changed=changed)
 
 
@@ -259,24 +260,24 @@ def place(request: Request) -> None:
     directory = request["directory"]
     in_place = directory == ""
     staging = staging_name(request, in_place)
-    if os.path.lexists(staging):
+    if is_present(staging):
         descriptor, lock = open_staging(staging)
         base = f"/proc/self/fd/{descriptor}"
-        if os.path.lexists(f"{base}/partial"):
+        if is_present(f"{base}/partial"):
             os.rename(f"{base}/partial", f"{base}/ready")
         tree = f"{base}/ready{request['root']}"
-        is_staged = os.path.lexists(tree)
+        is_staged = is_present(tree)
         if is_staged:
             naming = Naming.of(request["naming"])
             if in_place:
                 directory = move_in_place(tree, request, naming)
             else:
                 directory = move_beside(tree, directory, naming)
-        if os.path.lexists(f"{base}/ready"):
+        if is_present(f"{base}/ready"):
             os.rmdir(f"{base}/ready")
         remove_staging(staging, descriptor, lock)
         if is_staged:
             report("result", directory=directory)
             return
-    is_in_view = not is_vacant(request["shares"]) if in_place else os.path.lexists(directory)
+    is_in_view = not is_vacant(request["shares"]) if in_place else is_present(directory)
     report("result", directory=directory if is_in_view else None)

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 import cephfs_metadata
 from backup_stored import Node, listed_name, nodes
 from backup_streams import Request, finish, start
+from snapshot_paths import is_present
 from system_call_filter import disable_system_call
 
 # The system call with which restic sets an owner, on each architecture that has a snap.
@@ -51,7 +52,7 @@ def restored_nodes(request: Request, target: str) -> Iterator[tuple[str, Node]]:
                 alike[parent, name] = iter(sorted(spellings, key=os.fsencode))
             name = next(alike[parent, name], name)
         path = f"{parent}/{name}"
-        if os.path.lexists(path):
+        if is_present(path):
             if node["type"] == "dir":
                 directories[node["path"]] = path
             yield path, node

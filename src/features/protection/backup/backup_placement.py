@@ -15,6 +15,7 @@ import cephfs_metadata
 from backup_contents import Contents
 from snapshot_names import FORK_PREFIX, Naming
 from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
+from snapshot_paths import is_present
 
 DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 COPY_NAME = re.compile(r"restored-\d{8}-\d{4}(-\d+)?")
@@ -54,7 +55,7 @@ def lacks_anything(contents: Contents, shares: str | None, directory: str = "") 
         path = posixpath.join(directory, name)
         if is_manager_state(path, shares):
             continue
-        if not os.path.lexists(path):
+        if not is_present(path):
             return True
         if is_mergeable(path, shares) and is_directory(path) and lacks_anything(contents, shares, path):
             return True
@@ -94,7 +95,7 @@ def merge(tree: str, naming: Naming, shares: str | None, directory: str = "", in
     for entry in sorted(os.listdir(tree), key=lambda one: not one.startswith(FORK_PREFIX)):
         owner = entry.removeprefix(FORK_PREFIX) if naming.is_served_by_smb else entry
         path, staged, target = posixpath.join(directory, entry), f"{tree}/{entry}", f"{into}/{entry}"
-        if taken.isdisjoint(map(naming.key, (entry, owner))) and not os.path.lexists(target):
+        if taken.isdisjoint(map(naming.key, (entry, owner))) and not is_present(target):
             try:
                 os.rename(staged, target)
             except OSError as error:

@@ -34,6 +34,17 @@ def status_of(directory: int | None, name: str) -> os.stat_result | None:
         raise
 
 
+def is_present(path: str) -> bool:
+    """Like `os.path.lexists`, but an error that says nothing about the entry is raised."""
+    try:
+        os.lstat(path)
+    except OSError as error:
+        if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ENAMETOOLONG):
+            return False
+        raise
+    return True
+
+
 def is_directory(status: os.stat_result | None) -> bool:
     return status is not None and stat.S_ISDIR(status.st_mode)
 
