@@ -1,10 +1,12 @@
-import { existsSync } from "node:fs";
-import { readdir, readlink, rename, rm, symlink } from "node:fs/promises";
+import { readlink, rename, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
+import { mayHaveCephData } from "../ceph/daemons/stored-data.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
+import { existsNow } from "../files/exists.ts";
+import { ignoring, listIfPresent } from "../files/if-present.ts";
 import { readUntrustedFile } from "../files/untrusted-file.ts";
 import { activateRuntime, packagedRuntime, readManifest, systemRuntime } from "../process/runtime.ts";
 import { EtcdDirectory } from "../state/etcd/etcd-directory.ts";
@@ -112,16 +114,15 @@ export class CephRuntime {
     this.#log.info(pending, "switched to a newer Ceph runtime");
   }
 
-  #linked(): Promise<string | null> {
-    return readlink(this.#link).catch(() => null);
+  async #linked(): Promise<string | null> {
+    return (await readlink(this.#link).catch(ignoring("ENOENT", "EINVAL"))) ?? null;
   }
 
   async #facts(installed: CephInstallation): Promise<RuntimeFacts> {
     // An unreadable file of etcd must not keep Ceph from starting. The data's version then counts as unknown.
     const etcdData = await this.#etcdData().catch(() => "");
-    const { cephConf, data } = cephPaths(this.#stateDir);
-    const stores = await Promise.all(["mon", "osd"].map((type) => readdir(join(data, type)).catch(() => [])));
-    const hasCeph = existsSync(cephConf) || stores.flat().length > 0;
+    const paths = cephPaths(this.#stateDir);
+    const hasCeph = (await mayHaveCephData(paths)) || existsNow(paths.cephConf);
     // A voter of a cluster without Ceph has only etcd's data to protect.
     const hasData = hasCeph || etcdObstacle(etcdData ?? "", installed.etcd) !== null;
     const isOnTrial = isPackageOnTrial(this.#stateDir);
@@ -141,7 +142,7 @@ export class CephRuntime {
     if (manifest !== null) return { runtime, ceph: manifest.ceph, etcd: manifest.etcd, exists: true };
     // The runtime counts as existing if its binary is installed, even if the binary cannot report its version. That can
     // happen in the middle of a system upgrade.
-    const exists = existsSync(join(runtime, "bin/ceph-mon"));
+    const exists = existsNow(join(runtime, "bin/ceph-mon"));
     const { ceph, etcd } = await programVersions(runtime);
     return { runtime, ceph: ceph || (await this.#recordedVersion()), etcd, exists };
   }
@@ -152,7 +153,7 @@ export class CephRuntime {
    */
   async #recordedVersion(): Promise<string> {
     const monitors = join(cephPaths(this.#stateDir).data, "mon");
-    const stores = await readdir(monitors).catch(() => []);
+    const stores = await listIfPresent(monitors);
     for (const path of [
       this.#versionFile,
       ...stores.map((name) => join(monitors, name, "min_mon_release")),

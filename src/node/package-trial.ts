@@ -1,5 +1,5 @@
-import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { existsNow } from "../files/exists.ts";
 
 /** The directory through which microcephd and the package's script `host-task` communicate. */
 export function hostTaskDirectory(stateDir: string): string {
@@ -11,5 +11,5 @@ export function hostTaskDirectory(stateDir: string): string {
  * previous package could not undo: no other runtime, and no newer format.
  */
 export function isPackageOnTrial(stateDir: string): boolean {
-  return existsSync(join(hostTaskDirectory(stateDir), "trial"));
+  return existsNow(join(hostTaskDirectory(stateDir), "trial"));
 }

@@ -2,6 +2,7 @@ import { readdir, readlink, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { unitNames } from "../ceph/runner/unit-directory.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
+import { ifProcessVisible } from "../process/process-status.ts";
 import { activeRuntime, packagedRuntime, runtimesDirectory } from "../process/runtime.ts";
 
 /** Matches the directory name of a Ceph runtime. The suffix `.deleted` marks a runtime that is being deleted. */
@@ -49,5 +50,5 @@ async function runScripts(supervisors: string): Promise<string[]> {
 
 async function runningExecutables(): Promise<string[]> {
   const pids = (await readdir("/proc")).filter((name) => /^\d+$/.test(name));
-  return Promise.all(pids.map((pid) => readlink(`/proc/${pid}/exe`).catch(() => "")));
+  return Promise.all(pids.map(async (pid) => (await ifProcessVisible(readlink(`/proc/${pid}/exe`))) ?? ""));
 }

@@ -10,7 +10,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   health: ["ids"],
   errors: [],
   files: [],
-  process: ["errors"],
+  process: ["errors", "files"],
   start: [],
   version: ["process"],
   discovery: ["errors", "ids"],

@@ -1,6 +1,7 @@
-import { readdir, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { listIfPresent } from "../../files/if-present.ts";
 import { isRemnant } from "../../files/remnant.ts";
 import type { CephPaths } from "./ceph-paths.ts";
 import { configText } from "./config-text.ts";
@@ -15,7 +16,7 @@ const head = "# Written by microcephd for an imported site; changes here are ove
 /** Names of the sites whose files we wrote. */
 async function remoteConfs({ conf }: Paths): Promise<string[]> {
   const names: string[] = [];
-  for (const file of await readdir(conf).catch(() => [])) {
+  for (const file of await listIfPresent(conf)) {
     const name = /^([a-z0-9]+)\.conf$/.exec(file)?.[1];
     if (name !== undefined && (await readFileIfPresent(join(conf, file)))?.startsWith(head)) names.push(name);
   }

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { existsNow } from "../../files/exists.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { kernelKeyring, kernelUses } from "../config/kernel-keyring.ts";
@@ -18,12 +19,12 @@ export function copiedFiles(paths: CephPaths, handle: Handle): string[] {
   const osds = join(paths.data, "osd");
   const homes = [
     ...entriesOf(paths.data, /^(?!osd$)/).map((type) => join(type, `ceph-${handle}`)),
-    ...entriesOf(osds, /^ceph-\d+$/).filter((home) => existsSync(join(home, readyMarker))),
+    ...entriesOf(osds, /^ceph-\d+$/).filter((home) => existsNow(join(home, readyMarker))),
   ];
   return [
     ...homes.flatMap((home) => entriesOf(home, daemonFile)),
     ...entriesOf(paths.supervisors, /./).flatMap((unit) => entriesOf(unit, unitFile)),
-    ...kernelUses.map((use) => kernelKeyring(paths, use, handle)).filter((path) => existsSync(path)),
+    ...kernelUses.map((use) => kernelKeyring(paths, use, handle)).filter((path) => existsNow(path)),
   ];
 }
 

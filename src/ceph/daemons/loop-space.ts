@@ -1,6 +1,7 @@
-import { readdir, stat, statfs } from "node:fs/promises";
+import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { listIfPresent } from "../../files/if-present.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { backingFile } from "./osd.ts";
 
@@ -18,7 +19,7 @@ export async function measureLoopSpace(paths: CephPaths): Promise<LoopSpace> {
   const directory = join(paths.data, "osd");
   const { bavail, bsize } = await statfs(directory).catch(() => statfs(paths.state));
   let promisedBytes = 0;
-  for (const name of await readdir(directory).catch(() => [])) {
+  for (const name of await listIfPresent(directory)) {
     const file = await stat(join(directory, name, backingFile)).catch(() => undefined);
     if (file) promisedBytes += Math.max(0, file.size - file.blocks * 512);
   }

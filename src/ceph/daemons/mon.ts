@@ -1,9 +1,10 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, rename, rm } from "node:fs/promises";
+import { mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { listIfPresent } from "../../files/if-present.ts";
 import { withTemporaryFile } from "../../files/temporary-file.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import type { Fsid, Handle } from "../../ids/ids.ts";
@@ -407,7 +408,7 @@ function removeLeftOvers(deps: DaemonDeps, handle: Handle): Promise<void> {
 async function removeBeside(deps: DaemonDeps, handle: Handle, kind: string): Promise<void> {
   const home = deps.paths.dataDir("mon", handle);
   const prefix = `ceph-${handle}.${kind}`;
-  for (const name of await readdir(dirname(home)).catch(() => [])) {
+  for (const name of await listIfPresent(dirname(home))) {
     if (name.startsWith(prefix)) await rm(join(dirname(home), name), { recursive: true, force: true });
   }
 }

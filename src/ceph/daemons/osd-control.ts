@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { ignoring } from "../../files/if-present.ts";
 import { missingReason, noticeOfReason, stoppedReason } from "../../health/older-members.ts";
 import type { OsdFault } from "../../health/osd-faults.ts";
 import type { OsdId } from "../../ids/ids.ts";
@@ -162,7 +163,8 @@ async function isLocked(deps: Pick<DaemonDeps, "paths">, { osd, uuid }: LocalOsd
 async function firstGone({ path, wal, db }: LocalOsd): Promise<string | null> {
   for (const device of [path, wal, db]) {
     if (device === null) continue;
-    if (!(await exists(device))) return device;
+    // A loop file on a dead disk must not hide the reports of the other OSDs.
+    if (!(await exists(device).catch(ignoring("EIO", "ESTALE", "ELOOP", "EACCES")))) return device;
   }
   return null;
 }

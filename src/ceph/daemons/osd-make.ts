@@ -5,6 +5,7 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { listIfPresent } from "../../files/if-present.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { NewOsd } from "../command/commands.ts";
 import { renderKeyring } from "../config/keyring.ts";
@@ -160,7 +161,7 @@ export async function diskOwners(deps: Pick<DaemonDeps, "paths">): Promise<Devic
 /** The unfinished plans. After a crash, each of them must be passed to `makeOsd` again. */
 export async function listOsdPlans(deps: Pick<DaemonDeps, "paths">): Promise<OsdPlan[]> {
   const plans: OsdPlan[] = [];
-  for (const name of await readdir(join(deps.paths.data, "osd")).catch(() => [])) {
+  for (const name of await listIfPresent(join(deps.paths.data, "osd"))) {
     const uuid = planDirectoryPattern.exec(name)?.[1];
     const plan = uuid === undefined ? undefined : await readPlan(deps, uuid);
     if (plan) plans.push(plan);

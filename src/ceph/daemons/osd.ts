@@ -1,8 +1,9 @@
-import { readdir, readFile, readlink, stat } from "node:fs/promises";
+import { readFile, readlink, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { ignoring, listIfPresent } from "../../files/if-present.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
@@ -59,25 +60,30 @@ export interface LocalOsd {
   readonly bytes: number | null;
 }
 
+/** Null if the path is missing or is not a symbolic link. */
+async function linkTarget(path: string): Promise<string | null> {
+  return (await readlink(path).catch(ignoring("ENOENT", "EINVAL"))) ?? null;
+}
+
 /** The finished OSDs on this node, sorted by ID. Other directories are ignored. */
 export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<LocalOsd[]> {
   const directory = join(deps.paths.data, "osd");
   const found: LocalOsd[] = [];
-  for (const name of await readdir(directory).catch(() => [])) {
+  for (const name of await listIfPresent(directory)) {
     const id = Number(/^ceph-([0-9]{1,9})$/.exec(name)?.[1] ?? Number.NaN);
     if (!isOsdId(id)) continue;
     const home = join(directory, name);
     if ((await readFileIfPresent(join(home, readyMarker))) === undefined) continue;
     const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
-    const target = await readlink(join(home, "block")).catch(() => undefined);
-    if (target === undefined) continue;
+    const target = await linkTarget(join(home, "block"));
+    if (target === null) continue;
     const parts = await partsIn(home);
     const path = parts.encrypted ?? (isAbsolute(target) ? target : resolve(home, target));
     const loop = target === backingFile;
     const bytes = loop ? ((await stat(path).catch(() => undefined))?.size ?? null) : null;
     const auxOf = async (kind: "wal" | "db"): Promise<string | null> => {
       const aux = parts[kind];
-      return aux?.encrypted ? aux.path : readlink(join(home, `block.${kind}`)).catch(() => null);
+      return aux?.encrypted ? aux.path : linkTarget(join(home, `block.${kind}`));
     };
     const [wal, db, stopped] = await Promise.all([
       auxOf("wal"),

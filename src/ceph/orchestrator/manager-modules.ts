@@ -1,5 +1,7 @@
-import { access, lstat, mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
+import { lstat, mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { exists } from "../../files/exists.ts";
+import { ifPresent, ignoring, listIfPresent } from "../../files/if-present.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { activeRuntime, systemRuntime } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
@@ -58,8 +60,7 @@ export async function prepareManagerModules(
     const wraps = !("module.py" in files);
     // An earlier version created this package's directory as a link to Ceph's own directory. The link is removed, so
     // that our files are not written into Ceph's directory.
-    if ((await lstat(join(directory, name)).catch(() => null))?.isSymbolicLink())
-      await rm(join(directory, name));
+    if ((await ifPresent(lstat(join(directory, name))))?.isSymbolicLink()) await rm(join(directory, name));
     if (wraps && !names.includes(name)) continue;
     await mkdir(join(directory, name), { recursive: true, mode: 0o755 });
     for (const [file, source] of Object.entries(files)) {
@@ -83,13 +84,10 @@ export async function prepareManagerModules(
 
 /** The names of the subdirectories that a manager loads as modules. */
 async function modulesIn(directory: string): Promise<string[]> {
-  const names = await readdir(directory).catch(() => []);
+  const names = await listIfPresent(directory);
   const found = await Promise.all(
-    names.map((name) =>
-      access(join(directory, name, "module.py")).then(
-        () => [name],
-        () => [],
-      ),
+    names.map(async (name) =>
+      (await exists(join(directory, name, "module.py")).catch(ignoring("EACCES"))) ? [name] : [],
     ),
   );
   return found.flat().sort();

@@ -1,4 +1,5 @@
 import { readdir, readFile } from "node:fs/promises";
+import { ifProcessVisible, statusFields } from "../../process/process-status.ts";
 import { isSnap } from "../../process/snap.ts";
 
 /** Identifies a process, and distinguishes it from a later process with the same PID. */
@@ -16,13 +17,6 @@ let boot: string | undefined;
 export async function bootId(): Promise<string> {
   boot ??= (await readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
   return boot;
-}
-
-/** The fields of /proc/PID/stat from the third on; undefined if the process is gone. */
-async function statusFields(pid: number): Promise<string[] | undefined> {
-  const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => undefined);
-  // The program's name, in parentheses, may itself contain spaces and parentheses.
-  return text?.slice(text.lastIndexOf(")") + 2).split(" ");
 }
 
 /** Start time of a running process; undefined when it is gone or only a zombie. */
@@ -47,8 +41,8 @@ export function parseProcessRecord(text: string | undefined): ProcessRecord | un
 
 async function childPids(parent: number): Promise<number[]> {
   if (!isSnap()) {
-    const text = await readFile(`/proc/${parent}/task/${parent}/children`, "utf8").catch(() => "");
-    return text.match(/\d+/g)?.map(Number) ?? [];
+    const text = await ifProcessVisible(readFile(`/proc/${parent}/task/${parent}/children`, "utf8"));
+    return text?.match(/\d+/g)?.map(Number) ?? [];
   }
   // The snap may not read the kernel's list of children, so each process's parent PID is read instead.
   const pids = (await readdir("/proc")).map(Number).filter(Number.isInteger);

@@ -1,9 +1,10 @@
 import { createReadStream } from "node:fs";
-import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { ifPresent, listIfPresent } from "../../files/if-present.ts";
 import type { Json } from "../../ids/json.ts";
 import { jsonIn } from "../../ids/json.ts";
 
@@ -83,11 +84,11 @@ export async function receiveStore(
 async function storeFiles(store: string): Promise<{ path: string; size: number }[]> {
   const names = [
     "kv_backend",
-    ...(await readdir(join(store, "store.db")).catch(() => [])).map((name) => `store.db/${name}`),
+    ...(await listIfPresent(join(store, "store.db"))).map((name) => `store.db/${name}`),
   ];
   const sized = await Promise.all(
     names.map(async (path) => {
-      const found = await stat(join(store, path)).catch(() => undefined);
+      const found = await ifPresent(stat(join(store, path)));
       return found?.isFile() ? [{ path, size: found.size }] : [];
     }),
   );

@@ -1,6 +1,5 @@
-import { readdir } from "node:fs/promises";
-import { join } from "node:path";
 import { cephPaths } from "../../ceph/config/ceph-paths.ts";
+import { mayHaveCephData } from "../../ceph/daemons/stored-data.ts";
 import type { Runner } from "../../ceph/runner/runner.ts";
 import type { KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
 import type { Lifecycle } from "../../mesh/membership/lifecycle.ts";
@@ -37,7 +36,7 @@ export async function makeDuplicateGuard(
   // The duplicate guard treats a node with Ceph data as a member, even if the node appears to be fresh. A member
   // appears fresh if its state.db was damaged. The guard may replace the key of a fresh node, but a damaged member
   // needs its key to be admitted again.
-  const hasData = await hasCephData(stateDir);
+  const hasData = await mayHaveCephData(cephPaths(stateDir));
   return new DuplicateGuard(
     { self, name, hardware: readHardware(), cephIsRunning },
     {
@@ -52,10 +51,4 @@ export async function makeDuplicateGuard(
       },
     },
   );
-}
-
-async function hasCephData(stateDir: string): Promise<boolean> {
-  const { data } = cephPaths(stateDir);
-  const entries = await Promise.all(["mon", "osd"].map((type) => readdir(join(data, type)).catch(() => [])));
-  return entries.flat().length > 0;
 }

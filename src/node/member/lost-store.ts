@@ -1,6 +1,6 @@
-import { existsSync } from "node:fs";
 import { DeploymentRecord } from "../../control/services/deployment-record.ts";
 import { lastDaemonDecisions } from "../../control/services/placed-daemons.ts";
+import { existsNow } from "../../files/exists.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { ReconcilerFactory } from "./reconciler.ts";
 
@@ -57,7 +57,7 @@ async function restoreDeployments({ journal, handle, deps: { cephNode } }: Membe
     const last = lastDaemonDecisions(journal.entries()).find(
       ({ body }) => body.type === kind.type && body.handle === handle,
     );
-    if (last === undefined || !existsSync(paths.dataDir(kind.type, handle))) continue;
+    if (last === undefined || !existsNow(paths.dataDir(kind.type, handle))) continue;
     const record = new DeploymentRecord(memory, `ceph/${kind.type}-decision`);
     wasMissing ||= !record.isHere && last.entry.state === "done";
     if (!record.isHere) record.placed(last.entry.number);

@@ -1,4 +1,4 @@
-import { mkdir, readdir, rename, rm, unlink } from "node:fs/promises";
+import { mkdir, rename, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import {
   readFileIfPresent,
@@ -6,6 +6,7 @@ import {
   syncDirectory,
   writeFileAtomic,
 } from "../../files/atomic-file.ts";
+import { listIfPresent } from "../../files/if-present.ts";
 import { dataDirectoryName } from "./etcd-arguments.ts";
 import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 
@@ -57,7 +58,7 @@ export class EtcdDirectory {
    *   would have forgotten how it voted in Raft elections.
    */
   async data(): Promise<"none" | "unfinished" | "present" | "lost"> {
-    const files = await readdir(join(this.#dir, dataDirectoryName, "member", "wal")).catch(() => []);
+    const files = await listIfPresent(join(this.#dir, dataDirectoryName, "member", "wal"));
     const hasWal = files.some((name) => name.endsWith(".wal"));
     const started = (await readFileIfPresent(join(this.#dir, startedFile))) !== undefined;
     if (hasWal) return started ? "present" : "unfinished";

@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { statusFields } from "../../process/process-status.ts";
 import { pollUntil } from "../../process/wait-until.ts";
 
 /** Identifies a process, even if its PID is reused later. */
@@ -10,10 +10,8 @@ export interface ProcessIdentity {
 
 /** The identity of a live process, or undefined if the process does not exist or is a zombie. */
 export async function identify(pid: number): Promise<ProcessIdentity | undefined> {
-  const stat = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => undefined);
-  if (stat === undefined) return undefined;
-  // The command name in parentheses may contain any character, including parentheses and spaces.
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const fields = await statusFields(pid);
+  if (fields === undefined) return undefined;
   const state = fields[0];
   const startTime = Number(fields[19]);
   return state === "Z" || state === "X" || !Number.isSafeInteger(startTime) ? undefined : { pid, startTime };

@@ -1,6 +1,7 @@
-import { closeSync, constants, existsSync, fsyncSync, openSync, renameSync } from "node:fs";
+import { closeSync, constants, fsyncSync, openSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
+import { existsNow } from "../../files/exists.ts";
 import { companionSuffixes, LocalStore } from "./local-store.ts";
 
 /** An open store, and the damaged file that was moved aside to open it, if any. */
@@ -27,13 +28,13 @@ export function openOrSetAside(path: string, now: () => Date = () => new Date())
 function setAside(path: string, at: Date): string {
   const stamp = at.toISOString().replaceAll(/[-:]/g, "");
   let aside = `${path}.corrupt-${stamp}`;
-  for (let n = 2; existsSync(aside); n += 1) aside = `${path}.corrupt-${stamp}-${n}`;
+  for (let n = 2; existsNow(aside); n += 1) aside = `${path}.corrupt-${stamp}-${n}`;
   // Move the database before its write-ahead log. If a crash left the database behind without its log, the database
   // could look intact but be outdated. A log that is left behind is harmless: SQLite discards a log that it finds
   // beside an empty database (pagerOpenWalIfPresent).
   renameSync(path, aside);
   for (const suffix of companionSuffixes) {
-    if (existsSync(path + suffix)) renameSync(path + suffix, aside + suffix);
+    if (existsNow(path + suffix)) renameSync(path + suffix, aside + suffix);
   }
   const directory = openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY);
   try {

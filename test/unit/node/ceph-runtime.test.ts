@@ -9,6 +9,7 @@ import { refusalCondition, upgradeBlocker } from "../../../src/features/lifecycl
 import { CephRuntime } from "../../../src/node/ceph-runtime.ts";
 import { removeUnusedRuntimes } from "../../../src/node/unused-runtimes.ts";
 import { activeRuntime } from "../../../src/process/runtime.ts";
+import { failFile } from "../../support/failing-files.ts";
 
 let root: string;
 const at = (path: string): string => join(root, path);
@@ -153,4 +154,10 @@ it("deletes an earlier runtime only when no supervisor would restart a daemon fr
   for (const name of ["20-aaaaaaa", "20-ccccccc", "packaged", "mine"]) put(`opt/${name}/file`, "");
   put("state/supervisors/osd.1/run.sh", `exec env PATH=${at("opt/20-ccccccc")}/bin ceph-osd`);
   expect(await removeUnusedRuntimes(at("state/supervisors"), at("opt"))).toEqual([at("opt/20-aaaaaaa")]);
+});
+
+it("does not switch to another release if the link to its runtime cannot be read", async () => {
+  using _ = failFile("readlink", at("state/runtime"));
+  await expect(open()).rejects.toThrow("EIO");
+  expect(linked()).toBe(at("usr"));
 });

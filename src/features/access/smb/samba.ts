@@ -16,6 +16,7 @@ import type { Package } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { hasPackage, missingPackages } from "../../../node/services/service-packages.ts";
+import { ifProcessVisible } from "../../../process/process-status.ts";
 import { activeRuntime, inLibraries } from "../../../process/runtime.ts";
 import { isSnap } from "../../../process/snap.ts";
 import { account } from "../users/accounts.ts";
@@ -188,7 +189,7 @@ export async function lacksSignInLogger(node: SambaNode): Promise<boolean> {
   const pid = await sambaPid(node);
   const children = pid === null ? [] : await childrenOf(pid);
   const names = await Promise.all(
-    children.map((child) => readFile(`/proc/${child.pid}/comm`, "utf8").catch(() => "")),
+    children.map((child) => ifProcessVisible(readFile(`/proc/${child.pid}/comm`, "utf8"))),
   );
   // The logger starts before Samba's own helpers.
   return names.includes("smbd-notifyd\n") && !names.includes("smb-sign-in-log\n");

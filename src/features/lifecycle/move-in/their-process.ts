@@ -2,6 +2,7 @@ import { stat } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { readLargeFileIfPresent } from "../../../files/atomic-file.ts";
+import { ifPresent } from "../../../files/if-present.ts";
 
 /** What an OSD and a monitor keep locked in their data directories while they run. */
 const lockFiles = ["fsid", join("store.db", "LOCK")];
@@ -33,8 +34,8 @@ function mayListen(path: string): Promise<boolean> {
 
 /** The kernel lists locked files as MAJOR:MINOR:INODE (proc_locks(5), makedev(3)). */
 async function isLocked(path: string): Promise<boolean> {
-  const file = await stat(path, { bigint: true }).catch(() => null);
-  if (file === null) return false;
+  const file = await ifPresent(stat(path, { bigint: true }));
+  if (file === undefined) return false;
   const { dev, ino } = file;
   const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
   const name = [...device.map((part) => part.toString(16).padStart(2, "0")), ino].join(":");

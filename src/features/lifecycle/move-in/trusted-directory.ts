@@ -1,5 +1,6 @@
 import { lstat, readdir, readlink } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
+import { ifPresent } from "../../../files/if-present.ts";
 import { refusal } from "./folders.ts";
 
 const mostLinks = 40;
@@ -17,8 +18,8 @@ export async function requireTrustedPath(path: string): Promise<string> {
   let current = "/";
   for (let links = 0; names.length > 0; ) {
     const next = join(current, names.shift() ?? "");
-    const found = await lstat(next).catch(() => null);
-    if (found === null) return join(next, ...names);
+    const found = await ifPresent(lstat(next));
+    if (found === undefined) return join(next, ...names);
     if (found.uid !== 0 && found.uid !== process.geteuid?.()) {
       throw refusal(`${next} belongs to the user with ID ${found.uid}, but it must belong to root`);
     }
@@ -44,7 +45,7 @@ export async function requireTrustedPath(path: string): Promise<string> {
 /** As `requireTrustedPath`, for a directory and all directories below it. */
 export async function requireTrustedTree(path: string): Promise<void> {
   const real = await requireTrustedPath(path);
-  for (const entry of await readdir(real, { withFileTypes: true }).catch(() => [])) {
+  for (const entry of (await ifPresent(readdir(real, { withFileTypes: true }))) ?? []) {
     if (entry.isDirectory()) await requireTrustedTree(join(real, entry.name));
   }
 }

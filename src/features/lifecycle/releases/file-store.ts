@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { syncDirectory } from "../../../files/atomic-file.ts";
+import { ifPresent } from "../../../files/if-present.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { storedName } from "./contract.ts";
 
@@ -102,7 +103,7 @@ export class FileStore {
     for (const name of await this.#entries()) {
       if (needed.includes(name.replace(/\.part$/, ""))) continue;
       const path = join(this.#directory, name);
-      const ageMs = Math.abs(Date.now() - ((await stat(path).catch(() => null))?.mtimeMs ?? 0));
+      const ageMs = Math.abs(Date.now() - ((await ifPresent(stat(path)))?.mtimeMs ?? 0));
       if (ageMs > graceMs || (packagesAtOnce && name.endsWith(".deb"))) await rm(path, { force: true });
     }
   }

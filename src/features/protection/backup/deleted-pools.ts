@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { existsNow } from "../../../files/exists.ts";
 import type { Saved } from "./make-backup.ts";
 
 // In a snapshot, a file whose data pool was deleted reads as zeros, so only its layout shows the loss. Reading a layout
@@ -51,7 +51,7 @@ export async function guardAgainstDeletedPools(
   };
   // A lost file can be moved to another directory of its file system, so one finding ends the trust in all scans.
   const [intact, suspect] = [record("intact", root), record("suspect")];
-  const mustScan = deletions > 0 && (!existsSync(intact) || existsSync(suspect));
+  const mustScan = deletions > 0 && (!existsNow(intact) || existsNow(suspect));
   const saved = await save(mustScan ? pools.map(({ pool_name: name }) => name) : null);
   const remaining = (await read()).pools.map(({ pool }) => pool);
   const deleted = pools.find((one) => "cephfs" in one.application_metadata && !remaining.includes(one.pool));

@@ -7,6 +7,7 @@ import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { type BlockDevice, isClaimed, listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { exists } from "../../../files/exists.ts";
+import { ifPresent } from "../../../files/if-present.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { runProgram } from "../../../process/run-program.ts";
@@ -38,9 +39,9 @@ export function fileSystemIn(url: string): string | null {
 
 /** The mounted backup disks by UUID, each with the number of its device. The number is null if the disk was unplugged. */
 export async function mountedDisks(): Promise<Map<string, string | null>> {
-  const root = await realpath(mountRoot).catch(() => null);
+  const root = await ifPresent(realpath(mountRoot));
   const mounted = new Map<string, string | null>();
-  if (root === null) return mounted;
+  if (root === undefined) return mounted;
   for (const { point, source } of mountsIn(await readFile("/proc/self/mountinfo", "utf8"))) {
     const uuid = dirname(point) === root ? fileSystemIn(mountPointOf(basename(point))) : null;
     if (uuid !== null) mounted.set(uuid, await deviceAt(source));

@@ -5,13 +5,16 @@ import { deviceAt } from "../../../ceph/disks/device-owners.ts";
 import { listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { exists } from "../../../files/exists.ts";
+import { ignoring } from "../../../files/if-present.ts";
 import { contentsOf } from "./disk-contents.ts";
 import { mountPointOf, withDiskMounted } from "./disk-mounts.ts";
 
 export const repositoryName = "microceph-backup";
 
 async function isRepository(directory: string): Promise<boolean> {
-  for (const name of ["config", "keys", "data"]) if (!(await exists(join(directory, name)))) return false;
+  // A private or damaged directory on the disk, such as lost+found, must not hide the backups beside it.
+  for (const name of ["config", "keys", "data"])
+    if (!(await exists(join(directory, name)).catch(ignoring("EACCES", "EIO", "ELOOP")))) return false;
   return true;
 }
 

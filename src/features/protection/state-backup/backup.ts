@@ -147,7 +147,13 @@ async function recordsOf(
 /** Throws USAGE, BACKUP_REFUSED. */
 async function checkTarget(path: string): Promise<void> {
   if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of the backup must be absolute");
-  if (await exists(path)) throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
+  const isTaken = await exists(path).catch((cause: unknown): never => {
+    throw new MicrocephError("BACKUP_REFUSED", `cannot check whether ${path} exists: ${messageOf(cause)}`, {
+      cause,
+      hint: "Specify a path in another directory.",
+    });
+  });
+  if (isTaken) throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
   if (!(await exists(dirname(path)))) {
     throw new MicrocephError("BACKUP_REFUSED", `the directory ${dirname(path)} does not exist`);
   }
