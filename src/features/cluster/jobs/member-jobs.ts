@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { job } from "../../../api/contract/jobs.ts";
 import type { PeerId } from "../../../ids/ids.ts";
+import { askMembers } from "../../../node/member/ask-members.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
@@ -18,20 +19,15 @@ export interface MemberJob extends z.infer<typeof listedJob> {
 export async function jobsOfMembers(
   cluster: KnowsMembers & CallsMembers,
   signal: AbortSignal,
+  deadlineMs = 10_000,
 ): Promise<{ readonly jobs: MemberJob[]; readonly silent: readonly NamedMember[] }> {
-  const members = namedMembers(cluster);
-  const lists = await Promise.allSettled(
-    members.map(async ({ id, name, alive }) => {
-      if (!alive) throw new Error("offline");
-      const reply = await readFrom(cluster, id, routes.jobs.path, { deadlineMs: 10_000, signal });
-      return z
-        .array(listedJob)
-        .parse(reply)
-        .map((one) => ({ ...one, on: name, peer: id }));
-    }),
-  );
+  const ask = async ({ id }: NamedMember): Promise<z.infer<typeof listedJob>[]> =>
+    z.array(listedJob).parse(await readFrom(cluster, id, routes.jobs.path, { deadlineMs, signal }));
+  const { answered, silent } = await askMembers(namedMembers(cluster), ask, signal);
   return {
-    jobs: lists.flatMap((list) => (list.status === "fulfilled" ? list.value : [])),
-    silent: members.filter((_, index) => lists[index]?.status === "rejected"),
+    jobs: answered.flatMap(({ member, answer }) =>
+      answer.map((one) => ({ ...one, on: member.name, peer: member.id })),
+    ),
+    silent: silent.map(({ member }) => member),
   };
 }

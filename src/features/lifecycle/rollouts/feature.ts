@@ -47,10 +47,7 @@ export const feature: Feature<typeof rolloutEndpoints> = {
       if (rollout === undefined || openTurnOf(rollout) === undefined) {
         const report = rollout === undefined ? null : reportOf(rollout, "");
         if (local || report?.state === "running") return { rollout: report };
-        const [job] = await preparations(
-          cluster,
-          AbortSignal.any([signal, AbortSignal.timeout(answerTimeoutMs)]),
-        );
+        const [job] = await preparations(cluster, signal, answerTimeoutMs);
         return { rollout: report, ...(job && { preparation: { node: job.on, step: job.step } }) };
       }
       const own = cluster.voter.reasons().get(activitySubject)?.[0] ?? "";

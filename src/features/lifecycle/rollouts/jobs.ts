@@ -190,9 +190,13 @@ export const cancelJob = defineJob({
 });
 
 /** The jobs that are still fetching a package for a rollout. */
-export async function preparations(cluster: MemberContext, signal: AbortSignal): Promise<MemberJob[]> {
+export async function preparations(
+  cluster: MemberContext,
+  signal: AbortSignal,
+  deadlineMs?: number,
+): Promise<MemberJob[]> {
   const kinds = [updateJob, packageJob, automaticJob].map(({ kind }) => kind);
-  const { jobs } = await jobsOfMembers(cluster, signal);
+  const { jobs } = await jobsOfMembers(cluster, signal, deadlineMs);
   return jobs.filter(({ kind, state }) => state === "running" && kinds.includes(kind));
 }
 
