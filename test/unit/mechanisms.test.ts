@@ -70,7 +70,8 @@ const jobs: readonly Job[] = [
       "features/protection/replication/replicated-site.ts": backOff,
       "features/storage/snapshots/restore-files.ts": "pauses between the end of an update and the next one",
       "features/storage/capacity/capacity-watch.ts": "lets changes settle before it reads them",
-      "features/storage/disks/osd-removal.ts": "starts its deadline only after a first check of any length",
+      "features/storage/disks/removal-executors.ts":
+        "starts its deadline only after a first check of any length",
       "process/give-memory-back.ts": "pauses between two collections",
       "state/etcd/etcd-client.ts": backOff,
       "state/etcd/voters.ts": backOff,

@@ -38,7 +38,7 @@ const gateCallers = {
 const judgedBy: Readonly<Record<string, string>> = {
   "features/storage/disks/add-disks.ts": "features/storage/disks/disk-jobs.ts",
   "features/storage/disks/new-disk-class.ts": "features/storage/disks/joining-disks.ts",
-  "features/storage/disks/osd-removal.ts": "features/storage/disks/disk-removal.ts",
+  "features/storage/disks/removal-executors.ts": "features/storage/disks/disk-removal.ts",
   "features/lifecycle/members/departures.ts": "features/lifecycle/members/member-removal.ts",
   "features/storage/failure-domain/executors.ts": "node/member/leader-context.ts",
 };

@@ -14,7 +14,8 @@ import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { networksPlanner } from "../../../src/features/cluster/networks/planner.ts";
 import { departuresOf } from "../../../src/features/lifecycle/members/departures.ts";
 import { monitorRebuildPlanner } from "../../../src/features/lifecycle/recovery/monitor-rebuild.ts";
-import { removalExecutors, removalPlanner } from "../../../src/features/storage/disks/osd-removal.ts";
+import { removalPlanner } from "../../../src/features/storage/disks/osd-removal.ts";
+import { removalExecutors } from "../../../src/features/storage/disks/removal-executors.ts";
 import { crushPlanner } from "../../../src/features/storage/failure-domain/planner.ts";
 import type { EntryId, PeerId } from "../../../src/ids/ids.ts";
 import { signWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
@@ -238,7 +239,14 @@ export function sitDown(parts: VoterParts): Seat {
       executors: {
         ...cephExecutors(acting, [
           ...registeredExecutors,
-          (deps, tools) => removalExecutors({ ...deps, ...tools, ...withoutData, specs }),
+          (deps, tools) =>
+            removalExecutors({
+              ...deps,
+              ...tools,
+              ...withoutData,
+              specs,
+              permit: () => ({ requestUnless: (check) => check(), confirm: async () => undefined }),
+            }),
         ]),
         [removeKind]: departures.executor,
         [foundKind]: async ({ reason }) => done(reason),

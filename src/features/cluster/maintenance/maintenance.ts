@@ -101,8 +101,8 @@ export const maintenanceJob = defineJob({
   },
 });
 
-/** Throws STOP_REFUSED if the verdict has an obstacle, or one of the given kind. */
-function refuse({ obstacles }: Verdict, kind?: Obstacle["about"]): void {
+/** Throws STOP_REFUSED if there is an obstacle, or one of the given kind. */
+function refuse(obstacles: readonly Obstacle[], kind?: Obstacle["about"]): void {
   const found = obstacles.filter(({ about }) => kind === undefined || about === kind);
   if (found.length > 0) throw new MicrocephError("STOP_REFUSED", textOf(found));
 }
@@ -133,7 +133,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
       first ??= judgeNow();
       const verdict = await first;
       if (verdict.forecast !== null) predicted.outlook = outlookOf(verdict.forecast);
-      refuse(verdict, about);
+      refuse(verdict.obstacles, about);
     };
     const moveGateways: Step = {
       ...change(`Move the virtual IP and its gateways away from node '${name}'.`, () =>
@@ -162,7 +162,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
         change(`Stop osd service in node '${name}'.`, async () => {
           if (!isForced) {
             // Moving the services has taken a while, in which another disk may have failed.
-            refuse(await judgeNow(), "data");
+            refuse((await judgeNow()).obstacles, "data");
             await permit.confirm(signal);
           }
           const { nodes } = cluster.document.view();

@@ -41,13 +41,22 @@ export async function checkStop(
   question: StopQuestion,
   call: BoundedCall,
 ): Promise<Verdict> {
-  const { scope, holder, besides } = question;
-  const hosts = hostFacts(cluster);
-  const known = { hosts, absences: listAbsences(hosts, countedPermits(cluster, hosts, holder), besides) };
-  const data = partsOf(scope, hosts).osds.length > 0 && (await readData(cluster, question, known, call));
+  const { scope } = question;
+  const known = knownAbsences(cluster, question);
+  const data =
+    partsOf(scope, known.hosts).osds.length > 0 && (await readData(cluster, question, known, call));
   const daemons =
     (scope.kind === "host" || scope.kind === "mon") && (await readDaemons(cluster, scope, call));
   return judge(question, { ...known, ...(data && { data }), ...(daemons && { daemons }) });
+}
+
+/** The facts that need no question to Ceph. */
+export function knownAbsences(
+  cluster: KnowsMembers,
+  { holder, besides }: Partial<StopQuestion> = {},
+): PermitFacts {
+  const hosts = hostFacts(cluster);
+  return { hosts, absences: listAbsences(hosts, countedPermits(cluster, hosts, holder), besides) };
 }
 
 export function hostFacts(cluster: KnowsMembers): HostFacts[] {

@@ -39,7 +39,7 @@ export function restartForMemory(cluster: MemberContext): Reconciler {
           purpose,
           scope: { kind: "voter", peer: self },
         });
-        if ((await permit.request({}, { deadlineMs: 10_000, signal })).obstacles.length > 0) return;
+        if ((await permit.request({}, { deadlineMs: 10_000, signal })).length > 0) return;
       }
       cluster.deps.restartIfIdle("to release the memory of the shared configuration's history");
     },

@@ -5,7 +5,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { PermitBody, PermitRecord, Scope } from "./contract.ts";
 import { entriesOf, grantsToOthers, isRevoked, usesPermits } from "./entries.ts";
 import { type BoundedCall, checkStop, type StopQuestion } from "./facts.ts";
-import type { Obstacle, Verdict } from "./judge.ts";
+import type { Obstacle } from "./judge.ts";
 import { endedError, recordOnLeader } from "./record.ts";
 
 export type Terms = Omit<StopQuestion, "scope" | "holder">;
@@ -25,25 +25,38 @@ export class Permit {
   }
 
   /**
-   * Checks the current facts, also if the permit is already held. If the verdict has no obstacle, the permit is held
+   * Checks the current facts, also if the permit is already held. If there is no obstacle, the permit is held
    * afterwards. Throws CANCELLED if the owner has revoked it, and the errors of Ceph and of `askLeader`.
    */
-  async request(terms: Terms, call: BoundedCall): Promise<Verdict> {
-    const cluster = this.#cluster;
+  async request(terms: Terms, call: BoundedCall): Promise<readonly Obstacle[]> {
     const { holder, scope } = this.#body;
+    const check = async (): Promise<readonly Obstacle[] | null> => {
+      const { obstacles } = await checkStop(this.#cluster, { ...terms, holder, scope }, call);
+      return obstacles.length > 0 ? obstacles : null;
+    };
+    return (await this.requestUnless(check, call.signal)) ?? [];
+  }
+
+  /**
+   * Like `request`, for an erasure. `check` must count the other permits, and read them before it asks Ceph. Returns the
+   * check's objection, or null if the permit is held.
+   */
+  async requestUnless<T>(check: () => Promise<T | null>, signal: AbortSignal): Promise<T | null> {
+    const cluster = this.#cluster;
+    const { holder } = this.#body;
     for (;;) {
-      call.signal.throwIfAborted();
-      if (canRecord(cluster)) await catchUpWithLeader(cluster, call.signal);
+      signal.throwIfAborted();
+      if (canRecord(cluster)) await catchUpWithLeader(cluster, signal);
       if (isRevoked(cluster, holder)) throw endedError(this.#body);
       const knownGrants = grantsToOthers(cluster, holder);
-      const verdict = await checkStop(cluster, { ...terms, holder, scope }, call);
-      if (verdict.obstacles.length > 0) return verdict;
+      const objection = await check();
+      if (objection !== null) return objection;
       try {
-        await this.#record({ event: "grant", knownGrants }, call.signal);
-        return verdict;
+        await this.#record({ event: "grant", knownGrants }, signal);
+        return null;
       } catch (error) {
         if (!isMicrocephError(error, "STALE_DECISION")) throw error;
-        await cluster.deps.events.next(call.signal, 200);
+        await cluster.deps.events.next(signal, 200);
       }
     }
   }
@@ -51,7 +64,7 @@ export class Permit {
   /** Like `request`, but an unanswered question is an obstacle like any other. Throws CANCELLED. */
   async attempt(terms: Terms, call: BoundedCall): Promise<readonly Obstacle[]> {
     try {
-      return (await this.request(terms, call)).obstacles;
+      return await this.request(terms, call);
     } catch (error) {
       if (call.signal.aborted || isRevoked(this.#cluster, this.#body.holder)) throw error;
       return [{ about: "unknown", text: messageOf(error), causes: [] }];

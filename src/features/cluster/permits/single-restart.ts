@@ -33,14 +33,20 @@ export async function permitRestart(work: MemberWork, scope: Daemon, isPermitted
   const call = { deadlineMs: callTimeoutMs, signal };
   const end = cluster.deps.steadyNow() + patienceMs;
   let largestBacklog = 0;
+  let isStuck = true;
   while (await isServing(cluster, scope, call)) {
     const obstacles = await permit.attempt({ accepts }, call);
     if (obstacles.length === 0) return;
     largestBacklog = Math.max(largestBacklog, backlogOf(cluster));
-    if (cluster.deps.steadyNow() > end || hasCause(obstacles, "reservation")) {
-      const isStalled =
-        !hasCause(obstacles, "permit", "reservation") && backlogOf(cluster) === largestBacklog;
-      if (isStalled && scope.kind === "osd" && (await leadsUnfinishedGroup(cluster, scope.osd, call))) return;
+    // An unanswered question proves nothing about the OSD.
+    isStuck &&=
+      obstacles.every(({ about }) => about === "data") &&
+      scope.kind === "osd" &&
+      backlogOf(cluster) === largestBacklog &&
+      (await leadsUnfinishedGroup(cluster, scope.osd, call));
+    const isOverdue = cluster.deps.steadyNow() > end;
+    if (isOverdue && isStuck) return;
+    if (isOverdue || (!isStuck && hasCause(obstacles, "reservation"))) {
       throw new MicrocephError("STOP_REFUSED", `${name} was not restarted, because ${textOf(obstacles)}`);
     }
     await permit.queue(signal);

@@ -34,7 +34,7 @@ async function requireQuorumWithout({ id }: Mover, tools: MemberWork): Promise<v
     besides.push({ scope: { kind: "mon", name }, kind: "fault", reason: `mon.${name} does not answer` });
   }
   const permit = jobPermit(tools, rollingPurpose(tools), { kind: "mon", name: id });
-  const { obstacles } = await permit.request({ besides }, call);
+  const obstacles = await permit.request({ besides }, call);
   if (obstacles.length > 0) throw needed(textOf(obstacles));
 }
 

@@ -74,7 +74,7 @@ function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
     const accepts = isInstallation || turn.interrupts ? "any" : undefined;
     const lost = accepts ? [] : servicesLostWith(cluster, member);
     if (lost.length > 0) return lost;
-    const { obstacles } = await permit.request({ accepts }, { deadlineMs: 60_000, signal });
+    const obstacles = await permit.request({ accepts }, { deadlineMs: 60_000, signal });
     return obstacles.map(({ text }) => text);
   };
   /** An error of a check, such as a timeout of Ceph, is a reason to wait like any other. */

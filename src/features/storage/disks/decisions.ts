@@ -1,8 +1,10 @@
-import { erasureFacts } from "../../../node/member/erasure-facts.ts";
 import type { Decisions } from "../../../node/member/member-context.ts";
 import { ownerOf } from "../../../node/member/planned-members.ts";
+import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
+import { Permit } from "../../cluster/permits/permit.ts";
 import { DrainGuard } from "./drain-guard.ts";
-import { removalExecutors, removalPlanner } from "./osd-removal.ts";
+import { removalPlanner } from "./osd-removal.ts";
+import { removalExecutors } from "./removal-executors.ts";
 
 /** OSDs that are to go are drained and purged. */
 export const diskDecisions: Decisions = (member, leader) => ({
@@ -22,6 +24,7 @@ export const diskDecisions: Decisions = (member, leader) => ({
       ...deps,
       ...tools,
       specs: deps.removals,
+      permit: (body) => new Permit(member, body),
       placement: member.deps.cephNode.placement,
       erasureFacts: (osd) => erasureFacts(member, osd),
     }),

@@ -4,11 +4,8 @@ import type { DrainHold } from "../../../../../src/ceph/placement/drain.ts";
 import type { GroupFacts } from "../../../../../src/ceph/placement/snapshot.ts";
 import { kinds } from "../../../../../src/control/decisions.ts";
 import { purgedOsds } from "../../../../../src/control/purged-osds.ts";
-import {
-  drainedOsds,
-  removalExecutors,
-  removalPlanner,
-} from "../../../../../src/features/storage/disks/osd-removal.ts";
+import { drainedOsds, removalPlanner } from "../../../../../src/features/storage/disks/osd-removal.ts";
+import { removalExecutors } from "../../../../../src/features/storage/disks/removal-executors.ts";
 import { osdId, type PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";
@@ -91,6 +88,7 @@ async function carryOut(kind: string, more: Record<string, Json> = {}, agent: Pe
   const executors = removalExecutors({
     ...erasureDeps,
     ceph: () => ceph,
+    permit: () => ({ requestUnless: (check) => check(), confirm: async () => undefined }),
     callMs: () => 1000,
     specs: () => specs,
     isUnreachable: () => isAway,

@@ -1,0 +1,30 @@
+import type { ErasureFacts } from "../../../ceph/placement/erasure.ts";
+import { kinds, osdPurgeBody } from "../../../control/decisions.ts";
+import { publishedFault } from "../../../health/older-members.ts";
+import { isDiskFailure } from "../../../health/osd-faults.ts";
+import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { knownAbsences } from "./facts.ts";
+
+/** The members' reports that bear on erasing an OSD. A silent host proves nothing about its disks. */
+export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
+  // A purged OSD with the same number may still be listed, so every report must agree.
+  const reports = namedMembers(member).flatMap(({ id, alive }) =>
+    osdsOf(member, id).flatMap((facts) => (facts.osd === osd ? { alive, ...publishedFault(facts) } : [])),
+  );
+  return {
+    hasFailed:
+      reports.length > 0 &&
+      reports.every(({ alive, fault, reason }) => alive && isDiskFailure(fault, reason ?? "")),
+    alsoDown: [...knownAbsences(member).absences.flatMap(({ osds }) => osds), ...earlierPurges(member, osd)],
+  };
+}
+
+/** The OSDs whose purge was decided first. They count before they hold a permit, and in formats without permits. */
+function earlierPurges({ journal }: KnowsMembers, osd: number): number[] {
+  const osds: number[] = journal
+    .entries()
+    .filter(({ kind, state }) => kind === kinds.osdPurge && state === "open")
+    .map(({ body }) => osdPurgeBody.parse(body).osd);
+  return osds.includes(osd) ? osds.slice(0, osds.indexOf(osd)) : osds;
+}
