@@ -357,9 +357,9 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
       expect.objectContaining({ name: "n3", address: "192.0.2.3:7444", status: "ONLINE" }),
     );
     await cloud("n3", "POST /1.0/disks", { path: ["loop,1G,1"] });
-    await soon(() => osds("n1")).toEqual([1, 2, 3]);
+    await soon(() => osds("n1")).toEqual([1, 2, 4]);
     const flags = { bypass_safety: false, confirm_downgrade: true, prohibit_crush_scaledown: false };
-    await cloud("n1", "DELETE /1.0/disks/3", { osdid: 3, timeout: 1800, ...flags });
+    await cloud("n1", "DELETE /1.0/disks/4", { osdid: 4, timeout: 1800, ...flags });
     expect(await type("n1", "microceph.ceph osd ls; microceph.rbd ls microk8s-rbd0")).toBe("1\n2\nvolume");
   });
 });

@@ -139,7 +139,7 @@ export class CephClient implements CephCommands {
       parseAnswer("osd new", osdNewSchema, await this.run(["osd", "new", uuid, String(id)], options));
     const osd = isOsdId(options.id)
       ? await create(options.id)
-      : await this.#osdIds.register(uuid, { create, list: async () => (await this.osdDump(options)).osds });
+      : await this.#osdIds.register(uuid, { create, list: () => this.osdDump(options) });
     return { osd, key: await this.authGetOrCreate(`osd.${osd}`, osdCapabilities, options) };
   }
 

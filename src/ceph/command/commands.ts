@@ -193,6 +193,8 @@ export interface OsdDump {
   readonly epoch: number;
   readonly fsid: Fsid;
   readonly osds: readonly OsdDumpEntry[];
+  /** One more than the highest ID that an OSD has ever had. */
+  readonly maxOsd?: number | undefined;
   readonly flags: readonly string[];
   readonly nearfullRatio: number;
   readonly fullRatio: number;

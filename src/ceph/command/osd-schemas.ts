@@ -127,6 +127,7 @@ export const osdDumpSchema = z
     flags_set: z.array(z.string().max(64)).max(256),
     full_ratio: z.number(),
     nearfull_ratio: z.number(),
+    max_osd: z.int().optional(),
     osds: z
       .array(
         z.object({
@@ -146,6 +147,7 @@ export const osdDumpSchema = z
       flags: dump.flags_set,
       fullRatio: dump.full_ratio,
       nearfullRatio: dump.nearfull_ratio,
+      maxOsd: dump.max_osd,
       osds: dump.osds.map(({ osd, state, ...entry }) => {
         const destroyed = state.includes("destroyed");
         return {

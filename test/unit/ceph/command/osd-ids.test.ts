@@ -9,7 +9,7 @@ function monitors(...ids: number[]) {
   const osds = ids.map((id) => ({ id: osdId(id), uuid: `old-${id}` }));
   const asked: number[] = [];
   const registry = (uuid: string): OsdRegistry => ({
-    list: async () => [...osds],
+    list: async () => ({ osds: [...osds], maxOsd: Math.max(-1, ...ids, ...asked) + 1 }),
     create: async (id) => {
       asked.push(id);
       if (osds.some((osd) => osd.uuid === uuid && osd.id !== id)) throw refusal("EEXIST");
@@ -24,9 +24,15 @@ function monitors(...ids: number[]) {
 it.each([
   [[], 1],
   [[0, 1, 2], 3],
-  [[1, 3], 2],
+  [[1, 3], 4],
 ])("gives an OSD beside %j the id %i", async (ids, id) => {
   expect(await monitors(...ids).add("new")).toBe(id);
+});
+
+it("does not reuse the id of the newest OSD after its removal", async () => {
+  const ceph = monitors(1, 2);
+  ceph.osds.pop();
+  expect(await ceph.add("new")).toBe(3);
 });
 
 it("leaves its id to an OSD that an earlier version registered as 0", async () => {
@@ -52,6 +58,6 @@ it("makes one OSD of a uuid that is registered twice at once", async () => {
 });
 
 it("passes on a refusal that no race explains", async () => {
-  const registry = { list: async () => [], create: () => Promise.reject(refusal("EINVAL")) };
+  const registry = { list: async () => ({ osds: [] }), create: () => Promise.reject(refusal("EINVAL")) };
   await expect(new OsdIds().register("a", registry)).rejects.toMatchObject({ code: "CEPH_REFUSED" });
 });
